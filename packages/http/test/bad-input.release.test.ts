@@ -146,7 +146,7 @@ it.each([{}, { 'transfer-encoding': 'chunked' }, { connection: 'close' }])(
   },
 );
 
-it('asks for a body only if it would take it', async () => {
+it('sends 100 Continue only if the announced body is within the size limit', async () => {
   const refused = open(head('PUT /v1/kv/a', 'Expect: 100-continue', `Content-Length: ${2 * MIB}`));
   expect(await refused.receive(/\}/)).toMatch(/^HTTP\/1.1 413/);
   const accepted = open(head('PUT /v1/kv/a', 'Expect: 100-continue', 'Content-Length: 1'));
@@ -166,7 +166,7 @@ it('ends a stalled upload, and applies no truncated one', async () => {
   await stalled.closed;
 });
 
-it('ends an upload that is slower than the least rate', async () => {
+it('answers 408 to an upload that is slower than the minimum rate', async () => {
   const own = await serve({ timings: { headersTimeoutMs: 60_000, httpTransferMsMax: 50 } });
   const slow = open(`${head('PUT /v1/kv/a', 'Content-Length: 9')}half`, own);
   expect(await slow.receive(/\}/)).toMatch(/^HTTP\/1.1 408.*advanced by less than 16384 bytes/s);
@@ -185,7 +185,7 @@ it('bounds the memory of uploads, and frees it when their connections close', as
   await expect.poll(() => status(0.9 * MIB), { timeout: 30_000 }).toBe(400);
 });
 
-it('disconnects a slow reader when its reply is in the way', async () => {
+it('disconnects a slow reader when another reply needs its memory', async () => {
   // More than the kernel buffers.
   const body = Buffer.alloc(32 * MIB);
   const handle = () => ({ status: 200, headers: {}, body });

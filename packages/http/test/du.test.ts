@@ -40,7 +40,7 @@ it.each([
   ['prefix=a/&separator=.&separator=-', [{ name: 'a/yy-' }, { name: 'a/x.' }]],
   ['prefix=%fe', [{ nameBase64: '/g==' }]],
   ['prefix=none&timeout=1m', []],
-])('takes %s', async (query, entries) => {
+])('lists the segments that match the query %s', async (query, entries) => {
   expect((await du(query)).json).toMatchObject({ entries });
 });
 
@@ -49,7 +49,7 @@ it.each(['limit=0', 'limit=1001', 'separator=', 'depth=2'])('refuses %s', async 
   expect([status, text]).toEqual([400, expect.stringContaining(query.replace(/=.*/, ''))]);
 });
 
-it('takes turns, and ends when the caller disconnects', async () => {
+it('answers 503 to a second request while one runs, and cancels the first when its caller disconnects', async () => {
   const started = vi.spyOn(api.client, 'du').mockImplementationOnce(async (options) => {
     await once(options?.signal as AbortSignal, 'abort');
     throw new KvorumError('cancelled', 'cancelled');

@@ -151,7 +151,7 @@ describe('a revert', () => {
     expect(await revert(target, { 'if-match': `"${second}"` })).toMatchObject({ status: 412 });
   });
 
-  it('loses a race with a write', async () => {
+  it('answers 409 and keeps the new value if a concurrent write changes the key', async () => {
     const [first, second] = [await put('raced', '1'), await put('raced', '2')];
     const revertNow = api.client.revert.bind(api.client);
     vi.spyOn(api.client, 'revert').mockImplementationOnce(async (...args) => {

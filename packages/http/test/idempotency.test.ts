@@ -43,7 +43,7 @@ it.each<[number, ...Request]>([
   [204, 'PUT', '/v1/ttl/k?ttl=1h'],
   [204, 'DELETE', '/v1/ttl/k'],
   [200, 'POST', '/v1/txn', '{"operations":[{"type":"get","key":"k"},{"type":"add","key":"k","delta":1}]}'],
-])('repeats the %i of %s %s, and changes nothing (%#)', async (status, ...request) => {
+])('replays the %i of %s %s at another node, and does not write again (%#)', async (status, ...request) => {
   const key = JSON.stringify(request);
   await cluster.client.put('k', '1');
   const first = await send(one, key, request);
@@ -53,7 +53,7 @@ it.each<[number, ...Request]>([
   expect(await textOf('k')).toBeUndefined();
 });
 
-it('repeats a write whose If-Match list no longer matches', async () => {
+it('replays the response to a write whose If-Match list no longer matches', async () => {
   const { version } = await cluster.client.put('listed', 'old');
   const request: Request = ['PUT', '/v1/kv/listed', 'new', { 'if-match': `"1", "${version}"` }];
   const first = await send(one, 'list', request);
@@ -70,7 +70,7 @@ it('applies each of several racing conditional writes once', async () => {
   expect(await sendAll(other)).toEqual(first);
 });
 
-it('refuses a key that comes with another request', async () => {
+it('answers 422 if an idempotency key is reused for a different request', async () => {
   await send(one, 'reused', ['PUT', '/v1/kv/{r}a?ttl=1h', 'v']);
   const others: Request[] = [
     ['PUT', '/v1/kv/{r}a?ttl=1h', 'w'],
@@ -87,7 +87,7 @@ it('refuses a key that comes with another request', async () => {
   expect([await textOf('{r}a'), await textOf('{r}b')]).toEqual(['v', undefined]);
 });
 
-it('refuses an empty or long key, and a write to several partitions, but not a read', async () => {
+it('refuses an empty or oversized idempotency key, and one on a prefix delete, but not on a read', async () => {
   const longest = 'x'.repeat(IDEMPOTENCY_KEY_BYTES_MAX);
   const statusOf = async (key: string, request: Request) => (await send(one, key, request)).status;
   expect(await statusOf('', ['PUT', '/v1/kv/bounds'])).toBe(400);
@@ -97,7 +97,7 @@ it('refuses an empty or long key, and a write to several partitions, but not a r
   expect(await statusOf('wide', ['GET', '/v1/kv/bounds'])).toBe(200);
 });
 
-it('grants one lease, and repeats a write to it after it has ended', async () => {
+it('grants one lease per idempotency key, and replays writes to the lease after it is revoked', async () => {
   const grants = await Promise.all(
     [one, other, one, other].map((api) => send(api, 'grant', ['POST', '/v1/leases?ttl=1h'])),
   );
@@ -114,7 +114,7 @@ it('grants one lease, and repeats a write to it after it has ended', async () =>
   expect(await sendAll(other, 'late')).toMatchObject(writes.map(() => ({ status: 409 })));
 });
 
-it('gives one claim to requests that wait with one key, and does not remember a held lock', async () => {
+it('grants a lock once to waiters with the same idempotency key, and does not replay an earlier 409', async () => {
   const held = await cluster.client.mutex('lock').acquire();
   expect((await send(one, 'claim', ['POST', '/v1/locks/lock'])).status).toBe(409);
   const request: Request = ['POST', '/v1/locks/lock?wait=1m&ttl=1h'];

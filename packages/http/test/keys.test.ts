@@ -67,7 +67,7 @@ describe('a key', () => {
     await fc.assert(property, { seed: 1, numRuns: 30 });
   });
 
-  it('gives only a new counter the TTL of an addition with keepTtl', async () => {
+  it('gets a TTL from an addition with keepTtl only if the addition creates it', async () => {
     for (const ttl of ['1h', '9h']) await api.send('POST', `/v1/add/hits?ttl=${ttl}&keepTtl=true`);
     expect((await get('hits')).bytes).toEqual(Buffer.from('2'));
     expect(Math.round(((await cluster.client.ttl('hits'))?.expiresInMs ?? 0) / 3_600_000)).toBe(1);
@@ -116,7 +116,7 @@ describe('a condition', () => {
     [{ 'if-match': '*', 'if-none-match': '"V"' }, 412, 412, 304],
     [{ 'if-match': '*', 'if-none-match': '*' }, 412, 412, 304],
     [{ 'if-match': 'V' }, 400, 400, 400],
-  ])('%j gives %i, %i and %i', async (template, ifExists, ifAbsent, ofRead) => {
+  ])('%j gives %i to an update, %i for an absent key, %i to a read', async (template, ifExists, ifAbsent, ofRead) => {
     for (const method of ['PUT', 'DELETE', 'GET']) {
       const { version } = await cluster.client.put('c', 'old');
       const headers = Object.fromEntries(
@@ -216,7 +216,7 @@ describe('a prefix', () => {
     expect((await pages('prefix=big/')).map(({ length }) => length)).toEqual([2, 1]);
   });
 
-  it('serves more listings than run at once', async () => {
+  it('is listed for each of 40 concurrent requests', async () => {
     const answers = await Promise.all(Array.from({ length: 40 }, () => api.send('GET', '/v1/kv?prefix=none')));
     expect(new Set(answers.map(({ text }) => text))).toEqual(new Set(['{"entries":[]}\n']));
   });

@@ -126,7 +126,7 @@ describe('the node that granted leases and locks', () => {
     expect(await exist(ids)).toEqual([true, true, true]);
   });
 
-  it.each(['leases', 'locks/tried', 'locks/waited?wait=1m'])('lets another node repeat POST /v1/%s', async (path) => {
+  it.each(['leases', 'locks/tried', 'locks/waited?wait=1m'])('lets another node replay POST /v1/%s', async (path) => {
     const other = await serveApi(cluster);
     const sent = { headers: { 'idempotency-key': path } };
     const first = await other.send('POST', `/v1/${path}`, sent);

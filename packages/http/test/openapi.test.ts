@@ -122,7 +122,7 @@ it('gives 64 bits to every integer that can be large, and uses no unions', () =>
   expect(parts.filter((part) => 'anyOf' in part || 'oneOf' in part)).toEqual([]);
 });
 
-it('lets responses gain fields and values', () => {
+it('has no enum or additionalProperties in responses, so that they can be extended', () => {
   const parts = partsOf(operations.map(({ responses }) => responses));
   expect(parts.filter((part) => 'additionalProperties' in part || 'enum' in part)).toEqual([]);
 });

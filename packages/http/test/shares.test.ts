@@ -52,7 +52,7 @@ async function serve(httpBufferedBytesMax: number) {
   return { api, start, handler };
 }
 
-it('takes the memory of unfinished uploads', async () => {
+it("reclaims memory from one token's unfinished uploads for another token's write", async () => {
   const { api, start } = await serve(128 * KIB);
   const uploads = Array.from({ length: 5 }, () => start('PUT', '/v1/kv/k'));
   for (const upload of uploads) upload.write(new Uint8Array(32 * KIB));
@@ -62,7 +62,7 @@ it('takes the memory of unfinished uploads', async () => {
   expect(answer.status).toBe(200);
 });
 
-it('takes the memory of unread replies', async () => {
+it("reclaims memory from one token's unread reply for another token's read", async () => {
   const { api, start } = await serve(32 * MIB);
   await once(start('GET', '/large/32').end(), 'response');
   expect((await api.send('GET', '/large/1', { headers: MODEST })).status).toBe(200);
@@ -81,7 +81,7 @@ it('counts a body until its handler ends, although its connection has closed', a
   expect(await put()).toBe(200);
 });
 
-it('takes the next place for a listing', async () => {
+it("serves a token's listing before the queued listings of a busier token", async () => {
   await using cluster = await startTestCluster();
   const arrivals = new EventEmitter();
   let arrived = 0;
@@ -107,7 +107,7 @@ it('takes the next place for a listing', async () => {
   expect(served.slice(0, 2)).toContain(MODEST.authorization);
 });
 
-it('serves a count while those of another token hold every place', async () => {
+it("serves a token's count while another token's counts fill the concurrency limit", async () => {
   await using cluster = await startTestCluster({ nodes: 1 });
   const events = new EventEmitter();
   let held = 0;
@@ -158,7 +158,7 @@ it.each([
   expect(refused).toEqual(losers);
 });
 
-it('builds one large event per turn of the event loop, and lets a small one pass', async () => {
+it('builds one large event per turn of the event loop, and sends a small one at once', async () => {
   const streams = new EventStreams(settingsWith({}));
   let turn = 0;
   const count = (): void => {

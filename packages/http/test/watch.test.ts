@@ -81,14 +81,14 @@ it("counts a large transaction in the stream's account until it is delivered", a
   await expect.poll(() => account.meters.size, POLL).toBe(0);
 });
 
-it('keeps keys and values inside their event', async () => {
+it('delivers keys and values intact if they contain event stream syntax', async () => {
   const text = '\r\n\nevent: reset\rid: 1\ndata: {}\n\n\u2028\0';
   const reader = await watch(first, `key=${encodeURIComponent(text)}`);
   await cluster.client.put(text, text);
   expect(await reader.until(is('put'))).toMatchObject([{ type: 'ready' }, { data: { key: text, value: text } }]);
 });
 
-it('writes any data on one line, by any definition of a line', () => {
+it('encodes event data on one line, whichever Unicode line breaks it contains', () => {
   const breaks = [...'\n\r\v\f\x1c\x1d\x1e\x85\u2028\u2029'];
   const texts = fc.string({ unit: fc.oneof(fc.constantFrom(...breaks), fc.string({ maxLength: 2 })) });
   const property = fc.property(texts, (text) => {
@@ -190,7 +190,7 @@ it.each([{ accept: 'text/event-stream' }, { 'last-event-id': 'reset' }])(
   },
 );
 
-it('limits the number of streams, and frees the place of a reader that leaves', async () => {
+it('answers 503 beyond the stream limit, and accepts a new stream after a reader disconnects', async () => {
   const api = await serve({ limits: { httpEventStreamsMax: 1 } });
   const reader = await watch(api, 'key=k');
   expect(await api.send('GET', '/v1/watch?key=k')).toMatchObject({ status: 503, json: { code: 'busy' } });
@@ -198,7 +198,7 @@ it('limits the number of streams, and frees the place of a reader that leaves', 
   await expect.poll(() => statusOf(api), POLL).toBe(200);
 });
 
-it('gives a token all streams, and takes them back for tokens that are below their share', async () => {
+it('lets one token use all streams, and closes its oldest for tokens that are below their share', async () => {
   const credentials = ['Bearer a', 'Bearer b', 'Bearer c'];
   const api = await serve({ credentials, limits: { httpEventStreamsMax: 4 } });
   const streams: Response[] = [];
@@ -215,7 +215,7 @@ it('gives a token all streams, and takes them back for tokens that are below the
   for (const token of 'aaaa') await expect.poll(() => open(token), POLL).toBe(200);
 });
 
-it('gives all streams to callers without a token', async () => {
+it('lets callers without a token open streams up to the full limit', async () => {
   const api = await serve({ limits: { httpEventStreamsMax: 2 } });
   await watch(api, 'key=k');
   expect(await statusOf(api)).toBe(200);

@@ -36,7 +36,7 @@ it('verifyBackup describes a whole backup and rejects a truncated one, in each f
   await expect(verifyBackup(FIXTURE, { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'cancelled' });
 });
 
-it('client.verify checks a backup that it gets, or names verifyBackup', async () => {
+it('client.verify checks a backup argument, and points to verifyBackup for an unsupported one', async () => {
   const client = await startClient();
   for (const whole of formsOf(FIXTURE)) expect(await client.verify(whole)).toMatchObject({ differing: 0 });
   for (const cut of formsOf(FIXTURE.subarray(0, -10))) await expect(client.verify(cut)).rejects.toThrow('truncated');
@@ -52,7 +52,7 @@ it.each([1, 2])('restores a void link unchanged from a new backup of %i partitio
   expect(Buffer.from((await target.get('copy')).value)).toEqual(LINK);
 });
 
-it('reports a link without pages in an older backup, and blames no release', async () => {
+it('names the key of a link without pages in an older backup, without mentioning release 0.3', async () => {
   const mark = encodeBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });
   const at = FIXTURE.indexOf(mark);
   const older = Buffer.concat([FIXTURE.subarray(0, at), FIXTURE.subarray(at + mark.length)]);

@@ -53,7 +53,7 @@ function losing(cluster: TestCluster, snapshots: number): () => Promise<void> {
   };
 }
 
-it.each([1, 3])('holds no write that is made while %i partitions are read', async (partitions) => {
+it.each([1, 3])('excludes writes that are made while the backup reads %i partitions', async (partitions) => {
   const { client } = await start(partitions);
   await incrementAll(client);
   const onKind = vi.fn();
@@ -69,7 +69,7 @@ it('starts over with a new snapshot whenever it loses one, as in a rolling resta
   expect(await restored(chunks)).toEqual({ values: ['6'], reports: [['snapshot', undefined]] });
 });
 
-it('falls back on request after it has lost every snapshot, and warns that it may hold part of a transaction', async () => {
+it('falls back to a per-partition backup with a warning if snapshot is false and every snapshot is lost', async () => {
   const cluster = await start();
   await incrementAll(cluster.client);
   const emitWarning = vi.spyOn(process, 'emitWarning').mockReturnValue();
@@ -80,7 +80,7 @@ it('falls back on request after it has lost every snapshot, and warns that it ma
   expect(await restored(chunks)).toEqual({ values: ['11', '12', '13'], reports: [['per-partition', warning]] });
 });
 
-it.each([true, undefined])('fails instead with snapshot: %s', async (snapshot) => {
+it.each([true, undefined])('fails after losing every snapshot if the option snapshot is %s', async (snapshot) => {
   const cluster = await start();
   await incrementAll(cluster.client);
   await expect(backUp(cluster.client, losing(cluster, backupAttemptsMax), { snapshot })).rejects.toMatchObject({
@@ -91,7 +91,7 @@ it.each([true, undefined])('fails instead with snapshot: %s', async (snapshot) =
   await expect(cluster.client.backup(invalid).next()).rejects.toThrow('snapshot must be true or false');
 });
 
-it('does not take a cancellation for a reason to fall back', async () => {
+it('reports a cancellation without suggesting --allow-per-partition', async () => {
   const { client } = await start();
   await incrementAll(client);
   const stop = new AbortController();

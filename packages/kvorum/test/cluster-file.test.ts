@@ -54,7 +54,7 @@ const wanted = {
 };
 
 describe('a cluster file', () => {
-  it('may be one of those that kvorum levels takes: as many servers, each with its first port', () => {
+  it('may be a file of kvorum levels, where each server becomes a node on its first port', () => {
     const clients = [{ client_number: 1, server_number: 0, requests: [{ type: 'get', key: 'a' }] }];
     const levels = {
       num_servers: 3,
@@ -79,7 +79,7 @@ describe('a cluster file', () => {
     );
   });
 
-  it('says the same as TOML and as JSON', () => {
+  it('gives the same cluster in TOML and in JSON', () => {
     expect(read(toml)).toEqual(wanted);
     const json = {
       protocol: 'abd',
@@ -116,7 +116,7 @@ describe('a cluster file', () => {
     [`${node}delays = { 1 = 5 }`, 'cluster.toml:3: nodes.1.delays.1: a node has no delay to itself'],
     [`${node}delays = { 2 = 5 }`, 'cluster.toml:3: nodes.1.delays.2: there is no node 2'],
     ['nodes = 3', 'cluster.toml:1: nodes: it must be a table or an object'],
-  ])('%j is refused', (text, message) => {
+  ])('with the TOML %j is refused with the location of the error', (text, message) => {
     expect(problem(text)).toContain(message);
   });
 
@@ -126,7 +126,7 @@ describe('a cluster file', () => {
     ['{\n"nodes": {,}}', 'cluster.json:2: no JSON: '],
     ['{"nodes": {\n"1": {"source": "a:1"},\n"1": {"source": "a:2"}}}', 'cluster.json:3: 1: it is defined twice'],
     ['{"nodes": {\n"1": {\n"source": 5}}}', 'cluster.json:3: nodes.1.source: 5 is not an address'],
-  ])('so is %j', (text, message) => {
+  ])('with the JSON %j is refused with the location of the error', (text, message) => {
     expect(problem(text, 'cluster.json')).toContain(message);
   });
 
@@ -138,12 +138,12 @@ describe('a cluster file', () => {
     ['UTF-16LE', (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le')],
     ['UTF-16BE', (text: string) => Buffer.from(text, 'utf16le').swap16()],
   ])('saved with %s', (_how, save) => {
-    it('says the same', () => {
+    it('gives the same cluster as plain UTF-8', () => {
       expect(read(save(toml), 'CLUSTER.TOML')).toEqual(wanted);
       for (const name of ['CLUSTER.JSON', 'cluster.json.txt']) expect(read(save(json), name)).toEqual(read(node));
     });
 
-    it('has the same line numbers', () => {
+    it('has its errors reported at the right line', () => {
       expect(problem(save(`${node}destination = "a"\n\n# end\n`))).toContain('cluster.toml:3: nodes.1.destination');
       expect(problem(save(json.replace(':1"', '"')), 'cluster.json')).toContain('cluster.json:3: nodes.1.source');
     });
@@ -169,7 +169,7 @@ describe('a cluster file', () => {
     expect(problem(text, name)).toContain(cause);
   });
 
-  it('that is not there, or far too large, is refused as well', () => {
+  it('is refused if it is missing or larger than 256 KiB', () => {
     expect(() => readClusterFile(path.join(folder, 'none.toml'))).toThrow('cannot be read: ENOENT');
     expect(problem('#'.repeat(300_000))).toContain('is larger than 256 KiB');
   });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { publicTestsOf } from '../../../scripts/check/src/compatibility/public-tests.ts';
 import { problemsOf } from '../../../scripts/check/src/compatibility/verdict.ts';
 
-describe('the selection', () => {
+describe('the selection of public API tests', () => {
   const FILE = 'packages/client/test/a.test.ts';
   const IMPORTS = `
     import { open } from '../src/index.ts';
@@ -42,7 +42,7 @@ describe('the selection', () => {
   });
 });
 
-describe('the verdict', () => {
+describe('the compatibility check', () => {
   const resultOf = (name: string, ...failures: string[]) => ({
     file: `packages/${name}/test/a.test.ts`,
     errors: [],

@@ -161,7 +161,7 @@ function attempt(read: Read, text: string): unknown {
 }
 
 describe.each(settings)('%s', (_name, read, { min = 0, max = Infinity, bare, step = 1 }) => {
-  it('takes every spelling in its range, and a bare number only if it has a unit for that', () => {
+  it('accepts every duration format within its range, and a bare number only if it has a default unit', () => {
     for (const [text, ms] of Object.entries(spellings))
       expect(attempt(read, text), text).toBe(ms >= min && ms <= max && ms % step === 0 ? ms : 'refused');
     expect(attempt(read, '2000')).toBe(bare === undefined ? 'refused' : 2000 * bare);
@@ -170,14 +170,14 @@ describe.each(settings)('%s', (_name, read, { min = 0, max = Infinity, bare, ste
   });
 });
 
-it('the table has every duration flag of the commands', () => {
+it('the tested settings include every duration flag of the commands', () => {
   const flags = commandTable.flatMap(({ name, flags }) =>
     flags.filter(({ value }) => value === 'DURATION').map((flag) => `${name} ${flag.name}`),
   );
   expect(settings.map(([name]) => name)).toEqual(expect.arrayContaining(flags));
 });
 
-it('spellings that only one setting has keep their meaning', () => {
+it('settings accept their special duration formats, such as "100 ms", "0.5" and "off"', () => {
   expect(['100 ms', '0.5', '0.1 s'].map(parseDelay)).toEqual([100, 0.5, 100]);
   expect(server(['--peer-delay=a:1=0.5']).peerDelays[0]?.ms).toBe(0.5);
   expect(server(['--shutdown-delay=0', '--dead-after=off'])).toMatchObject({ shutdownDelayMs: 0, deadAfterMs: 0 });

@@ -29,7 +29,7 @@ test.each([
   expect(scripts.filter((name) => /^(?:(?:pre|post)?install|prepare)$/.test(name))).toEqual(expected);
 });
 
-test('npm ci has no dependency to warn of', () => {
+test('the locked dependencies support Node.js 20.19, and only the allowed ones have install scripts', () => {
   const { allowScripts } = manifest('../../../package.json');
   const locked = Object.entries(manifest('../../../package-lock.json')['packages']);
   const withScripts = locked.filter(([, { hasInstallScript }]) => hasInstallScript).map(([name]) => name);

@@ -38,7 +38,7 @@ test.each(['inspect', 'repair'])('the program has "server %s", and its help', as
   expect(refused.err).toContain('/nowhere is not a Kvorum data directory');
 });
 
-test('V8 takes the code that it made of the program when that was built', async () => {
+test("V8 accepts the build's code cache", async () => {
   // A worker compiles the program of a thread, not load-bundle.ts.
   const files = readdirSync(path('../bundle')).filter((name) => name.endsWith('.cjs') && !name.endsWith('-thread.cjs'));
   expect(files).toContain('main.cjs');
@@ -66,7 +66,7 @@ test.each([
   expect(ran).toEqual({ status: 0, out: 'undefined\n', err: '' });
 });
 
-test('a program is compiled from its text where the code that is kept of it is damaged, or of another text', () => {
+test('the code cache is ignored if it is corrupt or the source has changed', () => {
   const directory = mkdtempSync(join(tmpdir(), 'kvorum-bundle-'));
   const file = join(directory, 'a.cjs');
   writeFileSync(file, 'exports.a = 1;');
@@ -96,13 +96,13 @@ describe('kvorum', () => {
       expect(out).toContain(`  kvorum ${name} `);
   });
 
-  test('without a command it says what there is, and fails', async () => {
+  test('without a command prints the usage and exits with status 1', async () => {
     const ran = await program();
     expect(ran).toMatchObject({ status: 1, out: '' });
     expect(ran.err).toContain('Usage: kvorum COMMAND');
   });
 
-  test('lab node refuses a file or an id that is wrong, before anything starts', async () => {
+  test('lab node refuses an unreadable file or missing arguments, and has a help', async () => {
     expect(await program('lab', 'node', '1', '/nowhere.toml')).toMatchObject({
       status: 1,
       out: '',
@@ -112,7 +112,7 @@ describe('kvorum', () => {
     expect((await program('lab', 'node', '--help')).out).toContain('kvorum lab node ID FILE');
   });
 
-  test('levels runs a file, and says by its status whether the level was kept', async () => {
+  test('levels exits with status 0 if a run satisfies the consistency level, and 1 if it violates it', async () => {
     const file = path('../../../simulations/examples/levels/t1-1.json');
     const kept = await program('levels', file, '--json');
     expect(kept).toMatchObject({ status: 0, err: '' });
@@ -123,7 +123,7 @@ describe('kvorum', () => {
     expect(broken.out).toContain('violates the level "linearizable" (protocol: last-writer-wins)');
   });
 
-  test('levels without a file runs an example, and its suggestions do what they say', async () => {
+  test('levels without a file runs an example, and suggests a faster run and a violating one', async () => {
     const { status, out } = await program('levels');
     expect(status).toBe(0);
     expect(out).toContain('satisfies the level "linearizable"');
@@ -157,7 +157,7 @@ describe('kvorum', () => {
     expect(ran.err).toContain(message);
   });
 
-  test('--version', async () => {
+  test('--version prints the version, alone or after a command', async () => {
     for (const command of [[], ['server'], ['client'], ['local'], ['lab'], ['levels']])
       expect(await program(...command, '--version')).toEqual({ status: 0, out: `${version}\n`, err: '' });
   });
@@ -169,7 +169,7 @@ describe('kvorum', () => {
     [['toString'], 'unknown command "toString"; "kvorum help" lists the commands'],
     [['put', 'a', '1'], '"put" is a command of the client: kvorum client put ...'],
     [['help', 'sever'], 'unknown command "sever"; did you mean "kvorum server"?'],
-  ])('%j', async (words, message) => {
+  ])('refuses the unknown command %j with a hint', async (words, message) => {
     expect(await program(...words)).toEqual({ status: 1, out: '', err: `kvorum: ${message}\n` });
   });
 
@@ -179,7 +179,7 @@ describe('kvorum', () => {
     ['local', '--port'],
     ['levels', '--protocol'],
     ['simulate', '--scenario'],
-  ])('%s gets everything after its name, and "help %s" is its help', async (name, flag) => {
+  ])('%s parses its own flags, and "help %s" prints its help', async (name, flag) => {
     const { status, out } = await program(name, '--help');
     expect(status).toBe(0);
     expect(out).toContain(flag);
@@ -189,7 +189,7 @@ describe('kvorum', () => {
     expect(wrong.err).toMatch(/unknown option '--frob'/i);
   });
 
-  test('flags of a program do not need to be known here', async () => {
+  test("passes the client's flags on, so that the client reports an invalid address", async () => {
     const ran = await program('client', '-s', 'nowhere', 'get', 'a');
     expect(ran).toMatchObject({ status: 1, out: '' });
     expect(ran.err).toContain('"nowhere" is not HOST:PORT');
@@ -202,7 +202,7 @@ describe('kvorum', () => {
   });
 });
 
-describe('an old Node.js gets a sentence', () => {
+describe('the Node.js version check', () => {
   const bins = ['../bin/kvorum.js', '../../server/bin/server.js', '../../cli/bin/client.js'];
   // The real ones read the files just so: the linter keeps new syntax out of them.
   const pretend = (node: string): string =>
@@ -213,7 +213,7 @@ describe('an old Node.js gets a sentence', () => {
     bins.flatMap((bin, place) => (place === 0 ? versions : versions.slice(-1)).map((node) => [bin, node] as const));
 
   test.each(onEach('12.22.12', '18.20.8', '20.11.1', '20.18.3', '21.7.3', '23.4.0', '22.12.0'))(
-    '%s on %s',
+    '%s refuses Node.js %s and names the supported versions',
     async (bin, node) => {
       const ran = await run(['--import', pretend(node), path(bin), '--help']);
       expect(ran).toMatchObject({ status: 1, out: '' });

@@ -75,7 +75,7 @@ it('refuses to restore into a cluster that has only another database, and names 
 });
 
 it.each(sampleOf(['export', 'export --snapshot', 'export app/', 'export app/ --snapshot'], 4))(
-  'imports `%s`',
+  'imports the Redis data that `%s` writes',
   async (line) => {
     const [source, target] = await Promise.all([startFilled(), startRedis(2)]);
     const { out } = await source.run(line.split(' '));
@@ -95,7 +95,7 @@ it.each(sampleOf(['export', 'export --snapshot', 'export app/', 'export app/ --s
 it.each([
   ['changes', 100],
   ['outgrows its key', 1],
-])('exports one state of a collection that %s meanwhile', async (_, count) => {
+])('exports the earlier state of a collection that %s during the export', async (_, count) => {
   const [source, target] = await Promise.all([startRedis(2), startRedis(2)]);
   await source.redis.call('rpush', 'list', ...items(count, 100));
   const before = await source.redis.call('lrange', 'list', 0, -1);
@@ -109,7 +109,7 @@ it.each([
   expect([await change, await target.redis.call('lrange', 'list', 0, -1)]).toEqual([`:${count + 100}\r\n`, before]);
 });
 
-it('imports a collection beside the one that it was renamed to, and a second time without a change', async () => {
+it('imports a collection twice without changing the original, which was renamed after the export', async () => {
   const { redis, run } = await startRedis(2);
   await redis.call('rpush', 'list', ...items(100, 100));
   const { out } = await run(['export']);

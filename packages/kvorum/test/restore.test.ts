@@ -138,7 +138,7 @@ it('does not bring back deleted keys when another run completes the restore firs
   expect([...groups.contents.keys()].sort()).toEqual(KEYS.slice(1).sort());
 });
 
-it('reads the stored record of format 1', () => {
+it('reads a restore marker of format 1, with its deleted keys', () => {
   const storage = new MemoryStateStorage();
   storage.commits.immediate = true;
   const record = {
@@ -188,7 +188,7 @@ it('completes after any interruptions, and keeps what was written or deleted in 
   await fc.assert(property, { seed: 38, numRuns: runsOf(200) });
 });
 
-it.each([true, false])('keeps a write that races with it (markers: %s)', async (hasMarkers) => {
+it.each([true, false])('keeps a write that races with the restore (markers: %s)', async (hasMarkers) => {
   const groups = Object.assign(new Groups(), { hasMarkers });
   await groups.restore({ before: (command) => command === GROUPS.length && groups.apply(put('key-9', 'new')) });
   expect(groups.contents).toEqual(allWith('saved').set('key-9', 'new'));
@@ -225,7 +225,7 @@ it('writes nothing more once another restore has replaced it', async () => {
   expect([...groups.contents.values()]).toEqual(KEYS.slice(1).map(() => 'other'));
 });
 
-it('cannot be resumed after more deletes than a group remembers', async () => {
+it('refuses to resume once the deleted keys exceed what a group can record', async () => {
   const groups = await interrupted();
   for (let n = 0; n <= DELETED_BYTES_MAX / 1000; n += 1) {
     const key = `{tag}${n}`.padEnd(1000);
@@ -237,7 +237,7 @@ it('cannot be resumed after more deletes than a group remembers', async () => {
   expect(groups.contents.size).toBe(4);
 });
 
-it('can be resumed however many keys expire, and remembers the first of them', async () => {
+it('resumes however many keys have expired, and does not restore the first that expired', async () => {
   const groups = await interrupted();
   groups.expire('key-0');
   for (let n = 0; n <= DELETED_BYTES_MAX / 1000; n += 1) groups.expire(`{tag}${n}`.padEnd(1000));
@@ -245,7 +245,7 @@ it('can be resumed however many keys expire, and remembers the first of them', a
   expect([...groups.contents.keys()].sort()).toEqual(KEYS.slice(1).sort());
 });
 
-it('fences when it begins, but not when it is resumed or refused', async () => {
+it('fences the cluster when a restore begins, but not when it is resumed or refused', async () => {
   const groups = await interrupted();
   await groups.restore();
   await expect(groups.restore()).rejects.toThrow('keys already');
@@ -261,13 +261,13 @@ it('refuses TTLs below cluster version 2 before it writes anything', async () =>
   expect(groups.contents.size).toBe(0);
 });
 
-it('is not resumed without markers, and says why', async () => {
+it('refuses to resume below cluster version 2, which has no restore markers', async () => {
   const groups = Object.assign(new Groups(), { hasMarkers: false });
   await expect(groups.restore({ killedAt: GROUPS.length + 4 })).rejects.toThrow('needs cluster version 2');
   await expect(groups.restore()).rejects.toThrow('cannot be resumed');
 });
 
-it('notices a backup that changes between the two passes', async () => {
+it('rejects a backup that changes between verification and restore', async () => {
   const contents = [backupOf('one'), backupOf('two')];
   const backup = await openBackup(() => Readable.from(contents.splice(0, 1)), undefined);
   await expect(Readable.from(backup.read()).toArray()).rejects.toThrow('changed between verification and restore');

@@ -20,7 +20,7 @@ function isPortable(script: string): boolean {
   });
 }
 
-it('every script runs in both shells, except those listed', () => {
+it('every npm script has syntax that is portable to Windows, except those listed as POSIX only', () => {
   const packages = readdirSync(new URL('packages', root)).filter((name) => !name.startsWith('.'));
   const folders = ['.', 'simulations', ...packages.map((name) => `packages/${name}`)];
   const unportable = folders.flatMap((folder) => {
@@ -64,7 +64,7 @@ it('start says that it is building, on standard error', () => {
 it.each([
   ['a checkout', 'checkout', {}, 3, /^Building Kvorum.*\n$/],
   ['a global install from git', 'git-cloneAbC123', { npm_config_global: 'true' }, 1, /with --install-links/],
-])('prepare fails in %s as it should', (_, name, env, expected, message) => {
+])('a failed prepare in %s exits with its status and message', (_, name, env, expected, message) => {
   const cwd = path.join(temporaryDirectory(), name);
   mkdirSync(cwd);
   writeFileSync(path.join(cwd, 'package.json'), JSON.stringify({ scripts: { build: 'exit 3' } }));
@@ -85,7 +85,7 @@ it.each([
   expect(status).toBe(1);
 });
 
-it('a test run touches no current bundle, so that a build beside it has nothing to replace', async () => {
+it('bundling the threads for a test run does not rewrite bundles that are up to date', async () => {
   const files = [TREE_THREAD, REDIS_THREAD, path.join(REDIS_THREAD, '../LICENSES')];
   const times = () => files.map((file) => statSync(file).mtimeMs);
   const before = times();

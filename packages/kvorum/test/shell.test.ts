@@ -46,13 +46,13 @@ describe.skipIf(process.platform !== 'linux')('in a shell on Linux', () => {
     });
   });
 
-  test('a short write fails', () => {
+  test('output that is cut short by the file size limit gives status 1', () => {
     const { status, stderr } = shell("ulimit -f 1; trap '' XFSZ; kvorum client --help > help.txt");
     expect(stderr).toContain('cannot write the output: EFBIG');
     expect(status).toBe(1);
   });
 
-  test('a directory is not an empty script', () => {
+  test('the client refuses a directory as standard input', () => {
     expect(shell('kvorum client < .')).toEqual({
       status: 1,
       stderr: 'cannot read standard input: it is a directory\n',
@@ -64,7 +64,7 @@ describe.skipIf(process.platform !== 'linux')('in a shell on Linux', () => {
     [String.raw`kvorum levels "$(printf 'r\345d')"`, 'argument 1 is not UTF-8'],
     ['export npm_execpath=npm; kvorum client help r\ufffdd', 'argument 2 is not UTF-8'],
     ['kvorum client help r\ufffdd', 'unknown command "r\ufffdd"'],
-  ])('arguments are exact or refused: %s', (line, message) => {
+  ])('refuses an argument as not UTF-8 only if its bytes may have been replaced: %s', (line, message) => {
     const { status, stderr } = shell(line);
     expect(stderr).toContain(message);
     expect(status).toBe(1);

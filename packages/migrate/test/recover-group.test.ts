@@ -31,7 +31,7 @@ it.each([
   ['a higher ballot before a longer log', [replica(1, put(1, 'a'), put(2, 'b')), replica(2, put(1, 'right'))]],
   ['a retried write once', [replica(1, put(1, 'a'), put(2, 'right'), put(1, 'a'))]],
   ['no write of an expired session', [replica(1, put(1, 'right'), put(2, 'late', 600_001))]],
-])('takes %s', (_, replicas) => {
+])('the recovery of a group applies %s', (_, replicas) => {
   for (const order of [replicas, replicas.toReversed()]) {
     expect([...recoverGroup(1, order).entries].map(({ value }) => Buffer.from(value).toString())).toEqual(['right']);
   }

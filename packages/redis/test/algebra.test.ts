@@ -52,7 +52,7 @@ it('a result that its MULTI deletes writes no pages', () => {
 });
 
 it.each(['sunion large few', 'sinter large large', 'sdiff large few', 'srandmember few -6000'])(
-  '"%s" leaves the event loop, although it lacks no read',
+  '"%s" exceeds its time on the event loop, even with all its data loaded',
   (line) => expect(runMulti([line])).toEqual({ type: 'out-of-time' }),
 );
 

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { VALUE_BYTES_MAX } from '../src/limits.ts';
 import { MemoryStore } from './support/memory-store.ts';
 
-it('writes bits up to the largest value, and reads them beyond it', () => {
+it('refuses to write bits beyond the maximum value size, and reads them as 0', () => {
   const [store, end] = [new MemoryStore(), 8 * VALUE_BYTES_MAX];
   store.call('setbit', 'bits', `${end - 1}`, '1');
   expect(() => store.call('setbit', 'bits', `${end}`, '1')).toThrow('exceeds maximum allowed size');
@@ -13,7 +13,7 @@ it('writes bits up to the largest value, and reads them beyond it', () => {
   expect(() => store.call('bitop', 'or', 'all', ...Array<string>(33).fill('bits'))).toThrow('more than');
 });
 
-it.each(['rpush', 'sadd', 'hset', 'zadd'])('measures the pages of %s, and gives a copy its own', (add) => {
+it.each(['rpush', 'sadd', 'hset', 'zadd'])('MEMORY USAGE counts the pages of %s, and COPY duplicates them', (add) => {
   const store = new MemoryStore();
   store.call(add, 'a', ...Array.from({ length: 100 }, (_, at) => [`${at}`, `${at}`.padEnd(100)]).flat());
   const [before, bytes] = [Object.fromEntries(store.keys), store.call('memory', 'usage', 'a') as number];

@@ -59,7 +59,7 @@ it.each<[string, (key: string, n: number) => Word[]]>([
   expect(await second.reply).toContain('element 2');
 });
 
-it('answers a newcomer behind a waiting client if another key has an element, or the wrong type', async () => {
+it('answers BLPOP despite an earlier waiter if another key has an element, or the type is wrong', async () => {
   await using gateway = await serveRedis(cluster);
   await block(gateway, 'blpop', 'awaited', 0);
   using redis = await gateway.open();
@@ -127,7 +127,7 @@ it('disconnects its blocked clients without a reply when it shuts down', async (
   expect([await popping.reply, await reading.reply]).toEqual(['closed', 'closed']);
 });
 
-it('spares the clients that share a key when it makes room', async () => {
+it('does not evict clients that block on a shared key when another token needs room', async () => {
   const blocked = new BlockedClients(undefined as never, 0);
   const enter = (token: string, keys: string[]) => blocked.enter('list', keys, unlistedAccount([token]));
   const [worker] = [1, 2].map(() => enter('greedy', ['queue']));
@@ -140,7 +140,7 @@ it('spares the clients that share a key when it makes room', async () => {
   expect(await worker?.wait(Infinity)).toBe(true);
 });
 
-it('shares out the keys that clients can block on', async () => {
+it('refuses a token at the limit of blocked keys, and evicts its oldest client for another token', async () => {
   const blocked = new BlockedClients(undefined as never, 0);
   const enter = (token: string, name: string) =>
     blocked.enter(
@@ -168,14 +168,14 @@ it.each([
   expect(popped.map((reply) => reply.split('\r\n')[4])).toEqual(['a', 'b']);
 });
 
-it('leaves the element to a pop in the same MULTI', async () => {
+it('gives a pushed element to a pop in the same MULTI, not to a blocked client', async () => {
   const { reply } = await block(other, 'blpop', 'own', 0);
   const lines = [['multi'], ['rpush', 'own', 'first'], ['lpop', 'own'], ['exec'], ['rpush', 'own', 'second']];
   expect((await producer.pipeline(lines))[3]).toContain('first');
   expect(await reply).toContain('second');
 });
 
-it('serves clients that move an element in a circle', async () => {
+it('serves two blocked BRPOPLPUSH clients that move an element to another list and back', async () => {
   const waiters = [
     await block(other, 'brpoplpush', 'here', 'there', 0),
     await block(other, 'brpoplpush', 'there', 'here', 0),

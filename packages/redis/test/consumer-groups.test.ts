@@ -28,7 +28,7 @@ async function block(key: string, group: string) {
   return { reply, place: [...new Set(waits.mock.contexts)].at(-1) as Place };
 }
 
-it('serves the blocked consumers of each group in order, and does not wake the end of the line', async () => {
+it('serves the blocked consumers of each group in order, and does not wake the last one needlessly', async () => {
   await run('xgroup create line g $ mkstream, xgroup create line other $');
   const line = [];
   while (line.length < 5) line.push(await block('line', 'g'));
@@ -40,7 +40,7 @@ it('serves the blocked consumers of each group in order, and does not wake the e
   expect(wakeLast).not.toHaveBeenCalled();
 });
 
-it('leaves an entry to a blocked consumer when a newcomer follows its XADD', async () => {
+it('gives a new entry to the blocked consumer, not to an XREADGROUP pipelined after the XADD', async () => {
   await run('xgroup create turn g $ mkstream');
   const { reply } = await block('turn', 'g');
   const [, late] = await run('xadd turn 1 a b, xreadgroup group g late block 50 streams turn >');

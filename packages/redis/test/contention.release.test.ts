@@ -38,7 +38,7 @@ function beforeCommit(action: () => Promise<unknown>) {
 }
 
 describe('scripts that conflict on many keys', () => {
-  it('reserve only the stem of their keys, and lose no update', async () => {
+  it('reserve only the common prefix of their keys, and lose no update', async () => {
     const want = vi.spyOn(reservations, 'want');
     beforeCommit(() => other.call(...counting('jobs:mail:')));
     expect(await one.call(...counting('jobs:mail:'))).toBe(':2\r\n');
@@ -51,7 +51,7 @@ describe('scripts that conflict on many keys', () => {
     expect(await one.call('get', 'jobs:mail:d')).toBe('$2\r\n22\r\n');
   });
 
-  it('go on taking turns, unlike scripts on other keys with that stem', async () => {
+  it('keep taking the script lock, unlike scripts on other keys with the same prefix', async () => {
     beforeCommit(() => other.call(...counting('busy:')));
     await one.call(...counting('busy:'));
     const reserve = vi.spyOn(parts, 'reserve');
@@ -60,7 +60,7 @@ describe('scripts that conflict on many keys', () => {
     expect(reserve).toHaveBeenCalledTimes(50);
   });
 
-  it('reserve one more key if a gateway without a turn overtakes them', async () => {
+  it('also reserve a key if a gateway commits first without the script lock', async () => {
     beforeCommit(() => other.call('mset', ...[...'abcd'].flatMap((name) => [`ahead:${name}`, 1])));
     await one.call(...counting('ahead:'));
     const want = vi.spyOn(reservations, 'want');
@@ -69,7 +69,7 @@ describe('scripts that conflict on many keys', () => {
     expect(want.mock.calls.flat(2).map(String)).toEqual(['ahead:\0', 'ahead:a']);
   });
 
-  it('do not wait for their own turn if the stem is one of their keys', async () => {
+  it('reserve only once if the common prefix is itself one of their keys', async () => {
     beforeCommit(() => other.call(...counting('own:')));
     await one.call(...counting('own:'));
     const reserve = vi.spyOn(parts, 'reserve');
@@ -77,7 +77,7 @@ describe('scripts that conflict on many keys', () => {
     expect(reserve).toHaveBeenCalledOnce();
   });
 
-  it('hold no key while they wait for a turn after a stale page', async () => {
+  it('release their keys before they wait for the script lock after a stale page', async () => {
     const load = Reflect.get(Reader.prototype, 'load');
     vi.spyOn(Reader.prototype, 'load').mockImplementation(function (this: Reader, ...args) {
       this.hasStalePage = true;
@@ -91,7 +91,7 @@ describe('scripts that conflict on many keys', () => {
     expect(release.mock.invocationCallOrder.filter((at) => at > keys && at < turn)).toHaveLength(1);
   });
 
-  it('take along the commands that their connection sends while they wait', async () => {
+  it('share a commit with the commands that their connection sends while they wait', async () => {
     const commit = beforeCommit(() => other.call(...counting('late:')));
     let later: Promise<string> | undefined;
     vi.spyOn(parts, 'reserve').mockImplementationOnce(async () => {
@@ -103,7 +103,7 @@ describe('scripts that conflict on many keys', () => {
     expect(commit.mock.lastCall?.[1].map((change) => 'value' in change && change.value)).toEqual([...'3222']);
   });
 
-  it('read the pages that they last wrote together with their keys', async () => {
+  it('prefetch the pages that they last wrote together with their keys', async () => {
     await one.call('rpush', 'ends:list', ...upTo(3000));
     const pop = counting('ends:').with(1, COUNT.replace('return n', "return redis.call('lpop', 'ends:list')"));
     beforeCommit(() => other.call(...pop));
@@ -114,7 +114,7 @@ describe('scripts that conflict on many keys', () => {
     expect(load.mock.calls[0][1].length).toBeGreaterThan(1);
   });
 
-  it('keep their turn for as long as they run', async () => {
+  it('renew the script lock while they run, and release it when they end', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     const reservation = { want: vi.fn(), renew: vi.fn(), release: vi.fn() };
     const store = { lockedKeys: new Map(), parts: { newReservation: () => reservation, reserve: vi.fn() } };
@@ -130,7 +130,7 @@ describe('scripts that conflict on many keys', () => {
 });
 
 describe('a script', () => {
-  it('yields to a reservation in another partition, and then reserves', async () => {
+  it("has its first commit rejected by another client's reservation, and succeeds on a retry", async () => {
     const [keys, own] = [upTo(8).map((n) => `yielding${n}`), transactionPartsOf(cluster.client)];
     const holder = own.newReservation();
     holder.want([], [Buffer.from(keys[7])]);
@@ -140,7 +140,7 @@ describe('a script', () => {
     expect(commit.mock.settledResults[0].value).toEqual({ type: 'rejected', failed: [] });
   });
 
-  it('commits amid greedy writers although each attempt outlasts a reservation', async () => {
+  it('commits within four attempts against competing writers, although each outlasts a reservation', async () => {
     const commit = Reflect.get(Store.prototype, 'commit');
     // Each commit is late until a rival has written the key, or the reservation has been prolonged beyond its usual end.
     const prolong = vi.spyOn(reservations, 'prolong');
@@ -157,7 +157,7 @@ describe('a script', () => {
     await rival;
   });
 
-  it('reads the TTLs of its keys from the leaders, together', async () => {
+  it('reads the TTLs of its keys in batches', async () => {
     const keys = upTo(50).map((n) => `timed-${n}`);
     await Promise.all(keys.map((key) => one.call('set', key, 'x', 'ex', 10_000)));
     const load = vi.spyOn(Reader.prototype, 'load');
@@ -182,7 +182,7 @@ describe('blind writes of many keys', () => {
   });
 });
 
-describe('keys that cannot be guessed', () => {
+describe('keys that a script computes at run time', () => {
   const GET = "local function get(n) return redis.call('get', redis.sha1hex(ARGV[1] .. n)) end ";
   const store = (name: string, numbers: number[]) =>
     Promise.all(

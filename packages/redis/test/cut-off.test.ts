@@ -22,7 +22,7 @@ function skipAhead(): () => void {
   return restore;
 }
 
-it('disconnects subscribers and blocked clients without a reply, and no others', async () => {
+it('a partitioned gateway disconnects subscribers and blocked clients, but keeps idle connections', async () => {
   await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
   await using gateway = await serveRedis(cluster);
   const watch = vi.spyOn(gateway.own, 'watch');

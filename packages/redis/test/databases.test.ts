@@ -29,7 +29,7 @@ async function last(redis: RespClient, lines: string): Promise<string> {
     .trim();
 }
 
-it('keeps equal names apart, and shows native clients only database 0', async () => {
+it('isolates keys with the same name in different databases, and shows native clients only database 0', async () => {
   using redis = await gateway.open();
   await last(redis, 'set key zero, select 1, set key one, set only 1, select 15, set key fifteen');
   expect(await last(redis, 'get key')).toBe('fifteen');
@@ -39,7 +39,7 @@ it('keeps equal names apart, and shows native clients only database 0', async ()
   expect(await client.count()).toBe(1);
 });
 
-it('counts the keys of each database for INFO, and then pauses', async () => {
+it('counts the keys of each database for INFO, and recounts only after an interval', async () => {
   using redis = await gateway.open();
   const own = new OwnCluster({ layout: () => client.layout, connect: () => client });
   const counts = new KeyCounts(own, new Revisions(own, new MemberReports(own)));
@@ -90,7 +90,7 @@ it('reads a key of database 10 as release 0.4 stores it', async () => {
   expect(await last(redis, 'select 10, get key')).toBe('ten');
 });
 
-it('lets no name of database 0 reach a hidden key', async () => {
+it('refuses commands on hidden keys in database 0, and omits those keys from KEYS and SCAN', async () => {
   using redis = await gateway.open();
   const name = `${hiddenKinds.named}1key`;
   await last(redis, 'select 1, set key one, select 0');

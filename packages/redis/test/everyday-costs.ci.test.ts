@@ -80,7 +80,7 @@ it('idle workers stay within their syncs per second', async () => {
 it.each([
   { kind: 'without', nameOf: (place: number) => `q${place}`, syncsMax: SYNCS_PER_JOB_MAX },
   { kind: 'with', nameOf: (place: number) => `{q${place}}`, syncsMax: SYNCS_PER_TAGGED_JOB_MAX },
-])('a lone job $kind a tag takes at most $syncsMax syncs', async ({ nameOf, syncsMax }) => {
+])('a single job in a queue $kind a hash tag takes at most $syncsMax syncs', async ({ nameOf, syncsMax }) => {
   const { cluster, runJobs } = await startQueues(nameOf);
   const { syncs } = await cluster.countDuring(async () => {
     await runJobs();

@@ -29,7 +29,7 @@ function runOn(expiresInMs: number, ...lines: string[]) {
 
 const numberIn = (reply: string): number => Number(reply.slice(1));
 
-it('gives an overdue key a positive PTTL', () => {
+it('reports a PTTL of 1 for a key that is past its deadline but not yet removed', () => {
   expect(runOn(0, 'pttl hits', 'ttl hits')).toMatchObject({ replies: [':1\r\n', ':0\r\n'] });
 });
 
@@ -48,7 +48,7 @@ it.each([
   );
 });
 
-it.each(['set KEY 1 px', 'pexpire KEY'])('a key ends although "%s" writes its PTTL back', async (line) => {
+it.each(['set KEY 1 px', 'pexpire KEY'])('a key expires although "%s" keeps writing its PTTL back', async (line) => {
   using redis = await gateway.open();
   const write = line.replace('KEY', 'copied').split(' ');
   await redis.call('set', 'copied', 1, 'px', 60);
@@ -62,7 +62,7 @@ it.each(['set KEY 1 px', 'pexpire KEY'])('a key ends although "%s" writes its PT
   expect(leftMs).toBe(-2);
 });
 
-it('a key ends although a script writes its PTTL back', async () => {
+it('a key expires although a script keeps writing its PTTL back', async () => {
   using redis = await gateway.open();
   const script = "local ms = redis.call('pttl', KEYS[1]) redis.call('pexpire', KEYS[1], ms) return ms";
   await redis.call('set', 'scripted', 1, 'px', 150);
@@ -84,7 +84,7 @@ it('PTTL waits for the removal of an overdue key', async () => {
   expect(overdue).toEqual([]);
 });
 
-it('a collection keeps its TTL into pages and back, and ends with it', async () => {
+it('a collection keeps its TTL when it moves into pages and back, and expires with it', async () => {
   using redis = await gateway.open();
   await redis.pipeline([
     ['rpush', 'paged', 'a'],
@@ -104,7 +104,7 @@ it('a collection keeps its TTL into pages and back, and ends with it', async () 
   ).toEqual([':1\r\n', ':-1\r\n']);
 });
 
-it('rounds a short TTL up while the cluster version refuses it', async () => {
+it('retries with a TTL of 100 ms if the cluster version refuses a shorter one', async () => {
   using redis = await gateway.open();
   const parts = transactionPartsOf(cluster.client);
   const commit = vi

@@ -21,11 +21,11 @@ it.each([
   ['a whole stream with counters', 'key', encodeValue(trimmed)],
   ['the head of a stream with counters', headKeyOf(id), encodeItems(['1:a:', '7', headerOf(trimmed), '0', ''])],
   ['a long name in database 1', databasePrefix(1) + 'k'.repeat(1024), ''],
-])('%s needs the finalize', (_, ...entry) => {
+])('%s is recognized as format 3', (_, ...entry) => {
   expect(isNew(entry)).toBe(true);
 });
 
-it("released forms, and a user's bytes that resemble a new one, need no finalize", () => {
+it('values of format 2, and user data that resembles format 3, are not recognized as format 3', () => {
   const released = Object.entries<string>(JSON.parse(readFileSync(fixturePath('redis-values-2.json'), 'utf8')));
   const lookalikes = [
     ['key', encodeValue(link)],

@@ -33,7 +33,7 @@ function beforeRead(key: string, action: () => Promise<unknown>): void {
 }
 
 describe('keys', () => {
-  it('are those of the native client', async () => {
+  it('and their TTLs are shared with the native client', async () => {
     using redis = await gateway.open();
     await redis.call('set', 'shared', 'from redis', 'px', 400 * DAY_MS);
     expect((await client.get('shared'))?.text).toBe('from redis');
@@ -58,7 +58,7 @@ describe('keys', () => {
     expect((await redis.pipeline([['multi'], ['incr', 'watched'], ['exec']])).at(-1)).toBe('*-1\r\n');
   });
 
-  it('are deleted in parts if they are too many for a transaction', async () => {
+  it('are all deleted by one DEL of 1,500 keys', async () => {
     using redis = await gateway.open();
     const keys = upTo(1500).map((number) => `many/${number}`);
     await redis.pipeline(keys.map((key) => ['set', key, '']));
@@ -76,7 +76,7 @@ describe('a connection', () => {
     expect(await redis.pipeline(commands)).toEqual(upTo(300).flatMap((number) => ['+OK\r\n', `:${number + 1}\r\n`]));
   });
 
-  it('answers a client that has ended its side', async () => {
+  it('answers the pending commands of a client that has half-closed its socket', async () => {
     using redis = await gateway.open();
     redis.socket.end('SET half open\r\nGET half\r\n');
     expect([await redis.next(), await redis.next(), await redis.next()]).toEqual([
@@ -159,7 +159,7 @@ describe('bad input', () => {
     );
   });
 
-  it('cannot stall the node with a pattern', async () => {
+  it('gets an error if it is a pattern that is too long or too slow to match', async () => {
     using redis = await gateway.open();
     const run = 'a'.repeat(2000);
     await redis.call('sadd', 'letters', run.repeat(10));
@@ -171,7 +171,7 @@ describe('bad input', () => {
     expect(await redis.call('config', 'get', run, run, run)).toMatch(/^-ERR the pattern has 6000 bytes/);
   });
 
-  it('aborts an endless MULTI', async () => {
+  it('aborts a MULTI that exceeds the size limit, and writes nothing', async () => {
     using redis = await gateway.open();
     const sets = upTo(60).map((number) => ['set', `endless/${number}`, 'x'.repeat(1_000_000)]);
     const replies = await redis.pipeline([['multi'], ...sets, ['exec'], ['exists', 'endless/1']]);
@@ -252,7 +252,7 @@ describe('a script', () => {
     expect(await redis.call('eval', script, 0)).toBe('$22\r\nlisted/kept listed/new\r\n');
   });
 
-  it('that was loaded or called by its SHA-1 outlasts any number of EVALs', async () => {
+  it('stays cached through 20 MB of other EVALs if it was loaded or called by its SHA-1', async () => {
     using redis = await gateway.open();
     const calls = ['return 1', 'return 2'].map((source) => ['evalsha', shaOf(source), 0]);
     await redis.pipeline([['script', 'load', 'return 1'], ['eval', 'return 2', 0], ...calls.slice(1)]);

@@ -42,7 +42,7 @@ it.each([
   ['pfadd', 10_000],
   ['pfcount', 365],
   ['pfmerge', 365],
-])('%s with %i arguments leaves the event loop', (name, count) => {
+])('%s with %i arguments exceeds its time budget on the event loop', (name, count) => {
   const reads = new Map(numbers(count).map((key) => [key, undefined]));
   const steps = [requestOf([[name, ...numbers(count)]], { protocol: 2, database: 0 })];
   const batch = { steps, reads, nowMs: 0, clock: createServerClock(), layout: FINALIZED };

@@ -47,7 +47,7 @@ const SHAPES = [
 ];
 
 it.each(sampleOf(SHAPES, SHAPES.length))(
-  '%j idles with blocked clients, and retains and frees a list of another node',
+  '%j sends few requests while clients block, and retains and then frees a list deleted on other nodes',
   async (shape) => {
     const { cluster, client, time, redis, pass, hostsOf, pagesBeside, ownersBeside, idleRate } = start(shape);
     const name = NAMES.find((each) => !hostsOf(each).includes(cluster.ports[0]!))!;
@@ -78,7 +78,7 @@ it('six nodes idle at a nearly full quota, and a delete makes room within ten se
   expect(await time.until(redis.rpush(name, ...ITEMS.slice(10)))).toBe(10);
 });
 
-it('frees lists at the usual pace while a partition that is due has no quorum', async () => {
+it('frees a deleted list within six seconds while another partition has no quorum', async () => {
   const { cluster, client, time, redis, pass, hostsOf, pagesBeside } = start({ nodes: 5, ports: [0] });
   await time.until(client.cluster.setHistory({ exclude: ['list'] }));
   const hosted = NAMES.filter((each) => hostsOf(each).includes(0));
@@ -94,13 +94,13 @@ it('frees lists at the usual pace while a partition that is due has no quorum', 
   expect(await pagesBeside(name)).toBe(0);
 });
 
-it('subscribers at three nodes cost only the renewals of their leases', async () => {
+it('idle subscribers at three nodes stay within the budget of requests per second', async () => {
   const { cluster, time, idleRate } = start({ nodes: 3 });
   for (const port of cluster.ports) await time.until(cluster.redisAt(port).subscribe('channel'));
   expect(await idleRate()).toBeLessThanOrEqual(REQUESTS_PER_SECOND_MAX);
 });
 
-it('a retained list outlives a restart, costs no request, and is freed at the age of the history', async () => {
+it('a retained list survives a restart, costs almost no requests, and expires with the history', async () => {
   const { cluster, client, time, redis, pass, pagesBeside, ownersBeside, idleRate } = start({
     nodes: 3,
     partitions: 2,

@@ -54,7 +54,7 @@ it('a blocked client counts once, until it is served or leaves', async () => {
   await blocked().toBe('0');
 });
 
-it('the peak of the memory stays when the process shrinks', async () => {
+it("used_memory_peak stays high when the process's memory use drops", async () => {
   const earlierBytes = process.memoryUsage.rss();
   vi.spyOn(process.memoryUsage, 'rss').mockReturnValue(1_572_864);
   const fields = await fieldsOf('memory');

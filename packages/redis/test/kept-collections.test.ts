@@ -36,7 +36,7 @@ it.each([
   expect(await redis.call('llen', key)).toBe(':8\r\n');
 });
 
-it('pages other keys, a collection that was paged, and one that outgrows a value', async () => {
+it('stores a list in pages if it is outside the kept prefix, already paged, or too large for one value', async () => {
   await redis.call('rpush', 'other', ...itemsOf(8));
   await redis.call('rpush', 'kept/earlier', 'more');
   await redis.call('rpush', 'kept/large', ...itemsOf(1000));
@@ -45,7 +45,7 @@ it('pages other keys, a collection that was paged, and one that outgrows a value
   expect(await Promise.all(['other', 'kept/earlier', 'kept/large'].map(isPaged))).toEqual([true, true, true]);
 });
 
-it('accepts a transaction whose whole values exceed the limit', async () => {
+it('commits a MULTI on kept lists whose combined size exceeds the transaction limit', async () => {
   const keys = [1, 2, 3, 4, 5].map((each) => `kept/{many}${each}`);
   for (const key of keys) await redis.call('rpush', key, ...itemsOf(900));
   await redis.call('expire', keys[0], 1000);
@@ -55,7 +55,7 @@ it('accepts a transaction whose whole values exceed the limit', async () => {
   expect((await client.ttl(keys[0])).expiresInMs).toBeGreaterThan(900_000);
 });
 
-it('pages nothing for a request that is large anyway', async () => {
+it('leaves a kept list unpaged if other writes already make the script a large request', async () => {
   await redis.call('rpush', 'kept/bystander', ...itemsOf(50));
   const script =
     "redis.call('rpush', KEYS[1], 'x') for i = 1, 12 do redis.call('set', 'o' .. i, string.rep('x', 1e6)) end";

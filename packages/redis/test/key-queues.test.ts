@@ -60,7 +60,7 @@ it('releases the keys of a batch that makes no progress', async () => {
   expect(run).toHaveBeenCalledTimes(2);
 });
 
-it('lets a batch that retries take the jobs that wait for it, and none that would overtake another', () => {
+it('adds waiting jobs to a batch that retries, unless they would overtake another job', () => {
   const takers: (() => { keys: string[] }[])[] = [];
   const queues = new KeyQueues<{ keys: string[]; bytes: number }>((_, takeMore) => {
     takers.push(takeMore);
@@ -71,7 +71,7 @@ it('lets a batch that retries take the jobs that wait for it, and none that woul
   expect([takers.length, queues.isTaken('b')]).toEqual([2, true]);
 });
 
-it('lets an urgent job pass those that wait, but not the one that runs', async () => {
+it('runs an urgent job before the waiting jobs, but after the running one', async () => {
   const batches: string[] = [];
   const queues = new KeyQueues(async (jobs) => void batches.push(jobs.map(({ name }) => name).join('')));
   for (const name of 'abUc') queues.add({ name, keys: ['k'], bytes: 1, isUrgent: name === 'U' });

@@ -24,7 +24,7 @@ const SET_ALL = "for i = 1, ARGV[2] do redis.call('set', ARGV[1] .. i, i) end";
 const times = (count, make) => Array.from({ length: count }, (_, at) => make(at));
 const count = (prefix) => cluster.client.count({ prefix });
 
-it.each(['a', '{b}'])('writes and deletes the keys of %s as a whole', async (name) => {
+it.each(['a', '{b}'])('writes and deletes many keys with the prefix %s atomically', async (name) => {
   const keys = times(KEYS, (at) => name + at);
   const counts = new Set();
   let isDone = false;
@@ -45,7 +45,7 @@ it.each(['a', '{b}'])('writes and deletes the keys of %s as a whole', async (nam
   expect(await count(name)).toBe(0);
 });
 
-it('shows a mirror the whole of a transaction that overflows the ring', async () => {
+it('shows a mirror all keys of a large MSET in one change', async () => {
   await using mirror = await cluster.client.mirror('{w}');
   const size = new Promise((resolve) => mirror.onChange(() => resolve(mirror.size)));
   expect(await redis.call('mset', ...times(KEYS, (at) => [`{w}${at}`, 'v'.repeat(940)]).flat())).toBe('+OK\r\n');
@@ -84,7 +84,7 @@ it.each([
   expect(await revisionOf(last)).toBe(await revisionOf(first));
 });
 
-it('keeps to parts once the cluster has refused an undivided commit', async () => {
+it('does not retry a commit as one log entry after the cluster refused it as too large', async () => {
   const undivided = vi.spyOn(Store.prototype, 'commit');
   vi.spyOn(Store.prototype, 'commitLarge').mockResolvedValueOnce(['z0']);
   onTestFinished(() => vi.restoreAllMocks());
@@ -93,7 +93,7 @@ it('keeps to parts once the cluster has refused an undivided commit', async () =
   expect([undivided.mock.calls.length, await count('z')]).toEqual([1, 2100]);
 });
 
-it('takes several requests that exceed the buffers together', async () => {
+it('commits concurrent MSETs whose combined size exceeds the buffer limit', async () => {
   await using small = await serveRedis(cluster, { redisBufferedBytesMax: 12 * 2 ** 20 });
   const set = async (at) =>
     (await small.open()).call('mset', ...times(6, (n) => [`c${at}${n}`, 'v'.repeat(1e6)]).flat());
@@ -136,7 +136,7 @@ it.each([
   expect(commit.mock.calls.length).toBeLessThan(6);
 });
 
-it('deletes keys together whose values are too much for one log entry to read', async () => {
+it('runs a DEL as a large request if its values exceed what one log entry may read', async () => {
   const commit = vi.spyOn(LargeRequests.prototype, 'run');
   onTestFinished(() => commit.mockRestore());
   const keys = times(1001, (at) => `{heavy}${at}`);
@@ -165,14 +165,14 @@ it('refuses a request that names too many keys before it reads one', async () =>
   expect(load).not.toHaveBeenCalled();
 });
 
-it('gives the larger limits to a script with many keys that is stopped', async () => {
+it('commits a script whose 1,500 writes exceed the limits of an ordinary request', async () => {
   const script = "for _, key in ipairs(KEYS) do redis.call('set', key, string.rep('v', 3000)) end return 1";
   const small = await other.open();
   expect(await small.call('eval', script, 1500, ...times(1500, (at) => `g${at}`))).toBe(':1\r\n');
   expect(await count('g')).toBe(1500);
 });
 
-it('lets commands wait for held keys beyond the timeout of a call', async () => {
+it("lets commands wait for reserved keys for longer than the client's timeout", async () => {
   const retry = vi.spyOn(OutageWait.prototype, 'retry');
   const parts = transactionPartsOf(cluster.client);
   const reservation = parts.newReservation();
@@ -200,7 +200,7 @@ it('lets commands wait for held keys beyond the timeout of a call', async () => 
   expect(await Promise.all(replies)).toEqual(commands.map(() => ':1\r\n'));
 });
 
-it('passes arguments that fill half of the memory of Lua', async () => {
+it('passes 36 MB of arguments to a script', async () => {
   const values = times(36, (at) => `${at}`.padEnd(1e6));
   const script = 'return {#KEYS, KEYS[2], #ARGV, tonumber(ARGV[1]), tonumber(ARGV[36])}';
   expect(await redis.call('eval', script, 2, 'h', 'i', ...values)).toBe('*5\r\n:2\r\n$1\r\ni\r\n:36\r\n:0\r\n:35\r\n');

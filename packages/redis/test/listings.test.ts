@@ -7,7 +7,7 @@ const cluster = await startTestCluster({ nodes: 1, partitions: 1 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 it.each([['dbsize'], ['keys', '*'], ['scan', '0']])(
-  'lets a modest program pass a greedy one at %s',
+  "serves a program's %s without waiting for all 40 calls of a busier program",
   async (...words) => {
     await using gateway = await serveRedis(cluster);
     const names = [...Array(40).fill('greedy'), 'modest'];

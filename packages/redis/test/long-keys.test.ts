@@ -25,7 +25,7 @@ it.each([0, 1, 15])('database %i takes a key of 1,024 bytes, and refuses a longe
   expect(await redis.call('set', `${LONG}k`, 1)).toBe('-ERR a key must have 1 to 1024 bytes, not 1025\r\n');
 });
 
-it.each(['', hiddenKinds.temporary])('a key with the prefix %j gets no headroom', async (prefix) => {
+it.each(['', hiddenKinds.temporary])('a native key of 1,025 bytes with the prefix %j is refused', async (prefix) => {
   await expect(client.put(mapKeyToBytes(prefix.padEnd(1025)), '')).rejects.toMatchObject({ code: 'too-large' });
 });
 
@@ -42,7 +42,7 @@ it('the sweeper keeps the pages of a long key until it is deleted', async () => 
 });
 
 it.each(['set _ 1', 'get _', 'del a _', 'watch _', 'blpop _ 0', "eval redis.call('incr',KEYS[1]) 1 _"])(
-  'before the finalize, "%s" fails alone for a key of more than 1,000 bytes',
+  'before the finalize, "%s" with a key over 1,000 bytes fails without affecting its pipeline',
   async (line) => {
     await using early = await serveRedis(cluster, {}, 5);
     using other = await early.open();

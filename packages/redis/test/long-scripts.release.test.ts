@@ -8,7 +8,7 @@ import { brief, MIB, textOf } from './support/long-values.ts';
 const FETCH = "return redis.call('hgetall', KEYS[1])";
 const FINISH = `redis.call('hset', 'done', 'result', ARGV[1]) redis.call('xadd', 'events', '*', 'result', ARGV[1]) ${FETCH}`;
 
-it.each([32, 13])('fetches and finishes such jobs with a result limit of %d MiB', async (limit) => {
+it.each([32, 13])('runs scripts on job hashes with 8 MiB fields under a result limit of %d MiB', async (limit) => {
   await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
   await using gateway = await serveRedis(cluster, { redisResultBytesMax: limit * MIB });
   using redis = await gateway.open();

@@ -18,7 +18,7 @@ async function callAlone(words: Word[]): Promise<string> {
   return await redis.call(...words);
 }
 
-it('stores a long value while another sender pauses, and then that of the other', async () => {
+it("stores a long value while another client pauses mid-command, and that client's value when it resumes", async () => {
   using paused = await gateway.open();
   await new Promise((sent) => paused.socket.write(frame(['set', 'paused', VALUE]).slice(0, -2), sent));
   expect(await callAlone(['set', 'prompt', VALUE])).toBe(OK);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { LuaStack, STACK_BYTES } from '../src/execution/lua/lua-stack.ts';
 
-it('is aligned within its block, and notices a frame that reaches the end of it', () => {
+it('the Lua stack is aligned in its allocation, and reports an overflow after a write near its limit', () => {
   const [start, HEAPU8] = [24, new Uint8Array(2 * STACK_BYTES)];
   let top = 0;
   const stack = new LuaStack({ HEAPU8, _alloc: () => start, setStackPointer: (address) => (top = address) });

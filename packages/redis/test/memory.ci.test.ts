@@ -39,7 +39,7 @@ it('refuses a KEYS beyond the budget, and returns those keys in several pages of
   expect([...first, ...second].filter((line) => line.endsWith('k'))).toEqual(keys.sort());
 });
 
-it('counts the items of a reply to a script, however short they are', async () => {
+it("refuses a script's LRANGE of 10,000 one-byte items, because each item counts against the budget", async () => {
   await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
   await using gateway = await serveRedis(cluster, { redisResultBytesMax: MIB });
   using redis = await gateway.open();
@@ -49,7 +49,7 @@ it('counts the items of a reply to a script, however short they are', async () =
   expect(await count(-1)).toContain('the reply is too large');
 });
 
-it('collects what a large batch has left in its thread', async () => {
+it('limitGarbage collects garbage once memory has grown beyond its limit', async () => {
   // Growth counts from the least size that `limitGarbage` has seen, so the garbage of earlier tests must not hide it.
   collectGarbage();
   limitGarbage(MIB);
@@ -60,7 +60,7 @@ it('collects what a large batch has left in its thread', async () => {
   expect(left.deref()?.byteLength).toBeUndefined();
 });
 
-it('keeps no reply while the rest of its split batch runs', async () => {
+it('releases a delivered reply while the rest of its split batch still runs', async () => {
   const doneWith = (reply: string) => ({ replies: [reply, ''], filled: new Map() });
   const run = vi
     .fn()

@@ -59,7 +59,7 @@ it.each([
   expect(await skipping(replied)).toBe(`${reply}\r\n`);
 });
 
-it('repeats a WATCH and an EXEC that have failed without an effect', async () => {
+it('retries a WATCH and an EXEC that failed without being applied', async () => {
   await using gateway = await serveRedis(cluster);
   using redis = await gateway.open();
   for (const method of ['read', 'commit'] as const)
@@ -68,7 +68,7 @@ it('repeats a WATCH and an EXEC that have failed without an effect', async () =>
   expect(replies.at(-1)).toBe('*1\r\n:1\r\n');
 });
 
-it('repeats no job with an unknown outcome, and no script that returns TRYAGAIN', async () => {
+it('does not retry a write with an unknown outcome, or a script that returns TRYAGAIN', async () => {
   await using gateway = await serveRedis(cluster);
   using redis = await gateway.open();
   vi.spyOn(Store.prototype, 'commit').mockRejectedValueOnce(UNKNOWN);
@@ -84,7 +84,7 @@ it('repeats no job with an unknown outcome, and no script that returns TRYAGAIN'
 it.each([
   [0, /^\+OK/],
   [1, /^-UNKNOWN /],
-])('repeats a FLUSHALL only if it has deleted nothing: %i keys', async (deleted, reply) => {
+])('retries a failed FLUSHALL only if it has deleted nothing: %i keys', async (deleted, reply) => {
   await using gateway = await serveRedis(cluster);
   using redis = await gateway.open();
   vi.spyOn(gateway.client, 'deletePrefix').mockResolvedValueOnce({ deleted }).mockRejectedValueOnce(UNAVAILABLE);
@@ -127,7 +127,7 @@ it.each([
   expect((await cluster.client.get(`left:${isUp}`)) !== undefined).toBe(isUp);
 });
 
-it('adds no later command to the withdrawn job of a client that has left', async () => {
+it('answers TRYAGAIN to the running and the next write of a client that half-closes in an outage', async () => {
   await using gateway = await serveRedis(cluster);
   using redis = await gateway.open();
   const age = jobAging();
@@ -157,7 +157,7 @@ it.each(['lpop full', 'blpop full 0'])(
   },
 );
 
-it('runs nothing more for a client that leaves while it waits', async () => {
+it('answers TRYAGAIN to the whole pipeline of a client that half-closes in an outage', async () => {
   await using gateway = await serveRedis(cluster);
   using redis = await gateway.open();
   vi.spyOn(gateway.client, 'add').mockImplementation(() => (redis.socket.end(), Promise.reject(UNAVAILABLE)));
@@ -184,7 +184,7 @@ it('stops resending the write of a client that has left, unless another may be w
   expect(stop.mock.calls.map(([matches]) => matches([Buffer.from('lost')], 0))).toEqual([false, true]);
 });
 
-it('ends the wait with TRYAGAIN', async () => {
+it('answers TRYAGAIN once an outage has lasted for redisWaitMs', async () => {
   await using gateway = await serveRedis(cluster);
   using redis = await gateway.open();
   await redis.call('rpush', 'queue', 1);

@@ -71,7 +71,7 @@ describe.each([
   { by: 'rank', prefix: undefined, valueBytes: 400 },
   { by: 'short keys', prefix: '', valueBytes: 400 },
   { by: 'long keys', prefix: '\0'.repeat(400), valueBytes: 0 },
-])('a tree that is used by $by', ({ prefix, valueBytes }) => {
+])('a tree that is accessed by $by', ({ prefix, valueBytes }) => {
   it.for(seeds)('equals its model, and stores just its pages: seed %i', (seed) => {
     const random = new RandomStream(seed, 'tree');
     const [stored, model] = [new StoredTree(), [] as Entry[]];
@@ -158,7 +158,7 @@ describe.each([
     return store;
   }
 
-  it.for(seeds)('returns each member that stays once: seed %i', (seed) => {
+  it.for(seeds)('returns each member that is never removed exactly once: seed %i', (seed) => {
     const [store, random] = [filled(), new RandomStream(seed, 'scan')];
     const some = (count: number): string[] => seedsUpTo(count).map(() => random.pick(members));
     const replies = scanAll(store, (last) => {
@@ -175,7 +175,7 @@ describe.each([
     expect(replies.flat().filter(stays).sort()).toEqual(members.filter(stays).sort());
   });
 
-  it('goes on after the collection has become one value', () => {
+  it('continues after the collection has shrunk from pages to one value', () => {
     const store = filled();
     const replies = scanAll(store, () => store.call(remove, 'key', ...members.filter((each) => each !== 'member 999')));
     expect(replies.slice(1)).toEqual([['member 999']]);

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { pack, unpack } from '../src/execution/threads/pieces.ts';
 
-it('restores long lists and maps wherever they are', async () => {
+it('pack and unpack round-trip long arrays and maps that are nested in an object', async () => {
   const length = fc.constantFrom(0, 1, 2048, 2049, 4096, 5000);
   const property = fc.asyncProperty(length, length, fc.string(), async (items, entries, text) => {
     const reads = new Map(Array.from({ length: entries }, (_, at) => [`${at}`, at % 2 ? { text } : undefined]));

@@ -23,7 +23,7 @@ it.each<[string, (set: Word[]) => Word[][], string]>([
   expect(replies.map((each) => each.at(-1))).toEqual(writers.map(() => reply));
 });
 
-it('passes the turn on when a writer stops in the middle of a command', async () => {
+it('serves another writer while two clients stall in the middle of large commands', async () => {
   await using gateway = await serve();
   const stalled = await Promise.all([gateway.open(), gateway.open()]);
   const command = frame(['set', 'stalled', VALUE]);

@@ -124,7 +124,7 @@ it('closes a subscriber that never reads, and serves the others', async () => {
   await stalled.closed;
 });
 
-it('shares a full table of patterns out among the tokens', async () => {
+it('evicts a subscriber of the token with the most patterns when another token finds the table full', async () => {
   await using gateway = await serveRedis(cluster);
   const pattern = (name: string | number): string => `*${name}`.padEnd(1008, '.');
   const subscribe = async (token: string, names: (string | number)[]) => {

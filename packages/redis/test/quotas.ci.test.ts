@@ -77,7 +77,7 @@ it.each<[string, string, (at: number) => Word[], (at: number) => Word[]]>([
   expect([...refused]).toEqual([]);
 });
 
-it('renames and moves within a full prefix', async () => {
+it('allows renames and moves within a prefix at its quota, unless they add bytes', async () => {
   await run('set m:a v, rpush m:1 a b c, rpush m:2 a, rpush m:3 a');
   await fill('m:x', 1);
   await setQuota('m:', 1);
@@ -95,7 +95,7 @@ it('trims thousands of pages at a full quota', async () => {
 });
 
 it.each(['del c:list', 'ltrim c:list 1 0', "eval redis.call('del','c:list') 0"])(
-  'makes room after `%s` without a sweep',
+  'frees the quota of a list after `%s` without a sweep',
   async (line) => {
     await setQuota('c:', 10_000_000);
     await fill('c:list', 1);
@@ -104,7 +104,7 @@ it.each(['del c:list', 'ltrim c:list 1 0', "eval redis.call('del','c:list') 0"])
   },
 );
 
-it.each(['stored', 'unflushed'])('makes room without a sweep, whatever drops a link that is %s', async (state) => {
+it.each(['stored', 'unflushed'])('frees the quota of %s lists after any removal, without a sweep', async (state) => {
   await setQuota(state, 10_000_000);
   await client.put(`${state}:text`, 'v');
   await redis.call('rpush', `${state}:kept`, ...times(40, item));
@@ -144,7 +144,7 @@ it('counts the pages that are older than the quota', async () => {
   expect(await client.cluster.setQuota('older:', { keys: 9 })).toMatchObject({ keys, bytes });
 });
 
-it('moves the whole size of a collection with a RENAME', async () => {
+it("charges a renamed collection's whole size to its new prefix, and frees it at the old one", async () => {
   await fill('outside', 12);
   await setQuota('d:', 11_000_000);
   expect(await run('rename outside d:list')).toBe('-OOM');

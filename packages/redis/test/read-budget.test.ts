@@ -7,7 +7,7 @@ const READ_BYTES_MAX = 1024 * 1024;
 const SHOP = unlistedAccount(['shop']);
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-it('lets large work take turns, and small work pass', async () => {
+it('runs at most two large reads at once, and does not queue a small read behind them', async () => {
   const budget = new ReadBudget(READ_BYTES_MAX);
   let [running, most] = [0, 0];
   const large = Array.from({ length: 10 }, (_, index) =>
@@ -24,7 +24,7 @@ it('lets large work take turns, and small work pass', async () => {
   expect(most).toBe(2);
 });
 
-it('refuses work whose turn comes too late, and frees its bytes', async () => {
+it('refuses a read as busy after its deadline, or as too large beyond the budget, and frees its bytes', async () => {
   const budget = new ReadBudget(READ_BYTES_MAX);
   const holding = (bytes: number) => budget.run(SHOP, 0, (hold) => turn().then(() => hold(bytes)));
   const first = budget.run(SHOP, 0, (hold) => Promise.resolve(hold(1)).then(turn).then(turn));
@@ -34,7 +34,7 @@ it('refuses work whose turn comes too late, and frees its bytes', async () => {
   await expect(holding(READ_BYTES_MAX)).resolves.toBeUndefined();
 });
 
-it('gives the next turn to a token that has had none', async () => {
+it("runs a new token's read before the queued reads of a token that was already served", async () => {
   const budget = new ReadBudget(READ_BYTES_MAX);
   let order = '';
   const large = async (token: string) => {

@@ -113,7 +113,7 @@ describe('the request parser', () => {
   });
 
   it.each([' ', '\v', '\f ', 'a', 'a\v', 'a ', '\\', "\\'", '\\"', '\\x', '"" ', '"', "'"])(
-    'is fast on the longest line of %j',
+    'parses a maximum-length line of %j within 500 ms of CPU time',
     (unit) => {
       for (const start of ['', '"', "'"])
         for (const end of ['', '"', "'a"]) {
@@ -160,7 +160,7 @@ describe.each(seedsUpTo(5))('the request parser with seed %i', (seed) => {
     return { commands, input: texts.join('') };
   }
 
-  it('finds the same commands in any chunks', () => {
+  it('parses the same commands however the input is split into chunks', () => {
     const random = new RandomStream(seed, 'chunks');
     for (let run = 0; run < 300; run += 1) {
       const { commands, input } = validInput(random);
@@ -169,7 +169,7 @@ describe.each(seedsUpTo(5))('the request parser with seed %i', (seed) => {
     }
   });
 
-  it('treats random and mutated bytes alike in any chunks, within the limits', () => {
+  it('parses random and mutated bytes the same however they are split, in bounded memory', () => {
     const random = new RandomStream(seed, 'mutations');
     for (let run = 0; run < 1000; run += 1) {
       let input = random.chance(0.3) ? noise(random, 60) : validInput(random).input;

@@ -29,7 +29,7 @@ const run = (script: string, ...keys: string[]) => one.call('eval', script, keys
 const COUNT = "local n for _, key in ipairs(KEYS) do n = redis.call('incr', key) end return n";
 const GET = "return tonumber(redis.call('get', KEYS[1]))";
 
-it('reads no key that the last script has committed', async () => {
+it('serves the keys that the previous script committed from the cache', async () => {
   const keys = [...'abcdef'].map((name) => `kept-${name}`);
   await run(COUNT, ...keys);
   const read = vi.spyOn(parts, 'read');
@@ -42,7 +42,7 @@ it.each([
   ['only reads one key', ['one'], GET, 2],
   ['only reads many keys', [...'abcdef'], "return tonumber(redis.call('mget', unpack(KEYS))[6])", 2],
   ['would fail', ['fail'], "assert(redis.call('get', KEYS[1]) == '2') return 2", 2],
-])('gives no result of a stale state to a script that %s', async (_, keys, script, result) => {
+])('returns a current result despite a stale cache for a script that %s', async (_, keys, script, result) => {
   await run(COUNT, ...keys);
   await other.call('incr', keys.at(-1));
   const lookUp = vi.spyOn(Residents.prototype, 'get');
@@ -50,7 +50,7 @@ it.each([
   expect(lookUp.mock.results.map(({ value }) => value.stored.value)).toEqual(keys.map(() => '1'));
 });
 
-it('sees a new key, a changed page and a changed TTL', async () => {
+it('shows a script the new key, changed page and changed TTL that another gateway wrote', async () => {
   await other.call('hset', 'paged', ...Array.from({ length: 1000 }, (_, n) => [`field-${n}`, n]).flat());
   await run("redis.call('del', 'gone') redis.call('set', 'timed', 1) redis.call('hset', 'paged', 'field-7', 1)");
   await other.pipeline([
@@ -66,7 +66,7 @@ it('sees a new key, a changed page and a changed TTL', async () => {
 it.each([
   ['writes', "return redis.call('incr', 'w:' .. ARGV[1]) - 1", 'w:'],
   ['only reads', "return tonumber(redis.call('get', 'r:' .. ARGV[1]) or 0)", 'r:'],
-])('does not read a key that was always absent, and yet shows it to a script that %s', async (_, script, prefix) => {
+])('corrects a wrong prediction that a key is absent, for a script that %s', async (_, script, prefix) => {
   const call = (name: string) => one.call('eval', script, 0, name);
   await other.call('mset', `${prefix}dan`, 7, `${prefix}eve`, 8);
   for (const name of ['ann', 'bob']) await call(name);
@@ -75,13 +75,13 @@ it.each([
   expect(expectAbsent.mock.calls.flat(2)).toEqual([`${prefix}cyd`, `${prefix}dan`]);
 });
 
-it('shows no value that its caller may no longer read', async () => {
+it('answers NOPERM instead of a cached value that the caller may no longer read', async () => {
   await run(COUNT, 'secret');
   vi.spyOn(parts, 'read').mockRejectedValue(new KvorumError('forbidden', 'no right'));
   expect(await run(GET, 'secret')).toBe('-NOPERM no right\r\n');
 });
 
-it('keeps callers apart, and stays within its share of the memory', () => {
+it('caches values per caller, and evicts the oldest beyond its memory limit', () => {
   const [residents, owner] = [new Residents(2 ** 20), {}];
   const keys = Array.from({ length: 100 }, (_, n) => `${n}`);
   const reads = new Map(keys.map((key) => [key, { value: 'x'.repeat(10_000), version: 1 }]));

@@ -138,7 +138,7 @@ describe.each([
   );
 });
 
-it('commits a link only with its head in a large transaction', async () => {
+it('reverts a paged list atomically with 1,000 other keys, despite a concurrent sweep', async () => {
   await Promise.all(Array.from({ length: 1000 }, (_, at) => client.put(`list/${at}`, '')));
   const { to, items } = await fill('list');
   await run('flushdb');
@@ -157,7 +157,7 @@ it('retains nothing under an excluded prefix or in another database', async () =
   expect(await count('attachment')).toBe(0);
 });
 
-it('ends the retentions under a prefix when it is excluded', async () => {
+it('frees the retained pages under a prefix when it is excluded from the history', async () => {
   const past = await fill('list');
   const pages = await count('attachment');
   await fill('cache/list');
@@ -206,7 +206,7 @@ it.each([moment, collect])('a purge frees the deleted pages of its keys only (%#
   expect([await count('attachment'), await revertKey(past)]).toEqual([pages, true]);
 });
 
-it('reads the stored form of release 0.6', async () => {
+it('reverts a list from retained pages in the format of release 0.6', async () => {
   const file = new URL('../../../fixtures/retained-pages-1.json', import.meta.url);
   const { link, retained } = JSON.parse(readFileSync(file, 'utf8'));
   const { items } = await fill('list');

@@ -34,26 +34,26 @@ async function follow(next: (cursor: string) => ReturnType<typeof page>, from = 
   return cursor === '0' ? names : [...names, ...(await follow(next, cursor))];
 }
 
-it('lists and writes once for 128 pages', async () => {
+it('SCAN lists keys and stores its cursor once per 128 pages', async () => {
   vi.spyOn(performance, 'now').mockReturnValue(performance.now());
   const [reads, writes] = [vi.spyOn(gateways[0].client, 'keys'), vi.spyOn(gateways[0].own, 'put')];
   expect(await follow((cursor) => page(one, cursor, 'count', 1))).toEqual(NAMES);
   expect([reads.mock.calls.length, writes.mock.calls.length]).toEqual([2, 2]);
 });
 
-it('renews the record once at another node', async () => {
+it('SCAN writes its cursor record only once when it continues at another node', async () => {
   const [from] = await page(one, 0);
   const writes = vi.spyOn(gateways[1].own, 'put');
   expect(await follow((cursor) => page(other, cursor, 'count', 10), from)).toEqual(NAMES.slice(10));
   expect(writes).toHaveBeenCalledOnce();
 });
 
-it('goes on in larger pages without a COUNT', async () => {
+it('SCAN without COUNT returns 10 keys first, and a larger page next', async () => {
   const [from, first] = await page(one, 0);
   expect([first, await page(other, from)]).toEqual([NAMES.slice(0, 10), ['0', NAMES.slice(10)]]);
 });
 
-it('returns each lasting key once while keys, nodes and COUNT change', async () => {
+it('SCAN returns each unchanged key once while other keys, the node and COUNT change', async () => {
   const random = new RandomStream(1, 'scan');
   const lasting = new Set(NAMES);
   const names = await follow(async (cursor) => {

@@ -41,7 +41,7 @@ const FAULTS: Record<string, (world: World, node: number, others: number[]) => u
   'begins to stop': (world, node) => world.node(node)!.announceStop(),
 };
 
-it.each(sampleOf(Object.keys(FAULTS), 3))('switches once when the named node %s, and never back', async (fault) => {
+it.each(sampleOf(Object.keys(FAULTS), 3))('fails over once when the primary %s, and never back', async (fault) => {
   const { cluster, world, pass, namedBy, listen, first, others } = await start();
   const { messages } = await listen(others[1], 'subscribe', '+switch-master');
   FAULTS[fault](world, first, others);
@@ -63,7 +63,7 @@ it.each(sampleOf(Object.keys(FAULTS), 3))('switches once when the named node %s,
 it.each([
   ['loses packets', 'dismisses its clients once', 1],
   ['loses one link', 'keeps its clients', 0],
-])('a named node that %s %s', async (fault, _, count) => {
+])('a primary that %s %s', async (fault, _, count) => {
   const { cluster, world, pass, first, others } = await start();
   FAULTS[fault](world, first, others);
   await pass(30);
@@ -73,7 +73,7 @@ it.each([
 it.each([
   ['its own load', 'keeps its role and its clients', true],
   ['its machine', 'loses its role and dismisses its clients', false],
-])('a named node that stalls because of %s %s', async (_cause, _result, isSaturated) => {
+])('a primary that stalls because of %s %s', async (_cause, _result, isSaturated) => {
   const { cluster, world, pass, namedBy, first, others } = await start();
   if (isSaturated) cluster.saturated.add(first);
   for (let stall = 0; stall < 10; stall += 1) {
@@ -88,7 +88,7 @@ it.each([
   expect(cluster.dismissals).toEqual(isSaturated ? [] : [first]);
 });
 
-it('keeps the named node through a pause of a second, and through the death of another', async () => {
+it('does not fail over when the primary pauses for a second, or when another node dies', async () => {
   const { world, pass, listen, first, others } = await start();
   const { messages } = await listen(others[0], 'subscribe', '+switch-master', '+sdown');
   world.pause(first);
@@ -100,7 +100,7 @@ it('keeps the named node through a pause of a second, and through the death of a
   expect(messages).toEqual([]);
 });
 
-it.each([7000, undefined])('lists the new port (%s) of a restarted node, and keeps its successor', async (port) => {
+it.each([7000, undefined])('lists the new port (%s) of a restarted primary, and does not fail back', async (port) => {
   const { cluster, world, pass, ask, namedBy, first, others } = await start();
   world.kill(first);
   expect((await ask(others[1], 'master', 'kvorum')).join()).toMatch(new RegExp(`s_down|db${others[0]}`));
@@ -112,7 +112,7 @@ it.each([7000, undefined])('lists the new port (%s) of a restarted node, and kee
   expect(listed.map((entry) => entry[5]).sort()).toEqual(port ? ['6379', '7000'] : ['6379']);
 });
 
-it('names nobody without a quorum, and tells its subscribers', async () => {
+it('reports no primary without a quorum, and publishes +sdown and then -sdown', async () => {
   const { world, pass, ask, namedBy, listen, first, others } = await start();
   const { messages } = await listen(others[0], 'psubscribe', '[-+]sdown', '+switch-master');
   for (const other of [first, others[1]]) world.network.cut(others[0], other);
@@ -125,7 +125,7 @@ it('names nobody without a quorum, and tells its subscribers', async () => {
   expect(messages).toEqual(['+', '-'].map((sign) => `${sign}sdown master kvorum db${first} 6379`));
 });
 
-it('names the only member with a port, also at a spare, and only for its own name', async () => {
+it('members and spares report the only member with a Redis port as primary, for the name kvorum only', async () => {
   const { world, ask, namedBy } = await start({ spares: 1, ports: [2, 3] });
   expect(await namedBy(2, 3)).toBe('db2:6379');
   expect(world.node(3)!.reachesCluster).toBe(true);
@@ -133,7 +133,7 @@ it('names the only member with a port, also at a spare, and only for its own nam
   await expect(ask(2, 'sentinels', 'other')).rejects.toThrow("use 'kvorum'");
 });
 
-it('names one live node of seven while a group lacks its quorum', async () => {
+it('live nodes agree on a live primary while one group of a seven-node cluster has no quorum', async () => {
   const { cluster, world, pass, namedBy } = await start({ nodes: 7, partitions: 7 });
   const dead = world
     .node(0)!
@@ -177,7 +177,7 @@ it('gives every message and no event to a subscriber that also has an ordinary c
   expect(sentinel.messages).toEqual(['+sdown kvorum is down', `+sdown master kvorum db${first} 6379`]);
 });
 
-it("tells a spare's port when the members stop answering, and when they answer again", async () => {
+it("notifies a spare's Redis gateway when the members stop answering, and when they answer again", async () => {
   const { world, pass } = await start({ spares: 1, ports: [0] });
   const spare = world.node(3)!;
   let reachesCluster: boolean | undefined;

@@ -8,7 +8,7 @@ const cluster = await startTestCluster({ nodes: 1, partitions: 1 });
 const { client } = cluster;
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-it('delivers the replies to a client that reads late and keeps sending', async () => {
+it('a shutdown delivers the pending replies to a client that reads late and keeps sending', async () => {
   await using gateway = await serveRedis(cluster);
   using redis = await gateway.open();
   await client.put('large', 'x'.repeat(1_000_000));
@@ -28,7 +28,7 @@ it('delivers the replies to a client that reads late and keeps sending', async (
   expect((await client.get('count'))?.text).toBe('1');
 });
 
-it('leaves the script that it interrupts unanswered, and starts nothing behind it', async () => {
+it('a shutdown interrupts a script without a reply, and does not run the commands after it', async () => {
   await using gateway = await serveRedis(cluster);
   using redis = await gateway.open();
   await redis.call('eval', 'return 1', 0);

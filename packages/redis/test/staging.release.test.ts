@@ -83,7 +83,7 @@ it('writes each chunk once and commits without parts, although a conflict change
   expect(await expiringChunks()).toEqual(Array(CHUNKS).fill(false));
 });
 
-it('runs a series of scripts with the longest value in one thread, which another large request ends', async () => {
+it('reuses one thread for scripts with 8 MiB values, and closes it for another kind of large request', async () => {
   const run = vi.spyOn(Runners.prototype, 'run');
   const close = vi.spyOn(Runners.prototype, 'close');
   for (let job = 0; job < 8; job += 1) {
@@ -110,7 +110,7 @@ it('stages again if the sweeper has freed the chunks before the commit', async (
   expect(brief(await rival.call('get', 'k'))).toBe(briefBulk(LONG));
 });
 
-it('stages again if a rival has changed what the chunks must hold', async () => {
+it('stages the chunks of an APPEND again if a concurrent write has changed the value', async () => {
   await redis.call('set', 'k', LONG);
   afterStaging(() => rival.call('append', 'k', 'rival'));
   await redis.call('append', 'k', LONG);
@@ -145,7 +145,7 @@ it('trims more chunks than one transaction may read, and refuses to return them 
   expect(await storedChunks(client)).toHaveLength(CHUNKS);
 });
 
-it('refuses what stays limited, and writes nothing', async () => {
+it('refuses long members, field names, messages and scripts, and oversized values, and writes nothing', async () => {
   const repeated = (call: string) => ['eval', `for i = 1, 1000 do redis.call(${call}) end`, 0];
   for (const words of [
     ['sadd', 'k', LONG],

@@ -72,7 +72,7 @@ it('delivers new and pending entries when one entry of each stream would exceed 
   expect(await redis.call(...read('0'))).not.toContain('*0\r\n');
 });
 
-it('leads the cursor of XAUTOCLAIM through every entry of an oversized backlog', async () => {
+it('XAUTOCLAIM claims every entry of an oversized backlog when its cursor is followed', async () => {
   await redis.call('xgroup', 'create', 'log', 'claimers', 0);
   await drain(() => ['xreadgroup', 'group', 'claimers', 'first', 'count', 2, 'streams', 'log', '>']);
   const claimed: string[] = [];

@@ -118,7 +118,7 @@ it('deletes the messages that were stored around the finalize', async () => {
   expect(await client.get('stored event')).toBeUndefined();
 });
 
-it('ignores a record whose id is too short', async () => {
+it('ignores an owner record whose id is too short', async () => {
   await fill('list');
   const record = mapKeyToBytes(`${hiddenKinds.owner}{`);
   await client.put(record, 'absent');
@@ -127,7 +127,7 @@ it('ignores a record whose id is too short', async () => {
   await client.delete(record);
 });
 
-it('gives ownerless pages their record if they are linked, and frees the others, at the second search', async () => {
+it('the second search for ownerless pages gives linked pages an owner record, and lets the rest be freed', async () => {
   await fill('linked', 600);
   const kept = await stored();
   await fill('unlinked', 600);
@@ -144,7 +144,7 @@ it('gives ownerless pages their record if they are linked, and frees the others,
   expect([await sweep(), await stored()]).toEqual([1, kept]);
 });
 
-it('frees the pages of a record that names no key of a user', async () => {
+it('frees the pages whose owner record names an empty, oversized or hidden key', async () => {
   const id = '{0123456789abcdef}';
   const head = keyOfId('attachment', id);
   for (const owner of ['', 'k'.repeat(100_000), head]) {

@@ -115,7 +115,7 @@ it('aborts a MULTI whose script cannot be looked up', async () => {
   expect(await one.call('exists', 'half')).toBe(':0\r\n');
 });
 
-it("displaces a greedy token's own scripts, and not the older ones of others", async () => {
+it('evicts the scripts of the token that fills the cache, not the older ones of other tokens', async () => {
   using greedy = await gateways[0].openAs('greedy');
   const sources = Array.from({ length: 20 }, (_, at) => `return ${at} --${'x'.repeat(1_000_000)}`);
   await one.call('script', 'load', 'return 8');

@@ -78,7 +78,7 @@ describe('stored values', () => {
     fc.assert(property, fixed);
   });
 
-  it('are the bytes of a string that lacks the marker', () => {
+  it('are the string itself for a string that does not begin with the marker', () => {
     for (const text of ['', '42', '\xff\0', MARKER.slice(0, -1), `a${MARKER}`]) expect(encodeValue(text)).toBe(text);
   });
 

@@ -56,7 +56,7 @@ const commands: [line: string, earlier: string[]][] = [
 ];
 
 test.each(sampleOf(commands, 5))(
-  '%s either changes nothing and exits with 1, or exits with 4 and says how to complete it',
+  'after a failure at any step, %s exits with 1 and no change, or with 4 and the steps to complete it',
   async (line, earlier) => {
     const template = temporaryDirectory();
     for (const each of earlier) await run(each, template);

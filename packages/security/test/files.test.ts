@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { watchSyncs } from '@kvorum/test-support/synced-directories';
 import { write } from '../src/files.ts';
 
-it.runIf(process.platform === 'linux')('syncs each new folder and file in its parent', () => {
+it.runIf(process.platform === 'linux')('makes each new folder and file durable by syncing its parent', () => {
   const base = mkdtempSync(path.join(tmpdir(), 'kvorum-files-'));
   onTestFinished(() => rmSync(base, { recursive: true }));
   const isDurable = watchSyncs();

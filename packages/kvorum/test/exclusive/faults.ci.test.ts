@@ -24,7 +24,7 @@ const ROUNDS = runsOf(3);
 
 const progressOf = (workloads: readonly Workload[]) => Promise.all(workloads.map((each) => each.progress()));
 
-it.runIf(isLinux)('keeps every guarantee through every fault', { timeout: 600_000 * ROUNDS }, async () => {
+it.runIf(isLinux)('stays correct under kills, a pause and a cut link', { timeout: 600_000 * ROUNDS }, async () => {
   const bench = testBench();
   const servers = await planRedisCluster(bench, PLACES.length, { partitions: PARTITIONS, flags: behindLinks });
   const { cluster, start } = servers;

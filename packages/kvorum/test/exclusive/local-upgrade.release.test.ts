@@ -42,7 +42,7 @@ describe.concurrent('kvorum local', () => {
     expect(await local('count')).toBe(`${keys}\n`);
   });
 
-  it('keeps serving a cluster with keys of its own', async ({ cwd, local }) => {
+  it('serves the existing cluster instead of migrating old folders if it has keys', async ({ cwd, local }) => {
     await local('put own 1');
     unpackOldFolders(cwd);
     expect(await local('keys')).toBe('own\n');

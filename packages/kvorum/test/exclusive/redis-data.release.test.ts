@@ -26,7 +26,7 @@ async function load(command: string, file: string): Promise<Opened> {
   return opened;
 }
 
-it('the directories open with every form, and with the setting of keyspace events', async () => {
+it('the directories open with every kind of Redis value, and with the setting of keyspace events', async () => {
   const opened = await start(unpacked());
   await expectData(opened);
   expect(await opened.redis.config('GET', 'notify-keyspace-events')).toEqual(['notify-keyspace-events', 'xKE']);
@@ -35,11 +35,11 @@ it('the directories open with every form, and with the setting of keyspace event
 it.each([
   ['restore', 'backup'],
   ['import', 'export.jsonl'],
-])('"%s %s" yields every form', async (command, file) => {
+])('"%s %s" loads every kind of Redis value', async (command, file) => {
   await expectData(await load(command, unpacked().directory(file)));
 });
 
-it('a salvage of two directories keeps every form', async () => {
+it('a salvage of two directories keeps every kind of Redis value', async () => {
   const bench = unpacked();
   const [first, second, file] = ['n1', 'n2', 'salvaged'].map((name) => bench.directory(name));
   await outputOf(Release.current.kvorum('server', 'salvage', first, second, '--output', file));

@@ -234,7 +234,7 @@ it.concurrent('finishes the transactions that the fixture has left open', async 
   expect(await served(at('.'), { prepare })).toEqual(expected);
 });
 
-it.concurrent('finishes the open parts of the fixture, and joins its finished ones', async ({ at }) => {
+it.concurrent("resolves a fixture's open transaction parts, and a watch groups its committed ones", async ({ at }) => {
   const expected = unpack('format-8-parts', at('.'));
   const prepare = async (client: Client): Promise<void> => {
     await client.count();

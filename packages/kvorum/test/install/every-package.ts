@@ -8,7 +8,7 @@ import type { ServerProcess } from '@kvorum/test-support/servers/server-process'
 import { compile, install, packages, read, root, run, tarball } from './project.ts';
 
 export function testTarballs(): void {
-  test.each(packages)('$name has what its manifest names, and nothing stale', async (manifest) => {
+  test.each(packages)('$name has the files that its manifest names, and no stale build output', async (manifest) => {
     const files = (await run(root, 'tar', ['-tzf', tarball(manifest.name)])).match(/(?<=^package\/).+/gm) ?? [];
     const named = targetsOf([manifest.exports, manifest.bin, manifest.types]).map((file) => file.replace('./', ''));
     expect(['package.json', 'README.md', 'LICENSE', ...named].filter((file) => !files.includes(file))).toEqual([]);
@@ -67,7 +67,7 @@ export function testAllTogether(bench: Bench): void {
   test.each([
     ['nodenext', 'nodenext', ['src', 'public-types.mts']],
     ['esnext', 'bundler', ['src/*.mts']],
-  ])('they compile for the module %s with the resolution %s', (module, resolution, include) =>
+  ])('the entry points and examples compile for the module %s with the resolution %s', (module, resolution, include) =>
     compileFor(module, resolution, include, { noEmit: true, skipLibCheck: true }),
   );
 

@@ -63,7 +63,7 @@ describe('the client package', () => {
   testTypedClient(project, '@kvorum/client', server);
   testClientInTools(project, '@kvorum/client', server);
 
-  test('installs only what a program needs that reads and writes keys', async () => {
+  test('installs only @kvorum/common, consistent-hash and ws with it', async () => {
     const tree = await run(project, 'npm', ['ls', '--all', '--parseable', '--omit=peer']);
     const names = new Set(tree.match(/(?<=node_modules\/)(?!.*node_modules\/).+/g));
     expect([...names].sort()).toEqual(['@kvorum/client', '@kvorum/common', 'consistent-hash', 'ws']);

@@ -94,7 +94,7 @@ export function testBundledFiles(project: string, running: Running): void {
     expect(await server.end('SIGTERM')).toMatchObject({ code: 0 });
   });
 
-  test('cluster finalizes', async () => {
+  test('cluster finalize reports that the cluster is already finalized', async () => {
     expect(await kvorum(`cluster finalize -s ${running.address}`)).toContain('already');
   });
 

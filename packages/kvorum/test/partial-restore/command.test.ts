@@ -121,7 +121,7 @@ test('a link without pages replaces no value, and is created only if it was void
   expect(await contents()).toEqual({ 'a/1': 'live', 'a/2': 'saved' });
 });
 
-test('bad files and flags get their cause and a true status, and change nothing', async () => {
+test('bad files and flags fail with their cause and exit status, and change nothing', async () => {
   const { restore, contents } = await startRig();
   const file = await backupOf({ 'a/1': 'saved' });
   const cases = [

@@ -46,7 +46,7 @@ test('a run that dies after any transaction leaves the old or the new list, and 
   expect(survived).toBeGreaterThan(3);
 }, 120_000);
 
-test('a full quota stops the restore with a true status, and --delete makes room in the same run', async () => {
+test('a full quota stops the restore with status 1, or 4 after some writes, and --delete makes room', async () => {
   const { client, restore, backUp } = await startRig(1);
   const fill = (prefix: string) => Promise.all(items(20, 2).map((name) => client.put(prefix + name, '1')));
   await fill('a/saved');

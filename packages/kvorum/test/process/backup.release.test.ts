@@ -12,7 +12,7 @@ import { keyInGroup } from '@kvorum/test-support/servers/test-client';
 const kvorum = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
 const KEYS = 3000;
 
-it('has all that was acknowledged before, and the cluster as it was at one moment', async () => {
+it('a backup under write load restores every earlier write, as a consistent snapshot', async () => {
   const bench = testBench();
   const from = await Cluster.form(bench, 3, { partitions: 4 });
   const to = await Cluster.form(bench, 1, { partitions: 3 });
@@ -50,7 +50,7 @@ it('has all that was acknowledged before, and the cluster as it was at one momen
   await expect(run(to, 'restore', file)).rejects.toThrow(/has 300\d keys already/);
 });
 
-it('shows the kind of a file without a server', async () => {
+it('verify tells a snapshot from a per-partition backup, without a server', async () => {
   const verify = (name: string, ...flags: string[]) =>
     Release.current.kvorum('client', 'verify', fixturePath(name), ...flags);
   expect(await outputOf(verify('backup-3.kvorum'))).toMatch(/^OK 3 keys in a snapshot of cluster \w+, taken \S+\n$/);

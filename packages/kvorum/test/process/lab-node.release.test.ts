@@ -44,7 +44,7 @@ function clientOf(bench: Bench, ports: readonly number[]): TestClient {
   );
 }
 
-it('what nodes send each other waits, what they send themselves does not: an atomic register of two takes four delays to write, two to read', async () => {
+it('an ABD register on two nodes takes at least four link delays to write, and two to read', async () => {
   const bench = testBench();
   const ports = [await freePort(), await freePort()];
   const servers = [1, 2].map((id) => startNode(bench, id, ports, `protocol = "abd"\ndelay = ${DELAY_MS}`));
@@ -62,7 +62,7 @@ it('what nodes send each other waits, what they send themselves does not: an ato
   expect(await delays(() => client.get('key'))).toBeGreaterThan(1.9);
 });
 
-it('nodes are reached at another port than they listen on, as behind one that a container maps', async () => {
+it('nodes form a cluster through mapped ports, and advertise those ports', async () => {
   const bench = testBench();
   const ports = [await freePort(), await freePort()];
   const mapped = await Promise.all(ports.map((port) => mapPort(bench, port)));
@@ -87,7 +87,7 @@ async function mapPort(bench: Bench, port: number): Promise<number> {
   return reachedAt;
 }
 
-it('a node whose file has another protocol than its cluster says so and stops', async () => {
+it('a node exits with an error if its file names a different protocol than its cluster uses', async () => {
   const bench = testBench();
   const ports = [await freePort(), await freePort()];
   startNode(bench, 1, ports, 'protocol = "abd"');

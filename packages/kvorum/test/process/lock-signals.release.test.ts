@@ -121,7 +121,7 @@ describe.runIf(isPosix).each(hasScript ? [false, true] : [false])('on a terminal
 });
 
 describe.runIf(isPosix)('without a terminal', () => {
-  test('--kill-after bounds the drain', async () => {
+  test('--kill-after kills a descendant that outlives SIGTERM', async () => {
     const run = start(`${kvorum} lock ${lock} --kill-after 50ms -- ${WRAPPED}`);
     const app = await run.find('app');
     run.child.kill('SIGTERM');
@@ -172,7 +172,7 @@ test.runIf(hasScript)('every Ctrl-C at the prompt reaches the program', async ()
   expect(await run.ended).toEqual([0, null]);
 });
 
-test.runIf(has('busybox', 'true'))('the watchdog reaches SIGKILL under BusyBox', async () => {
+test.runIf(has('busybox', 'true'))('the watchdog kills the process tree with SIGKILL under BusyBox', async () => {
   const run = start(`${RECORD} child grandchild`);
   const [child, grandchild] = [await run.find('child'), await run.find('grandchild')];
   const watchdog = spawn('busybox', ['sh', '-c', WATCHDOG_SCRIPT, 'watchdog', '0', '0.05']);

@@ -19,7 +19,7 @@ function run(cluster: Cluster, words: readonly string[], input?: Uint8Array): Pr
   return running.then(({ stdout }) => stdout);
 }
 
-it('shows in status, is invisible to scans, and completes without undoing later writes', async () => {
+it('an interrupted restore shows in status, and resumes after a crash without undoing later writes', async () => {
   const bench = testBench();
   const from = await Cluster.form(bench, 1, { partitions: 2 });
   const to = await Cluster.form(bench, 3, { partitions: 3 });

@@ -88,7 +88,7 @@ it('an encrypted backup in several parts is opened by age, and restored from the
   expect(await run('get', 'k599')).toBe(`${entries[599].value}\n`);
 }, 120_000);
 
-it('the agent prunes, outlasts an outage, and ends for a replacement cluster or SIGTERM', async () => {
+it('the agent prunes, survives an outage, and exits if the cluster is replaced or on SIGTERM', async () => {
   const place = `s3://${seaweed.bucket}/agent`;
   const words = ['backup', place, '--every', '1s', '--keep', '1s', '--timeout', '1s', '--json'];
   let agent = start(words);

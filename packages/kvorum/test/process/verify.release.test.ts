@@ -11,7 +11,7 @@ import { SMALL } from '@kvorum/test-support/servers/stopped-cluster';
 const KEYS = 20;
 const kvorum = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
 
-it('names the key that one member lacks', async () => {
+it('verify exits with status 3 and names the key that one replica lacks', async () => {
   const cluster = await Cluster.form(testBench(), 3, SMALL);
   const client = cluster.client();
   await Promise.all(Array.from({ length: KEYS }, (_, n) => client.put(`key-${n}`, `${n}`)));

@@ -21,7 +21,7 @@ const client = (node: ClusterNode, ...args: string[]) =>
 const recordOn = async (node: ClusterNode) =>
   JSON.parse(await outputOf(node.kvorum('cluster', 'status', '--json'))).backup;
 
-it("dates a backup by the server's clock, keeps it through FLUSHALL and a crash, and stays empty", async () => {
+it("the backup record uses the server's clock, survives FLUSHALL and a crash, and counts as no key", async () => {
   const bench = testBench();
   const { cluster, ports } = await formRedisCluster(bench, 1, SMALL);
   const node = cluster.node(0);

@@ -42,7 +42,7 @@ async function startFilled() {
 }
 
 it.each(['0.4', '0.5'] as const)(
-  'a client of %s backs up and exports every form, and its files restore whole',
+  'a client of %s backs up and exports all Redis values of format 3, and its files restore whole',
   async (name) => {
     const release = await Release.of(name);
     const source = await startFilled();
@@ -99,7 +99,7 @@ it('an import leaves a key as it is if the file lacks one of its chunks', async 
   }
 });
 
-it('a revert brings back every form after its pages were retained', async () => {
+it('a revert after FLUSHDB restores all Redis values of format 3 from their retained pages', async () => {
   const { client, redis } = await startFilled();
   const to = new Date();
   await vi.waitUntil(() => Date.now() > to.getTime());
@@ -114,7 +114,7 @@ it('a revert brings back every form after its pages were retained', async () => 
   await editFormat3(redis, '');
 });
 
-it('a cluster of version 5 gets no key from a file with a new form, but takes the rest by prefix', async () => {
+it('a cluster of version 5 refuses files with Redis values of format 3, but restores other prefixes', async () => {
   const source = await startFilled();
   const backup = await source.backUp();
   const { run, client } = await startNode(await Release.of('0.5'));

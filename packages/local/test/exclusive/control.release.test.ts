@@ -95,7 +95,7 @@ describe.runIf(isPosix)('the dashboard of kvorum local', () => {
     expect((await post('nodes/n1/resume')).status).toBe(409);
   });
 
-  test('only its own port has the controls', async () => {
+  test("serves the controls on its own port, and not on a node's", async () => {
     const scriptAt = async (origin: string) => {
       const name = /main-\w+\.js/.exec((await send('GET', '/ui/', {}, origin)).body)?.[0];
       const { status, body } = await send('GET', `/ui/${name}`, {}, origin);
@@ -109,7 +109,7 @@ describe.runIf(isPosix)('the dashboard of kvorum local', () => {
     expect((await send('POST', '/control/nodes/n1/kill', withToken(), node)).status).toBe(404);
   });
 
-  test('a killed node stays down, while one that dies otherwise is restarted', async () => {
+  test('a node killed from the dashboard stays down, while one that crashes is restarted', async () => {
     await act('nodes/n1/kill');
     const pid = pidOf('n2');
     process.kill(pid, 'SIGKILL');

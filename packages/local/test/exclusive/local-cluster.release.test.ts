@@ -69,7 +69,7 @@ test.runIf(isPosix)('folder n1 holds node n1 and so on, and only the owner can r
   for (const server of cluster.servers) expect(mode(server.logFile)).toBe('600');
 });
 
-test.runIf(isPosix)('a server that dies is named and started again, and given up when it dies too often', async () => {
+test.runIf(isPosix)('a server that dies is reported and restarted, at most five times in a minute', async () => {
   const cluster = await start(newDirectory());
   await cluster.ready();
   const news = follow(cluster);
@@ -90,7 +90,7 @@ test.runIf(isPosix)('a server that dies is named and started again, and given up
   expect(server.running).toBe(false);
 });
 
-test('a server whose folder was taken away is not started again, and that is said', async () => {
+test('a server whose data directory was deleted is reported as impossible to restart', async () => {
   const cluster = await start(newDirectory());
   await cluster.ready();
   const news = follow(cluster);
@@ -101,7 +101,7 @@ test('a server whose folder was taken away is not started again, and that is sai
   expect(news[1]).toMatch(/^n3 at \S+ cannot be restarted: ENOENT/);
 });
 
-test.runIf(isLinux)('who holds the data is named: another kvorum local', async () => {
+test.runIf(isLinux)('the start fails and names the other kvorum local that uses the data directory', async () => {
   const directory = newDirectory();
   const other = spawn(process.execPath, [kvorum, 'local', '-p', '0'], {
     cwd: directory,
@@ -129,7 +129,7 @@ test.runIf(isLinux)('who holds the data is named: another kvorum local', async (
   );
 });
 
-test.runIf(isLinux)('who holds the data is named: any other server', async () => {
+test.runIf(isLinux)('the start fails and names the standalone server that uses the data directory', async () => {
   const directory = newDirectory();
   const dataDir = path.join(directory, 'n1');
   const server = fileURLToPath(new URL('../../../server/bin/server.js', import.meta.url));
@@ -158,14 +158,14 @@ test.runIf(isLinux)('who holds the data is named: any other server', async () =>
   expect(message).not.toContain('kvorum local');
 });
 
-test.runIf(isPosix)('directories that were open to everybody are closed', async () => {
+test.runIf(isPosix)('an existing world-readable data directory is restricted to its owner', async () => {
   const directory = newDirectory();
   mkdirSync(path.join(directory, 'n1'), { mode: 0o755 });
   await start(directory);
   expect(mode(path.join(directory, 'n1'))).toBe('700');
 });
 
-test('the variables of other servers and clients have no effect', () => {
+test('the environment variables for security and the configuration file are ignored', () => {
   const missing = {
     KVORUM_CA_FILE: 'none',
     KVORUM_TOKEN_FILE: 'none',
@@ -201,7 +201,7 @@ test('--redis-port prints a URL that serves the keys of the cluster', async () =
   expect(stdout).toBe('Stockholm\n');
 });
 
-test('a server that cannot start is named, with what it said', async () => {
+test('a server that cannot start is reported with its exit status and last output', async () => {
   const directory = newDirectory();
   mkdirSync(path.join(directory, 'n3'));
   // Where its lock belongs stands something else.
@@ -210,7 +210,7 @@ test('a server that cannot start is named, with what it said', async () => {
   await expect(cluster.ready()).rejects.toThrow(/^n3 at 127\.0\.0\.1:\d+ exited with status 1; last output: .+/);
 });
 
-test.runIf(isPosix)('as on Windows, where a signal kills, the servers shut down cleanly without one', () => {
+test.runIf(isPosix)('on simulated Windows, the servers shut down cleanly without a signal', () => {
   const directory = newDirectory();
   // Signals end a process at once there.
   const kills = `import { ChildProcess } from 'node:child_process';

@@ -36,7 +36,7 @@ async function commitsAt(place: number): Promise<number> {
   return counts.reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
-it('limits exactly, and with few commits, through three gateways', { timeout: 120_000 * ROUNDS }, async () => {
+it('a rate limiter on three gateways is exact and shares commits', { timeout: 120_000 * ROUNDS }, async () => {
   const bench = testBench();
   const calls = CALLS_PER_ROUND * ROUNDS;
   const points = calls / 2;

@@ -222,7 +222,7 @@ describe.runIf(canCompare)('the gateway replies as redis-server does', () => {
     expect((await real.call('eval', script, 0)).slice(0, start.length)).not.toBe(start);
   });
 
-  it('and stops a script whose result has no end, without its writes', async () => {
+  it('and stops a script that returns a cyclic table, discarding its writes', async () => {
     using client = await gateway.open();
     const script = "redis.call('set', 'cyclic', 1) local t = {} t[1] = t return t";
     expect(await client.call('eval', script, 0)).toMatch(/^-ERR .*nested too deeply/);
@@ -286,7 +286,7 @@ describe.runIf(canCompare)('the gateway replies as redis-server does', () => {
       expect(await mismatches(protocol, rounds)).toEqual([]);
     });
 
-    it('to timeouts, of commands that need not wait', async () => {
+    it('to the timeout arguments of blocking commands that need not wait', async () => {
       const timeouts = split("0 -0 1 1.5 0x10 1e3 1e15 9223372036854775 1e16 1e309 1e-400 inf -inf -0.0001 1x ''");
       const commands = timeouts.flatMap((timeout) => [
         ...['rpush l a', 'xadd x 1-* a 1', 'zadd z 1 a'].map(split),

@@ -49,7 +49,7 @@ describe.runIf(isEnabled('redis-server', '--version'))('HyperLogLogs in the gate
     return actual;
   }
 
-  it.for(seedsUpTo(8))('count alike while they grow, merge and change sides, seed %i', async (seed) => {
+  it.for(seedsUpTo(8))('give equal counts as they grow, merge and are swapped, seed %i', async (seed) => {
     const random = new RandomStream(seed, 'counters');
     const anyKey = (): string => random.pick(['a', 'b', 'c']);
     const movedForms = new Set<string>();
@@ -82,7 +82,7 @@ describe.runIf(isEnabled('redis-server', '--version'))('HyperLogLogs in the gate
     expect(await kvorum.call('persist', 'a')).toBe(':1\r\n');
   });
 
-  it('estimate alike from registers of any height', async () => {
+  it('give equal estimates for low and high register values', async () => {
     const random = new RandomStream(1, 'heights');
     for (let lowest = 0; lowest < 49; lowest += 1) {
       const registers = emptyRegisters().map(() => Math.min(RANK_MAX, lowest + Math.clz32(random.nextUint32())));

@@ -49,7 +49,7 @@ function intercept(handle: (line: string, call: () => Promise<unknown>) => Promi
 }
 
 describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 200_000 }, () => {
-  it('copies every new form, finds it unchanged in a second run, and notices later edits', async () => {
+  it('copies all values of format 3, finds them unchanged in a second run, and notices later edits', async () => {
     const { from, to, run } = await setUp();
     await writeFormat3(from, '');
     await expectFormat3(from, '');

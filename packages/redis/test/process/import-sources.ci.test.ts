@@ -49,7 +49,7 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 60_000 }, 
     expect(await run(as('wrong'))).toMatchObject(ended(5, 'WRONGPASS'));
   });
 
-  it('takes a lone word for the user when it is also the password', async () => {
+  it("treats WORD@ in the URL as a user name, even if it is also the default user's password", async () => {
     const { send, run, as } = await setUp();
     await send('set a 1, acl setuser word on nopass ~* +@read +select +info, acl setuser default >word resetkeys');
     expect(await run(as('word'))).toMatchObject({ status: 0, err: '' });
@@ -88,7 +88,7 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 60_000 }, 
       expect(await run(`rediss://${host}:${port}?${options}`), options).toMatchObject(expected);
   });
 
-  it('warns once of the missing data commands before it writes, but not of its own', async () => {
+  it('warns once, before it writes, of unsupported data commands that the source has served', async () => {
     const { send, run, url, client, importInto } = await setUp();
     await send('xadd x 1 a b, function flush, lcs absent other, slowlog get, config set hz 100');
     const warning = 'Kvorum lacks: FUNCTION FLUSH, LCS;';
@@ -128,7 +128,7 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 60_000 }, 
     expect(await run()).toMatchObject(ended(2, 'still loading'));
   });
 
-  it('names the primary of a Sentinel', async () => {
+  it('fails for a Sentinel, and names its primary', async () => {
     const primary = await setUp();
     const port = await freePort();
     const file = path.join(newDirectory(), 'sentinel.conf');

@@ -36,7 +36,7 @@ for (const [index, { name, program, isEnabled }] of clients.entries()) {
   });
 }
 
-it('all go on while the leader of their keys is killed', { timeout: 5 * WAIT_MS_MAX }, async () => {
+it('all libraries keep working when the leader of their keys is killed', { timeout: 5 * WAIT_MS_MAX }, async () => {
   const { cluster, ports } = servers;
   const bench = testBench();
   const group = groupOfKey(await cluster.node(0).layout(), Buffer.from(TAG));

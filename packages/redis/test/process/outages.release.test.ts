@@ -19,7 +19,7 @@ const LIBRARIES: Record<string, (role: string) => string[]> = {
 };
 
 it.runIf(isEnabled(PYTHON, '-c', 'import celery, redis') && isEnabled('sidekiq', '--version'))(
-  'queues live through a minute without a quorum, and through restarts of all nodes',
+  'job queues recover from a minute without a quorum, and from restarts of all nodes',
   async () => {
     const bench = testBench();
     const { cluster, ports, start } = await formRedisCluster(bench, 3, { partitions: 4 });

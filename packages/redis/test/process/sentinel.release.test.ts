@@ -58,7 +58,7 @@ async function formBehindLinks(flags: string[]) {
   return { ...servers, links };
 }
 
-it.runIf(hasLibraries)('libraries with TLS and tokens leave a node that is paused, killed or stopped', async () => {
+it.runIf(hasLibraries)('libraries with TLS and tokens fail over from a paused, killed or stopped node', async () => {
   const servers = await formRedisCluster(testBench(), 3, {
     partitions: 2,
     mode: 'secured',
@@ -138,7 +138,7 @@ it("a token with prefixes may subscribe to Sentinel's channels, but gets no clie
   expect((await cluster.server(0).status()).warnings.join()).toContain('does not cover db.example');
 });
 
-it('a drained node hands its Sentinel clients on, and leaves the list', async () => {
+it('a drained node names another primary, and is no longer listed as a Sentinel', async () => {
   const servers = await formRedisCluster(testBench(), 4, { partitions: 2 });
   const place = await primaryOf(servers);
   const other = (place + 1) % 4;

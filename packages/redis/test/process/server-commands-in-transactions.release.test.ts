@@ -58,7 +58,7 @@ async function play(server: { open(): Promise<RespClient> }, protocol: number): 
   return texts;
 }
 
-it.runIf(hasRedisServer()).each([2, 3])('gives the replies of Redis in RESP%i', async (protocol) => {
+it.runIf(hasRedisServer()).each([2, 3])('server commands in transactions match Redis in RESP%i', async (protocol) => {
   await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
   await using gateway = await serveRedis(cluster);
   await using redis = await startRedisServer();
