@@ -110,7 +110,7 @@ describe('the checks', () => {
     expect(seedsThatComplain(complaintsOf, /only \d+ operations were answered under faults, \d+ needed/, 1)).toBe(1);
   });
 
-  it('do not ask of a short run what only a long one has', () => {
+  it('accept a five-second run of chaos-5', () => {
     expect(runScenario(scenario('chaos-5'), { seed: 5, seconds: 5 }).complaints).toEqual([]);
   });
 

@@ -38,7 +38,7 @@ function msUntilServed(world: World, core: ClientCore, timeoutMs: number, limitM
 
 describe('a client', () => {
   // Its operations were over before any of them had waited long enough to give the connection up.
-  it.each(SEEDS)('leaves a silent connection also when its own deadlines are short (seed %i)', (seed) => {
+  it.each(SEEDS)('abandons a silent connection even if its operations have short timeouts (seed %i)', (seed) => {
     const world = formed(seed);
     const { core } = world.client();
     msUntilServed(world, core, 5000, 5000);
@@ -47,7 +47,7 @@ describe('a client', () => {
   });
 
   // It waited until its attempt was over, a second, though the others had long elected another leader.
-  it.each(SEEDS)('learns from the others who leads after a leader that stands still (seed %i)', (seed) => {
+  it.each(SEEDS)('reaches the new leader within 400 ms when the old one is paused (seed %i)', (seed) => {
     const world = formed(seed);
     const { core } = world.client();
     msUntilServed(world, core, 5000, 5000);
@@ -56,35 +56,38 @@ describe('a client', () => {
   });
 
   // Each of them asked again and again for itself: 13,000 frames in a second.
-  it.each(['get', 'put'] as const)('asks as one while nobody leads, whatever waits (%s)', (type) => {
-    const world = formed(1);
-    const { core } = world.client();
-    const waiting = 500;
-    let [answered, failed] = [0, 0];
-    const ask = (): void => {
-      for (let i = 0; i < waiting; i += 1) {
-        core.submit({ type, key, value: key }, 5000, (outcome) => {
-          if (outcome instanceof KvorumError) failed += 1;
-          else answered += 1;
-        });
-      }
-    };
-    ask();
-    expect(world.runUntil(() => answered === waiting, 1000)).toBe(true);
-    const [one, other] = world.processes.filter((process) => process !== leaderOf(world)) as [ProcessId, ProcessId];
-    for (const process of [one, other]) world.crash(process);
-    const { figures } = world.network;
-    const before = figures.delivered;
-    ask();
-    world.runFor(1000);
-    expect(figures.delivered - before).toBeLessThan(waiting);
-    expect(failed).toBe(0);
-    world.start(one);
-    expect(world.runUntil(() => answered === 2 * waiting, 1000)).toBe(true);
-  });
+  it.each(['get', 'put'] as const)(
+    'does not retry each of 500 waiting operations separately while there is no quorum (%s)',
+    (type) => {
+      const world = formed(1);
+      const { core } = world.client();
+      const waiting = 500;
+      let [answered, failed] = [0, 0];
+      const ask = (): void => {
+        for (let i = 0; i < waiting; i += 1) {
+          core.submit({ type, key, value: key }, 5000, (outcome) => {
+            if (outcome instanceof KvorumError) failed += 1;
+            else answered += 1;
+          });
+        }
+      };
+      ask();
+      expect(world.runUntil(() => answered === waiting, 1000)).toBe(true);
+      const [one, other] = world.processes.filter((process) => process !== leaderOf(world)) as [ProcessId, ProcessId];
+      for (const process of [one, other]) world.crash(process);
+      const { figures } = world.network;
+      const before = figures.delivered;
+      ask();
+      world.runFor(1000);
+      expect(figures.delivered - before).toBeLessThan(waiting);
+      expect(failed).toBe(0);
+      world.start(one);
+      expect(world.runUntil(() => answered === 2 * waiting, 1000)).toBe(true);
+    },
+  );
 
   // Each node had stood still before, and nothing had been asked of it since: only the silent one seemed to be in reach.
-  it.each(SEEDS)('finds the successor among nodes that it had given up (seed %i)', (seed) => {
+  it.each(SEEDS)('finds the new leader among nodes that were unresponsive earlier (seed %i)', (seed) => {
     const world = formed(seed);
     const { core } = world.client();
     for (let turn = 0; turn < 6; turn += 1) {
@@ -99,7 +102,7 @@ describe('a client', () => {
   });
 
   // Nobody took the request for a session, which is no operation, for a sign of silence.
-  it.each(SEEDS)('leaves a silent connection also when it waits for a session there (seed %i)', (seed) => {
+  it.each(SEEDS)('abandons a silent connection on which it is opening a session (seed %i)', (seed) => {
     const world = formed(seed);
     const { core, process } = world.client();
     const leader = leaderOf(world);
@@ -112,7 +115,7 @@ describe('a client', () => {
 
   // Every few of its requests it tried the others again, and each time a request waited for that.
   it.each(SEEDS)(
-    'asks by way of the one node it reaches, and finds the others when they are back (seed %i)',
+    'routes through the only reachable node, and reconnects to the others after healing (seed %i)',
     (seed) => {
       const world = formed(seed);
       const { core, process } = world.client();
@@ -136,7 +139,7 @@ describe('a client', () => {
   );
 
   // It worked with one node only, and knew of the others what was true when it came.
-  it.each(SEEDS)('at work learns where nodes have moved that it asks nothing (seed %i)', (seed) => {
+  it.each(SEEDS)('learns the new address of a node to which it sends no operations (seed %i)', (seed) => {
     const world = formed(seed);
     const { core } = world.client();
     const leader = leaderOf(world);

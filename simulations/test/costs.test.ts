@@ -45,13 +45,13 @@ function cost(seed: number, count: number, operation: (place: number) => Operati
 const put = (place: number): Operation => ({ type: 'put', key: encodeUtf8(`key-${place}`), value: encodeUtf8('v') });
 const get = (place: number): Operation => ({ type: 'get', key: encodeUtf8(`key-${place}`) });
 
-describe.each([1, 100])('%i at once', (count) => {
-  it.each(SEEDS)('put, seed %i', (seed) => {
+describe.each([1, 100])('a batch of %i', (count) => {
+  it.each(SEEDS)('puts costs one request, six peer frames, three commits and one reply (seed %i)', (seed) => {
     // Accepted by both followers, each by a frame and its answer, and both hear that it is decided; on three disks.
     expect(cost(seed, count, put)).toEqual({ requests: 1, frames: 6, commits: 3, replies: 1 });
   });
 
-  it.each(SEEDS)('get, seed %i', (seed) => {
+  it.each(SEEDS)('gets costs one request, four peer frames, no commit and one reply (seed %i)', (seed) => {
     // The leader asks both whether it still is one.
     expect(cost(seed, count, get)).toEqual({ requests: 1, frames: 4, commits: 0, replies: 1 });
   });

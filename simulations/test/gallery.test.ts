@@ -6,10 +6,13 @@ import { scenes } from '../src/gallery/scenes.ts';
 const PAGE_BYTES_MAX = 1_500_000;
 
 describe('the gallery', () => {
-  it.each(sampleOf(scenes, scenes.length))('$name happens as it is told, on a page that is not large', (scene) => {
-    const { sentences, page } = scene.perform();
-    expect(sentences).toHaveLength(3);
-    expect(sentences.filter(({ fromUs, toUs }) => !(fromUs < toUs))).toEqual([]);
-    expect(page().length).toBeLessThan(PAGE_BYTES_MAX);
-  });
+  it.each(sampleOf(scenes, scenes.length))(
+    '$name produces its three narrated events on a page under 1.5 MB',
+    (scene) => {
+      const { sentences, page } = scene.perform();
+      expect(sentences).toHaveLength(3);
+      expect(sentences.filter(({ fromUs, toUs }) => !(fromUs < toUs))).toEqual([]);
+      expect(page().length).toBeLessThan(PAGE_BYTES_MAX);
+    },
+  );
 });

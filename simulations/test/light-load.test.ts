@@ -60,7 +60,7 @@ describe.each(sampleOf([1, 2, 3], 3))('seed %i', (seed) => {
   });
 });
 
-it('starts no wave among nodes that are further apart than a hold lasts', () => {
+it('a transaction starts no sync wave if the network delay exceeds the hold time', () => {
   const { world, put } = start(1);
   world.network.faults = { ...world.network.faults, delayUs: [15_000, 16_000] };
   world.runFor(6000);

@@ -40,7 +40,7 @@ function sessions(world: World): unknown {
 }
 
 describe('a session', () => {
-  it.each([1, 2, 3])('outlives a wall clock that jumps by an hour, and the next leader (seed %i)', (seed) => {
+  it.each([1, 2, 3])('survives wall-clock jumps and leader changes (seed %i)', (seed) => {
     const world = formed(seed, 60_000);
     const { core } = world.client();
     put(world, core);
@@ -57,7 +57,7 @@ describe('a session', () => {
     expect(sessions(world)).toBe(1);
   });
 
-  it.each([1, 2, 3])('that nobody uses expires in time nevertheless (seed %i)', (seed) => {
+  it.each([1, 2, 3])("expires on time when idle, even after the leader's wall clock jumps (seed %i)", (seed) => {
     const world = formed(seed, 20_000);
     put(world, world.client().core);
     const { core } = world.client();

@@ -21,7 +21,7 @@ function sumOf(world: World, name: MetricName, labels = '', without?: number): n
   return sum;
 }
 
-it('tells of requests, leaders, suspicions and checkpoints', () => {
+it('metrics count requests, leaders, suspicions and checkpoints', () => {
   const world = new World({ seed: 1, nodes: 3, partitions: 2, replication: 3 });
   world.startAll();
   expect(world.runUntil(() => world.processes.every((p) => world.node(p)?.healthy === true), 3000)).toBe(true);
@@ -67,7 +67,7 @@ it('tells of requests, leaders, suspicions and checkpoints', () => {
   expect(silentLeaders()).toBeGreaterThan(elections);
 });
 
-it('of very many groups the hottest have series of their own, and nothing is counted twice or lost', () => {
+it('beyond measuredGroupsMax, the busiest group gets its own series and the rest share "other"', () => {
   const settings = settingsWith({ limits: { measuredGroupsMax: 4 } });
   const world = new World({ seed: 1, nodes: 1, partitions: 8, replication: 1, settings });
   world.startAll();

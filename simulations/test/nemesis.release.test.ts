@@ -27,7 +27,7 @@ describe('healing', () => {
 });
 
 describe('a fault that is left out', () => {
-  it('changes no choice of the others', () => {
+  it("does not change the run's other random faults", () => {
     const chaos = scenarios.find(({ name }) => name === 'chaos-3');
     if (chaos === undefined) throw new Error('there is no chaos-3');
     const choices = (seed: number, without: readonly number[]): string[] =>

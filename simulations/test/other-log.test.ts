@@ -17,7 +17,7 @@ function put(world: World, value: string, times: number): void {
   }
 }
 
-it.each([1, 2, 3])('the member that alone has what the copy lacks stops, and says why (seed %i)', (seed) => {
+it.each([1, 2, 3])("a member stops and reports divergence after its peer's disk is rolled back (seed %i)", (seed) => {
   const world = new World({ seed, nodes: 3, partitions: 1, replication: 3 });
   const [witness, copied, absent] = world.processes as [number, number, number];
   world.startAll();

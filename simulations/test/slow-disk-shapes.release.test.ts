@@ -54,13 +54,13 @@ it.each([[[2000, 2000, 2000]], [[2000, 2000]]])(
   },
 );
 
-it('a disk that is slow from the start leads nothing', () => {
+it('a node whose disk is slow from the start leads no group', () => {
   const rig = new SlowDiskRig(3, [600]);
   rig.world.runFor(10_000);
   expect([rig.slow, rig.leads(0)]).toEqual([[0], false]);
 });
 
-it('a slow disk stays without leaders when another node dies, and writes go on', () => {
+it('a node with a slow disk still leads no group after another node crashes', () => {
   const rig = new SlowDiskRig();
   rig.setSyncMs([600]);
   rig.writeFor(10_000);

@@ -36,7 +36,7 @@ describe('the verdict on a history', () => {
     });
   });
 
-  it('keeps keys apart: a value of one is out of thin air on another', () => {
+  it('is a violation when a read returns a value that was written only to another key', () => {
     expect(checkHistory([...on('a', put(1, [0, 5], 'x', 1)), ...on('b', get(1, [10, 15], 'x', 1))]).verdict).toBe(
       'violation',
     );
@@ -90,8 +90,8 @@ describe('the figures', () => {
   });
 });
 
-describe('the activity of a time', () => {
-  it('is of definite operations that began in it, and of those that met another one on their key', () => {
+describe('activityBetween', () => {
+  it('counts the successful operations that began in an interval, and those that overlap on a key', () => {
     const calls = [
       ...on('a', put(1, [0, 12], 'x', 1), get(2, [10, 20], 'x', 1), get(3, [15, 25], 'x', 1), get(4, [26, 30], 'x', 1)),
       ...on('b', put(5, [10, 20], 'x', 'failed'), put(6, [10, 20], 'y', 'unknown'), put(7, [16, 18], 'z', 1)),
@@ -160,7 +160,7 @@ describe('a history that proves too little', () => {
     expect(checkHistory(calls).figures).toMatchObject({ writes: 0, valuesRead: 2 });
   });
 
-  it('is not complained about at the very bounds, and is just below them', () => {
+  it('is accepted exactly at the bounds, and rejected just below them', () => {
     const calls = [put(1, [0, 5], 'a', 1), get(2, [0, 5], 'a', 1), lostGet(3, 10), lostGet(4, 10)];
     expect(vacuityComplaints(checkHistory(calls).figures, bounds)).toEqual([]);
     expect(

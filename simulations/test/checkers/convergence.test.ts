@@ -13,8 +13,8 @@ const finals = (...members: readonly [version: number, value: string | undefined
   return [{ key: 'k', members: members.map(([version, value], i) => ({ name: `n${i + 1}`, version, value })) }];
 };
 
-describe('members that answer from what they have', () => {
-  it('may answer with what was written earlier, and end equal', () => {
+describe('eventually consistent replicas', () => {
+  it('may serve stale reads if they converge in the end', () => {
     const calls = [put('a', 1, 0), put('b', 2, 2), get('b', 2, 4), get('a', 1, 6)];
     expect(convergenceComplaints(calls, finals([2, 'b'], [2, 'b']))).toEqual([]);
     const [older] = finals([1, 'a'], [1, 'a']);
@@ -26,7 +26,7 @@ describe('members that answer from what they have', () => {
     ['have what is not the last write', [put('a', 1, 0), put('b', 2, 2)], finals([1, 'a'], [1, 'a']), /version 2 of k/],
     ['tell what nobody wrote', [put('a', 1, 0), get('c', 3, 2)], finals([1, 'a']), /found c, which nobody had written/],
     ['tell what is written later', [get('a', 1, 0), put('a', 1, 5)], finals([1, 'a']), /found a, which nobody/],
-  ])('do not %s', (_, calls, final, complaint) => {
+  ])('are reported if they %s', (_, calls, final, complaint) => {
     expect(convergenceComplaints(calls, final).join('\n')).toMatch(complaint);
   });
 });

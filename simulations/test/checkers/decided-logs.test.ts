@@ -16,7 +16,7 @@ describe('the decided logs', () => {
     expect(logs.figures).toEqual({ entries: 5, confirmations: 4 });
   });
 
-  it('do not when two replicas show different entries at a position', () => {
+  it('conflict when two replicas report different entries at one position', () => {
     const logs = new DecidedLogs();
     logs.note(3, 0, 7, 0xabc);
     logs.note(3, 2, 7, 0xdef);
@@ -25,20 +25,20 @@ describe('the decided logs', () => {
     expect(logs.figures).toEqual({ entries: 1, confirmations: 1 });
   });
 
-  it('do not when a replica changes its own mind, such as after a restart', () => {
+  it('conflict when one replica reports two different entries at one position', () => {
     const logs = new DecidedLogs();
     logs.note(1, 0, 0, 1);
     logs.note(1, 0, 0, 2);
     expect(logs.complaints).toHaveLength(1);
   });
 
-  it('count what another replica confirms, not what one repeats', () => {
+  it("do not count a replica's repeated report as a confirmation", () => {
     const logs = new DecidedLogs();
     for (let time = 0; time < 3; time++) logs.note(1, 0, 0, 1);
     expect(logs.figures).toEqual({ entries: 1, confirmations: 0 });
   });
 
-  it('take a hash as its 32 bits, signed or not, zero included', () => {
+  it('compare hashes as 32-bit values, signed or unsigned, including zero', () => {
     const logs = new DecidedLogs();
     logs.note(1, 0, 0, -1);
     logs.note(1, 1, 0, 0xffffffff);
@@ -69,7 +69,7 @@ describe('the decided logs', () => {
     expect(logs.figures).toEqual({ entries: 100_000, confirmations: 2 });
   });
 
-  it.each([-1, 0.5, NaN, POSITIONS_MAX])('have no position %d', (index) => {
+  it.each([-1, 0.5, NaN, POSITIONS_MAX])('reject the position %d', (index) => {
     const logs = new DecidedLogs();
     logs.note(0, 1, index, 5);
     expect(logs.complaints).toEqual([`group 0: n2 decided something at position ${index}`]);
@@ -85,7 +85,7 @@ describe('the decided logs', () => {
     expect(logs.complaints.at(-1)).toBe('and 30 more like these');
   });
 
-  it('are cheap to compare', () => {
+  it('count entries and confirmations correctly over three million reports', () => {
     const logs = new DecidedLogs();
     const reports = 3_000_000;
     const startMs = performance.now();
@@ -130,7 +130,7 @@ describe('the decided index', () => {
     expect(logs.complaints).toHaveLength(1);
   });
 
-  it('is not reported for a process that has ended', () => {
+  it('must not come from an earlier incarnation of a process', () => {
     const logs = new DecidedLogs();
     logs.progress(2, 1, 4, 9);
     logs.progress(2, 1, 3, 10);

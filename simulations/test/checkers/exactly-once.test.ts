@@ -30,7 +30,7 @@ describe('a counter', () => {
     expect(complaints(final)).toEqual([`counter "hits" ends as ${final}, which is not a count`]);
   });
 
-  it('nobody touched ends at 0', () => {
+  it('must end at 0 if it was never incremented', () => {
     expect(exactlyOnceComplaints({ key: 'hits', increments: [], final: 0 })).toEqual([]);
     expect(exactlyOnceComplaints({ key: 'hits', increments: [], final: 1 })).toHaveLength(1);
   });
@@ -64,7 +64,7 @@ describe('a write that failed for certain', () => {
     return call.kind === 'cas' || call.kind === 'casVersion' ? call.next : undefined;
   }
 
-  it('is never read: linearizability finds each one, for values are unique', () => {
+  it('makes the history a violation if a read returns its value', () => {
     let tried = 0;
     for (let seed = 0; seed < SEEDS; seed++) {
       const calls = randomHistory(drawFrom(seed), SHAPE);

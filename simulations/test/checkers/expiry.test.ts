@@ -16,7 +16,7 @@ const early = [expect.stringMatching(/^early expiry/)];
 const late = [expect.stringMatching(/^late expiry/)];
 
 describe('the expiry checker', () => {
-  it('allows for a fast clock, and no more', () => {
+  it('accepts an early expiry only within the allowed clock drift', () => {
     expect(check(3000, alwaysCalm)).toEqual([]);
     expect(check(2990, alwaysCalm)).toEqual(early);
     expect(check(2990, [])).toEqual(early);
@@ -50,7 +50,7 @@ describe('the tenure checker', () => {
   const check = (reliedUntilMs: number, ended?: LogMoment): string[] =>
     tenureComplaints([{ lease: '1f', reliedUntilMs, ended }]);
 
-  it('accepts a holder that gives up first', () => {
+  it('accepts a holder that stops relying on its lease before the lease ends', () => {
     expect(check(900, at(1000))).toEqual([]);
     expect(check(900)).toEqual([]);
   });

@@ -70,7 +70,7 @@ describe('a purge', () => {
     expect(check({ changes: [a4] }, [{ ...purge, start: 'aa' }])).toEqual([expect.stringMatching(/lacks put a=v3/)]);
   });
 
-  it('may have been refused unless it was acknowledged', () => {
+  it('may or may not have taken effect if it was not acknowledged', () => {
     expect([[a4], [a4, a3, a2, a1]].flatMap((changes) => check({ changes }, [unsure]))).toEqual([]);
     expect(erasureComplaints('n1', 'v2', [a3], [unsure])).toEqual([]);
   });

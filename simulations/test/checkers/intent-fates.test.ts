@@ -14,12 +14,12 @@ function check(fate: IntentFate, home: Partial<GroupIntents>): string[] {
 }
 
 describe('the checker of intents', () => {
-  it('accepts fates that follow the decision of home', () => {
+  it('accepts intents that are applied or dropped as their home partition decided', () => {
     expect(check('applied', { commits: [intent] })).toEqual([]);
     expect(check('dropped', {})).toEqual([]);
   });
 
-  it('rejects fates against it', () => {
+  it("rejects intents whose outcome contradicts their home partition's decision", () => {
     expect(check('dropped', { commits: [intent] })).toEqual(['not atomic']);
     expect(check('applied', { commits: [{ ...intent, revision: 6 }] })).toEqual(['not atomic']);
   });

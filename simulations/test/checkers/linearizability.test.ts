@@ -65,7 +65,7 @@ describe('the step budget', () => {
     }
   });
 
-  it('is used as far as needed', () => {
+  it('gives a verdict just above the required steps, and none just below', () => {
     const { steps } = checkKey(good);
     expect(checkKey(good, { stepsMax: steps + 1 }).verdict).toBe('linearizable');
     expect(checkKey(good, { stepsMax: steps - 1 }).verdict).toBe('unknown');
@@ -82,7 +82,7 @@ describe('the explanation', () => {
     put(3, [30, 35], 'c', 3),
   ];
 
-  it('names how far it came, the state there, and the operations it could not go on with', () => {
+  it('names the longest valid order, the resulting state, and the operations that cannot follow', () => {
     const { explanation, longestPrefix } = checkKey(calls);
     expect(longestPrefix).toEqual([0, 1, 4]);
     expect(explanation).toBe(
@@ -132,12 +132,12 @@ describe('the order of events at equal times', () => {
     ).toBe('linearizable');
   });
 
-  it('needs them on all calls of the key', () => {
+  it('ignores sequence numbers unless every call on the key has them', () => {
     expect(checkKey([{ ...wrote, order: [0, 1] }, read]).verdict).toBe('linearizable');
   });
 });
 
-describe('a record that cannot be', () => {
+describe('a malformed call record', () => {
   it.each([
     ['returns before it is invoked', get(1, [10, 5], undefined)],
     ['a definite result at no time', get(1, [0, Infinity], undefined)],

@@ -15,7 +15,7 @@ const put = {
 const error = (code: string, outcome: string): Parameters<typeof operationComplaint>[0]['error'] =>
   ({ code, outcome, message: 'why' }) as Parameters<typeof operationComplaint>[0]['error'];
 
-describe('an operation', () => {
+describe('the operation checker accepts or reports an operation', () => {
   it.each([
     ['is answered in time', put],
     ['is answered in its last sweep', { ...put, tookMs: 249 }],
@@ -26,7 +26,7 @@ describe('an operation', () => {
     ['shares its client with others', { ...put, sent: 60, sharers: 2 }],
     ['is refused as too large', { ...put, tooLarge: true, error: error('too-large', 'not-applied') }],
     ['loses its session', { ...put, tookMs: 20, error: error('outcome-unknown', 'unknown') }],
-  ])('%s', (_what, operation) => {
+  ])('accepted: it %s', (_what, operation) => {
     expect(operationComplaint(operation)).toBeUndefined();
   });
 
@@ -50,7 +50,7 @@ describe('an operation', () => {
     ['told that the node is busy', { ...put, tookMs: 201, error: error('busy', 'not-applied') }, /no caller is to see/],
     ['unavailable, and unknown', { ...put, tookMs: 201, error: error('unavailable', 'unknown') }, /outcome unknown/],
     ['timed out, and not applied', { ...put, tookMs: 201, error: error('timeout', 'not-applied') }, /not-applied/],
-  ])('%s is complained of', (_what, operation, complaint) => {
+  ])('reported: %s', (_what, operation, complaint) => {
     expect(operationComplaint(operation)).toMatch(complaint);
   });
 });

@@ -19,7 +19,7 @@ function longWindow(): PendingCalls {
 }
 
 describe('the pending calls', () => {
-  it('offer as candidates what is called before the first return', () => {
+  it('offer as candidates the calls invoked before the earliest pending return', () => {
     const pending = longWindow();
     expect(pending.candidates()).toEqual([0, 1]);
     pending.lift(1);
@@ -31,7 +31,7 @@ describe('the pending calls', () => {
     expect(pending.candidates()).toEqual([0, 1]);
   });
 
-  it('tell the linearized set by the words from the first pending operation on', () => {
+  it('encode the linearized set as a bitmap from the first pending call, and restore it on undo', () => {
     const pending = longWindow();
     const words = () => [...pending.window(pending.barrier())];
     const hash = pending.hash;

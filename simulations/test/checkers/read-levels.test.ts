@@ -72,7 +72,7 @@ describe('a read of an older write', () => {
   });
 });
 
-it('what a linearizable read has seen, no later one may lack', () => {
+it('a linearizable read must not return an older value than an earlier linearizable read', () => {
   const lost = write(1, undefined, 'lost', [0, Infinity]);
   const [newer, older] = [read(2, 'linearizable', [4, 'lost'], 20), read(3, 'linearizable', [3, 'one'], 30)];
   expect(complaints(one, lost, newer, older)).toHaveLength(1);
@@ -81,14 +81,14 @@ it('what a linearizable read has seen, no later one may lack', () => {
 });
 
 describe('an absent key', () => {
-  it('is one that was not written yet, or was deleted', () => {
+  it('is a valid result only before the first write completes or after a delete', () => {
     expect(complaints(one, absent(2, 'linearizable', 0, 9))).toEqual([]);
     expect(complaints(one, absent(2, 'linearizable', 0, 11))).toHaveLength(1);
     expect(complaints(one, two, gone, absent(2, 'linearizable', 7, 60))).toEqual([]);
   });
 });
 
-it('a read has every write of the state that it says it is of', () => {
+it('a read must reflect every write up to the revision that it reports', () => {
   const at = (revision: number, ...saw: Parameters<typeof read>): LevelRead => ({ ...read(...saw), revision });
   expect(complaints(one, two, at(4, 2, 'eventual', [3, 'one'], 60))).toEqual([]);
   expect(complaints(one, two, at(5, 2, 'eventual', [3, 'one'], 60))).toHaveLength(1);
@@ -98,13 +98,13 @@ it('a read has every write of the state that it says it is of', () => {
   expect(complaints(one, two, unknown, at(6, 2, 'eventual', [0, undefined], 60))).toEqual([]);
 });
 
-it('nothing is read that nobody wrote, or under another version', () => {
+it('a read is rejected if its value was never written or has the wrong version', () => {
   expect(complaints(one, read(2, 'eventual', [4, 'four'], 20))).toHaveLength(1);
   expect(complaints(one, read(2, 'eventual', [4, 'one'], 20))).toHaveLength(1);
   expect(complaints(write(1, undefined, 'lost', [0, Infinity]), read(2, 'eventual', [4, 'lost'], 20))).toEqual([]);
 });
 
-it('what is stale is counted by level', () => {
+it('stale reads are counted per consistency level', () => {
   const { stale } = checkLevels([one, two, read(2, 'eventual', [3, 'one'], 40), read(2, 'session', [5, 'two'], 40)]);
   expect(stale).toEqual({ linearizable: 0, bounded: 0, sequential: 0, causal: 0, session: 0, eventual: 1 });
 });

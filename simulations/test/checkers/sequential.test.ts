@@ -30,11 +30,11 @@ it.each([
   expect(complaints(calls)).toContain('not sequentially consistent');
 });
 
-it('nobody sees what was not written', () => {
+it('a read of a value that was never written is rejected', () => {
   expect(complaints([put(1, 'x', 1), get(2, 'x', 2)])).toContain('nobody wrote what was seen');
 });
 
-it('a write of unknown outcome that somebody saw has its place, too', () => {
+it('a write of unknown outcome is ordered like any other once a read has seen it', () => {
   const unknown: Call = { ...put(3, 'x', 1), result: 'unknown' };
   expect(complaints([unknown, get(2, 'x', 1)])).toBe('');
   expect(complaints([unknown, get(2, 'x', 1), get(2, 'x', 0)])).toContain('not sequentially consistent');

@@ -58,7 +58,7 @@ describe('the session guarantees', () => {
     expect(sessionComplaints(calls)).toEqual([]);
   });
 
-  it('name the order of a tick that is not that of a client', () => {
+  it('are broken by two calls of one client whose sequence numbers overlap within a tick', () => {
     const calls: Call[] = [
       { ...put(1, [0, 5], 'a', 1), order: [1, 3] },
       { ...get(1, [5, 9], 'a', 1), order: [2, 4] },
@@ -66,7 +66,7 @@ describe('the session guarantees', () => {
     expect(sessionComplaints(calls)).toHaveLength(1);
   });
 
-  it('hold a client to the latest it has seen, also when it has seen less since', () => {
+  it('compare each call with the highest version that its client has seen, not the last', () => {
     const reads = [get(1, at(0), 'e', 5), get(1, at(10), 'c', 3), get(1, at(20), 'd', 4)];
     expect(sessionComplaints(reads)).toHaveLength(2);
     const writes = [put(1, at(0), 'e', 5), put(1, at(10), 'c', 3), put(1, at(20), 'd', 4)];
@@ -94,7 +94,7 @@ describe('histories of a correct key', () => {
     }
   });
 
-  it('have lost linearizability wherever a guarantee is broken after a change', () => {
+  it('are never linearizable once a mutation breaks a session guarantee', () => {
     let broken = 0;
     let violated = 0;
     for (let seed = 0; seed < SEEDS; seed++) {

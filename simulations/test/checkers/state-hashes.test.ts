@@ -9,7 +9,7 @@ const state = (group: number, process: number, appliedIndex: number, stateHash: 
 });
 
 describe('states after the same entries', () => {
-  it('are equal, whatever the time and the replica', () => {
+  it('are accepted if their hashes match across replicas', () => {
     const states = [state(0, 0, 5, 'a'), state(0, 1, 4, 'b'), state(0, 1, 5, 'a'), state(0, 2, 4, 'b')];
     expect(stateComplaints(states)).toEqual([]);
     expect(stateComplaints([])).toEqual([]);
@@ -24,18 +24,18 @@ describe('states after the same entries', () => {
     expect(stateComplaints(states)).toEqual(['group 2: after 5 entries n1 has state a and n2 has state b']);
   });
 
-  it('are equal for one replica at two times as well', () => {
+  it('are reported if one replica shows two different hashes', () => {
     expect(stateComplaints([state(0, 1, 5, 1), state(0, 1, 5, 2)])).toHaveLength(1);
   });
 
-  it('are complained about at most so often', () => {
+  it('produce at most 21 lines of complaints', () => {
     const states = Array.from({ length: 50 }, (_, at) => [state(0, 0, at, 1), state(0, 1, at, 2)]).flat();
     expect(stateComplaints(states)).toHaveLength(21);
   });
 });
 
 describe('the groups that differ in the end', () => {
-  it('are those with two states', () => {
+  it('are those whose replicas have different state hashes', () => {
     const states = [
       ...[state(4, 0, 5, 'a'), state(4, 1, 5, 'b')],
       ...[state(1, 0, 5, 'a'), state(1, 1, 6, 'a')],
@@ -45,7 +45,7 @@ describe('the groups that differ in the end', () => {
     expect(differingGroups([])).toEqual([]);
   });
 
-  it('are those too where too few replicas show a state', () => {
+  it('include those for which too few distinct replicas report a state', () => {
     const states = [state(0, 0, 5, 'a'), state(0, 1, 5, 'a'), state(1, 0, 5, 'a'), state(1, 0, 5, 'a')];
     expect(differingGroups(states, 2)).toEqual([1]);
   });

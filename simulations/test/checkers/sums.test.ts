@@ -20,7 +20,7 @@ function history(...lines: string[]): SumCall[] {
 
 const complaints = (final: number, ...lines: string[]): string[] => sumComplaints('s', history(...lines), final);
 
-describe('a history of additions that fits', () => {
+describe('the sum checker accepts', () => {
   it.each([
     ['nothing', 0, []],
     ['one after the other', 2, ['add 1 0-1', 'add 2 2-3', 'read 2 4-5']],
@@ -34,7 +34,7 @@ describe('a history of additions that fits', () => {
   });
 });
 
-describe('a history of additions that does not', () => {
+describe('the sum checker, on invalid histories', () => {
   it.each([
     ['a value given twice', 2, ['add 1 0-1', 'add 1 2-3'], /became 1 by two additions/],
     ['a value that goes back', 2, ['add 2 0-1', 'add 1 2-3'], /was 2 before the add was asked that gave 1/],

@@ -15,15 +15,15 @@ it('finds two items that fail together among a hundred, in few tries', async () 
   expect(tries).toBeLessThan(120);
 });
 
-it('leaves nothing when it fails anyway', async () => {
+it('returns no items if the failure needs none', async () => {
   expect(await ddmin(upTo(50), () => Promise.resolve(true))).toEqual([]);
 });
 
-it('leaves everything when all of it is needed', async () => {
+it('keeps all items if the failure needs them all', async () => {
   expect(await ddmin(upTo(9), (items) => Promise.resolve(items.length === 9))).toEqual(upTo(9));
 });
 
-it('leaves exactly what is needed, in its order, whatever that is', async () => {
+it('keeps exactly the items that the failure needs, in order', async () => {
   await fc.assert(
     fc.asyncProperty(fc.integer({ min: 1, max: 40 }), fc.uniqueArray(fc.nat(39)), async (count, numbers) => {
       const needed = numbers.filter((number) => number < count).sort((a, b) => a - b);
@@ -33,7 +33,7 @@ it('leaves exactly what is needed, in its order, whatever that is', async () => 
   );
 });
 
-it('leaves nothing that could be left out alone, when several sets fail', async () => {
+it('returns a set from which no single item can be removed if several sets fail', async () => {
   const fails = (items: readonly number[]): boolean =>
     (items.includes(1) && items.includes(30)) || items.filter((item) => item % 7 === 0).length >= 3;
   const kept = await ddmin(upTo(40), (items) => Promise.resolve(fails(items)));

@@ -48,7 +48,7 @@ describe('simulate', () => {
     });
   });
 
-  it('leaves out what tells nothing of the protocol, and says why', () => {
+  it('skips scenarios that do not apply to the protocol, and gives the reason', () => {
     const { chosen, unsuited } = flags('--scenario leader-crash,formation --protocol abd');
     expect(chosen.map(({ name }) => name)).toEqual(['formation']);
     expect(unsuited).toEqual(['leader-crash does not apply to abd: nobody leads']);
@@ -56,7 +56,7 @@ describe('simulate', () => {
     expect(() => flags('--scenario leader-crash --protocol abd')).toThrow('nobody leads');
   });
 
-  it('takes everything that a replay command says', () => {
+  it('parses the flags of a replay command', () => {
     const line =
       '--scenario chaos-3 --seed 7 --seconds 12 --nodes 3 --clients 2 --operations 40 --without 0-2,6 --trace';
     const { chosen, seed, overrides, trace } = flags(line);
@@ -77,7 +77,7 @@ describe('simulate', () => {
     expect(flags('--require-counts resets,lost').requireCounts).toEqual(['resets', 'lost']);
   });
 
-  it('takes branches of one run, and steers many', () => {
+  it('accepts --branches only for a single run, and --steer only for several', () => {
     const { overrides } = flags('--scenario chaos-3 --seed 7 --branches 31250:77:timing');
     expect(overrides).toEqual({ branches: [{ atMs: 31_250, seed: 77, part: 'timing' }] });
     expect(flags('--seeds 20 --steer')).toMatchObject({ steer: true, reached: true });
@@ -86,17 +86,17 @@ describe('simulate', () => {
     expect(() => flags('--scenario chaos-3 --steer')).toThrow(/--steer is for many runs/);
   });
 
-  it('takes marks that need not be hit, if there are such marks', () => {
+  it('accepts --rare-marks only with known marks and --require-marks', () => {
     expect(flags('--require-marks --rare-marks busy,log-cut')).toMatchObject({ rareMarks: ['busy', 'log-cut'] });
     expect(() => flags('--require-marks --rare-marks log-cat')).toThrow(/no such mark: log-cat. Did you mean log-cut/);
     expect(() => flags('--rare-marks busy')).toThrow(/--require-marks/);
   });
 
-  it('takes seeds to the last one that is not another again', () => {
+  it('accepts seeds up to 2^32 - 1', () => {
     expect(flags('--seed 4294967290 --seeds 6')).toMatchObject({ seed: 4294967290, seeds: 6 });
   });
 
-  it('has seeds of each commit that no other is likely to have, and says which', () => {
+  it('derives the first seed from the commit hash with --seed commit', () => {
     const { seed, seedOf } = flags('--seed commit --seeds 1000');
     expect(seedOf).toBe(sourceNow().commit);
     expect(seed).toBe(seedOfCommit(seedOf ?? ''));
@@ -106,7 +106,7 @@ describe('simulate', () => {
     expect(seedOfCommit('fffffff') + 999).toBeLessThan(2 ** 32);
   });
 
-  it('takes a file that can be written, and no other', () => {
+  it('refuses an output path that is a directory or lies in a missing one', () => {
     const folder = mkdtempSync(join(tmpdir(), 'flags-'));
     try {
       const report = join(folder, 'run.html');
@@ -175,7 +175,7 @@ describe('simulate:long', () => {
     expect(longRunText(plan, scenarios)).toBe('npm run simulate:long -- --seeds 100000 --scenarios chaos-3,chaos-5');
   });
 
-  it('gives the odd seeds to the first scenarios', () => {
+  it('gives the remainder of an uneven split of seeds to the first scenarios', () => {
     const plan = read('--seeds 3 --scenarios leader-crash,formation --seconds 5');
     const { batches } = plan;
     expect(batches.map(({ scenario, seeds }) => [scenario, seeds])).toEqual([
@@ -185,7 +185,7 @@ describe('simulate:long', () => {
     expect(longRunText(plan, scenarios)).toContain('--seconds 5');
   });
 
-  it('takes other seeds, and goes on from what they reach', () => {
+  it('parses --first-seed and --steer, and repeats them in its command line', () => {
     const line = '--seeds 10 --scenarios chaos-3 --first-seed 1001 --steer';
     const plan = read(line);
     expect(plan).toMatchObject({ steer: true, batches: [{ firstSeed: 1001, seeds: 10 }] });
@@ -210,7 +210,7 @@ describe('simulate:long', () => {
     expect(() => read(line)).toThrow(problem);
   });
 
-  it('names the scenarios that it runs unless told otherwise', () => {
+  it('lists its default scenarios in the help', () => {
     expect(longRunCommand(scenarios).helpInformation()).toContain('(default: chaos-3,chaos-5)');
   });
 });

@@ -83,7 +83,7 @@ function withoutTimes(section: string): string {
 }
 
 describe('a long run', () => {
-  it('that is steered goes on from runs that reached what few do, and says so', async () => {
+  it('with --steer branches from runs that reached rare states, and records the flag', async () => {
     const { tasks } = await ran(Infinity, { steer: true });
     const parted = tasks.filter(({ options }) => options.branches !== undefined);
     expect(parted.length).toBeGreaterThan(20);
@@ -91,7 +91,7 @@ describe('a long run', () => {
     expect(evidence()).toContain('--steer`');
   });
 
-  it('that is stopped and goes on adds up to the same as in one go', async () => {
+  it('writes the same report whether or not it was interrupted and resumed', async () => {
     expect((await ran(Infinity)).made).toBe(80);
     const inOneGo = evidence();
     rmSync(reportFile());
@@ -107,12 +107,12 @@ describe('a long run', () => {
     expect(loadState(stateFile())).toBeUndefined();
   });
 
-  it('fails when a run did, and writes that down', async () => {
+  it('exits with status 1 and lists the failed seeds if a run fails', async () => {
     expect((await ran(Infinity)).status).toBe(1);
     expect(evidence()).toContain('- Failures: chaos-3, 1 seed (33); chaos-5, 1 seed (33).');
   });
 
-  it('makes one run in twenty twice, of each scenario', async () => {
+  it('repeats one run in twenty to check determinism', async () => {
     await ran(Infinity);
     expect(evidence()).toContain('- Runs repeated: 4, of which 4 gave the same trace hash again.');
   });
@@ -120,7 +120,7 @@ describe('a long run', () => {
   it.each([
     ['another commit', { commit: 'def5678', changes: '' }, /begun at abc1234, this is def5678/],
     ['other changes', { commit: 'abc1234', changes: 'f00' }, /this is abc1234 with local changes f00/],
-  ])('does not go on with %s', async (_, source, problem) => {
+  ])('refuses to resume with %s', async (_, source, problem) => {
     await ran(5);
     const { status, output, made } = await ran(Infinity, {}, source);
     expect(status).toBe(1);
@@ -135,7 +135,7 @@ describe('a long run', () => {
     ['empty', 'null'],
     ['of another version', '{"format":7}'],
     ['not whole', '{"format":1,"source":null}'],
-  ])('does not go on from a file that is %s, and can begin again', async (_, text) => {
+  ])('refuses to resume from a state file that is %s, but accepts --restart', async (_, text) => {
     writeFileSync(stateFile(), text);
     const { status, output, made } = await ran(Infinity);
     expect([status, made]).toEqual([1, 0]);
@@ -143,7 +143,7 @@ describe('a long run', () => {
     expect((await ran(Infinity, { restart: true })).made).toBe(80);
   });
 
-  it('does not go on as another run', async () => {
+  it('refuses to resume with different scenarios', async () => {
     await ran(5);
     const { output } = await ran(Infinity, { batches: batches.slice(0, 1) });
     expect(output.warnings.join()).toContain(
@@ -158,8 +158,8 @@ describe('a long run', () => {
   });
 });
 
-describe('what is written down', () => {
-  it('says what ran', async () => {
+describe('the report of a long run', () => {
+  it('lists the command, seeds, verdicts, faults and coverage marks', async () => {
     await ran(Infinity);
     const text = evidence();
     expect(text).toMatch(/^# Long simulation runs\n\n## \d{4}-\d\d-\d\d: 80 seeds at abc1234\n/);
@@ -174,7 +174,7 @@ describe('what is written down', () => {
     expect(await check(text, { parser: 'markdown', printWidth: 120 })).toBe(true);
   });
 
-  it('says of an incomplete run how far it was, and the run still can go on', async () => {
+  it('shows partial results with --append-now, after which the run can still resume', async () => {
     await ran(10);
     const { status, made } = await ran(Infinity, { appendNow: true });
     expect([status, made]).toEqual([0, 0]);
@@ -186,7 +186,7 @@ describe('what is written down', () => {
     expect(await check(evidence(), { parser: 'markdown', printWidth: 120 })).toBe(true);
   });
 
-  it('needs a run that was begun', async () => {
+  it('is refused with --append-now if no run has started', async () => {
     expect((await ran(Infinity, { appendNow: true })).output.warnings.join()).toContain('no long run was begun');
   });
 });

@@ -10,12 +10,12 @@ it.each(['', 'a', '1-', '-1', '3-1', '1,,2', '1.5', '0-99999999999'])('refuses "
   expect(parseRanges(text)).toBeUndefined();
 });
 
-it('writes them as short as can be', () => {
+it('formats consecutive numbers as ranges', () => {
   expect(formatRanges([4, 3, 9, 0, 1, 2, 6, 7])).toBe('0-4,6-7,9');
   expect(formatRanges([])).toBe('');
 });
 
-it('reads what it wrote', () => {
+it('parses formatted ranges back to the same numbers', () => {
   fc.assert(
     fc.property(fc.uniqueArray(fc.nat(200), { minLength: 1 }), (numbers) => {
       expect(parseRanges(formatRanges(numbers))).toEqual([...numbers].sort((a, b) => a - b));

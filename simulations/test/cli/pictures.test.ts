@@ -31,7 +31,7 @@ const broken: Scenario = {
   },
 };
 
-it.each([scenario, broken])('writes the files, and is the same run as without them', (drawn) => {
+it.each([scenario, broken])("writes the report and the ShiViz log without changing the run's trace hash", (drawn) => {
   const folder = mkdtempSync(join(tmpdir(), 'pictures-'));
   try {
     const options = { seed: 3, seconds: 1, without: [7] };

@@ -26,6 +26,6 @@ it.each([
   [4, 50, [2, 4]],
   [3, 100, [1, 2, 3]],
   [30, 0, []],
-])('of %i seeds of each scenario at %i %%: %j', (seeds, percent, repeated) => {
+])('with %i seeds per scenario and --repeat at %i %%, repeats the seeds %j', (seeds, percent, repeated) => {
   expect(repeatedSeeds(seeds, percent)).toEqual(repeated);
 });

@@ -17,17 +17,17 @@ const figures = {
 describe('progress', () => {
   const now = new Date(2026, 0, 1, 14, 30);
 
-  it('tells seeds, operations, faults, speed and the end', () => {
+  it('shows seeds, operations, faults, speed and the estimated end', () => {
     expect(progressText(figures, 57_000, now)).toBe(
       'chaos-3, seed 57: 57 of 500 seeds, 612,345 operations checked, 1,234 faults, 60x real time, ends 14:37, in 7 min',
     );
   });
 
-  it('tells failures', () => {
+  it('shows the number of failures', () => {
     expect(progressText({ ...figures, failures: 2 }, 57_000, now)).toContain('57 of 500 seeds, 2 failed, ');
   });
 
-  it('estimates from what this part of the run did', () => {
+  it('estimates speed and end only from the work done since resuming', () => {
     const text = progressText({ ...figures, doneBefore: 47, simulatedMsBefore: 2_820_000 }, 10_000, now);
     expect(text).toContain('60x real time, ends 14:37, in 7 min');
   });
@@ -58,7 +58,7 @@ describe('a progress line', () => {
     expect(written).toEqual(['\r\u001b[Ka line that is far ']);
   });
 
-  it('makes room for what is printed, and comes back', () => {
+  it('is cleared before other output and redrawn after it', () => {
     const { line, written, at } = shown(true);
     at(1000);
     line.update(() => 'so far');

@@ -24,15 +24,15 @@ it('runs all its seeds, and no more once every mark is reached', async () => {
   expect(await staged({}, hitBy(1))).toEqual({ passed: true, runs: 4, failures: [] });
 });
 
-it('goes on in whole rounds while a mark is missing', async () => {
+it('runs further seeds in whole rounds until every mark is hit', async () => {
   expect(await staged({}, hitBy(9))).toEqual({ passed: true, runs: 10, failures: [] });
 });
 
-it('fails at its bound, and names the mark', async () => {
+it('fails at its seed limit and names the mark that was never hit', async () => {
   expect(await staged({}, hitBy(601))).toEqual({ passed: false, runs: 600, failures: ['FAILED: never reached: rare'] });
 });
 
-it('fails when a further seed does', async () => {
+it('fails if one of the additional seeds fails', async () => {
   const outcome = (seed: number) => ({ ...hitBy(6)(seed), complaints: seed === 5 ? ['lost'] : [] });
   expect(await staged({}, outcome)).toMatchObject({ passed: false, failures: [expect.stringContaining('seed 5')] });
 });

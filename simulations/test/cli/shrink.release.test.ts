@@ -66,7 +66,7 @@ describe('a run that fails when two faults both happened', () => {
   });
 });
 
-it('leaves out faults that come only because others were left out', async () => {
+it('shrinking also removes faults that appear only after others are removed', async () => {
   const scenario = faulty((run, fired) => {
     // Without the fault 3 there are more of them.
     if (!fired.has(3)) for (let i = 0; i < 5; i += 1) run.nemesis.jumpClock(0, 1);
@@ -76,7 +76,7 @@ it('leaves out faults that come only because others were left out', async () => 
   expect(numbers(result)).toEqual([2]);
 });
 
-it('does not take another failure for the same', async () => {
+it('shrinking keeps the original failure instead of switching to a different one', async () => {
   const scenario = faulty((run, fired) => {
     run.expect(fired.size < 10, 'many faults happened');
     run.expect(fired.size > 5, 'few faults happened');
@@ -86,7 +86,7 @@ it('does not take another failure for the same', async () => {
   expect(firedFaults(result.outcome)).toHaveLength(10);
 });
 
-it('keeps flags that it was begun with, and reduces from there', async () => {
+it('shrinking keeps excluding the faults that --without already excluded', async () => {
   const scenario = faulty((run, fired) => run.expect(!fired.has(2), 'it happened'));
   const options = { seed: 1, seconds: 3, nodes: 5, without: [0, 1] };
   const { result } = await reduced(scenario, options);
@@ -94,7 +94,7 @@ it('keeps flags that it was begun with, and reduces from there', async () => {
   expect(result.options.without).toEqual([0, 1, 3].filter((number) => number < result.outcome.deeds.length));
 });
 
-it('lists the faults that happened, also those that waited for their moment', async () => {
+it('the shrink report lists only faults that fired, including deferred ones', async () => {
   const scenario: Scenario = {
     ...faulty(() => undefined),
     run(run) {
@@ -117,7 +117,7 @@ it('lists the faults that happened, also those that waited for their moment', as
   ]);
 });
 
-it('stops where it is when it is interrupted, and says so', async () => {
+it('an interrupted shrink returns its current options and is marked as cut short', async () => {
   const scenario = faulty((run, fired) => run.expect(!fired.has(2), 'it happened'));
   const options = { seed: 1, seconds: 8 };
   const task = { scenario: 'faulty', options, repeat: false, detailed: true };
@@ -126,7 +126,7 @@ it('stops where it is when it is interrupted, and says so', async () => {
   expect(result).toMatchObject({ options: { seconds: 8 }, runs: 0, cutShort: true });
 });
 
-it('reduces the time of a run that takes its process with it', async () => {
+it('shrinking shortens a run that crashes its worker process', async () => {
   const died = (options: RunOptions) =>
     unfinished({ scenario: 'x', options, repeat: false, detailed: true }, 'the process of the run died: SIGABRT');
   const run = (options: RunOptions) =>
@@ -136,7 +136,7 @@ it('reduces the time of a run that takes its process with it', async () => {
   expect(result.options).toMatchObject({ seconds: 7, without: [3] });
 });
 
-it('names a run that differs from its repetition by a command that repeats it', () => {
+it('the replay command of a nondeterministic run includes --repeat 100', () => {
   const scenario = faulty(() => undefined);
   const complaints = ['not repeatable: the trace hash was 1, then 2'];
   expect(replayCommand({ scenario, options: { seed: 3, seconds: 20 }, complaints })).toBe(

@@ -53,12 +53,12 @@ describe('simulate', () => {
     expect(text).toContain('determinism check: 3 runs repeated, 3 with the same trace hash');
   });
 
-  it('tells which seeds they are that come from the commit', async () => {
+  it('prints the first seed that it derived from the commit', async () => {
     const { text } = await simulated({ seed: 7000, seedOf: 'abc1234', seeds: 2 }, () => outcomeOf());
     expect(text).toContain('first seed 7000, derived from commit abc1234; repeat with --seed 7000');
   });
 
-  it('tells a failure with what replays and what shrinks it', async () => {
+  it('prints a failure with the commands to replay and shrink it', async () => {
     const { status, text } = await simulated({ overrides: { seconds: 9, nodes: 5 } }, ({ options }) =>
       options.seed === 17 ? failing() : outcomeOf(),
     );
@@ -79,7 +79,7 @@ describe('simulate', () => {
     expect(text).toContain('1 run of 30 failed');
   });
 
-  it('tells ten failures in full, and of the others what replays each', async () => {
+  it('prints ten failures in full, and one line with a replay command for each further one', async () => {
     const { text } = await simulated({}, failing);
     expect(text.match(/^FAILED .*, commit/gm)).toHaveLength(10);
     expect(text.match(/replay: npm run simulate -- --scenario chaos-3 --seed \d+ --trace$/gm)).toHaveLength(30);
@@ -122,7 +122,7 @@ describe('simulate', () => {
     expect(text.match(/never counted: \w+/g)).toEqual(['never counted: resets', 'never counted: expiries']);
   });
 
-  it('names the faults left out that the run does not have', async () => {
+  it('warns when --without names faults that the run does not have', async () => {
     const run = (): Outcome => outcomeOf({ numberedFaults: 4 });
     const { status, text } = await simulated({ seeds: 1, overrides: { without: [2, 4, 999] } }, run);
     expect(status).toBe(0);
@@ -130,7 +130,7 @@ describe('simulate', () => {
     expect((await simulated({ seeds: 1, overrides: { without: [3] } }, run)).text).not.toContain('--without');
   });
 
-  it('says which picture could not be written, fails, and sums up all the same', async () => {
+  it('fails and names a report file that it cannot write, but still prints the summary', async () => {
     const report = tmpdir();
     const { status, text } = await simulated({ seeds: 1, pictures: { report } }, ({ options }) =>
       outcomeOf({ traceHash: runScenario(scenarioNamed('chaos-3'), options).traceHash }),
@@ -186,7 +186,7 @@ describe('the program', () => {
   it.each([
     ['a trace', '--scenario formation --seconds 1 --trace', 0],
     ['failures, with more to come', '--scenario steady-load --seconds 1 --operations 1 --seeds 100000', INTERRUPTED],
-  ])('ends quietly when nobody reads %s any more', async (_, line, status) => {
+  ])('exits quietly if stdout is closed while it prints %s', async (_, line, status) => {
     const child = spawn(process.execPath, [program, ...line.split(' ')], { stdio: ['ignore', 'pipe', 'pipe'] });
     let told = '';
     child.stderr.on('data', (text) => (told += text));
@@ -195,7 +195,7 @@ describe('the program', () => {
     expect(told).toBe('');
   });
 
-  it('refuses what it does not know, with status 1', () => {
+  it('exits with status 1 and a suggestion for a misspelled scenario', () => {
     const { status, stderr } = run('--scenario formaton');
     expect(stderr).toContain('Did you mean formation?');
     expect(status).toBe(1);

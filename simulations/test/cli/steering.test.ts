@@ -24,7 +24,7 @@ function steered(): { readonly tasks: Task[]; readonly rare: number } {
 }
 
 describe('steering', () => {
-  it('makes as many runs as were planned, some of them with seeds of their own', () => {
+  it('produces the planned number of runs, some of them from fresh seeds', () => {
     const { tasks } = steered();
     expect(tasks).toHaveLength(200);
     expect(tasks.every(({ reached }) => reached)).toBe(true);
@@ -33,7 +33,7 @@ describe('steering', () => {
     expect(new Set(fresh.map(({ options }) => options.seed)).size).toBe(fresh.length);
   });
 
-  it('goes after what is rare: most of the others part from the run that reached it, about then', () => {
+  it('branches mostly from the run that hit a rare mark, near the time of the hit', () => {
     const { tasks, rare } = steered();
     const branched = tasks.slice(100).filter(({ options }) => options.branches !== undefined);
     const near = branched.filter(({ options }) => options.seed === rare);
@@ -44,7 +44,7 @@ describe('steering', () => {
     }
   });
 
-  it('is repeated exactly', () => {
+  it('is deterministic', () => {
     expect(steered()).toEqual(steered());
   });
 
@@ -57,7 +57,7 @@ describe('steering', () => {
 });
 
 describe('branches as flags', () => {
-  it('are read as they are written', () => {
+  it('round-trip through formatting and parsing', () => {
     const branches = [
       { atMs: 31_250, seed: 77, part: 'timing' },
       { atMs: 40_000, seed: 4_294_967_295, part: 'all' },
@@ -66,12 +66,15 @@ describe('branches as flags', () => {
     expect(parseBranches(formatBranches(branches))).toEqual(branches);
   });
 
-  it.each(['', '1:2', '1:2:what', '1:4294967296:all', '-1:2:all', '1:2:all,', '1.5:2:all'])('%s is none', (text) => {
-    expect(parseBranches(text)).toBeUndefined();
-  });
+  it.each(['', '1:2', '1:2:what', '1:4294967296:all', '-1:2:all', '1:2:all,', '1.5:2:all'])(
+    'are refused for "%s"',
+    (text) => {
+      expect(parseBranches(text)).toBeUndefined();
+    },
+  );
 });
 
-it('what is rare is told with the number of runs that reached it', () => {
+it('the coverage summary lists rare states with the number of runs that reached them', () => {
   const reach = new Reach();
   const rare = { 'mark log-cut': 9, 'follows, open log: accept of another': 9 };
   for (let run = 0; run < 100; run += 1) {

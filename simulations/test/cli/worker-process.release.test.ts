@@ -15,7 +15,7 @@ const entryOf = (name: string): URL => new URL(`workers/${name}.js`, import.meta
 const never = new AbortController().signal;
 
 describe('a worker that dies', () => {
-  it('is a failure with the seed and the last words; the next run has a new process', async () => {
+  it('fails its run with the exit status and last output, and is replaced for the next run', async () => {
     const outcomes = await withWorkers(
       1,
       never,
@@ -31,7 +31,7 @@ describe('a worker that dies', () => {
     expect(outcomes[2]?.traceHash).not.toBe(outcomes[0]?.traceHash);
   });
 
-  it('before it began is no failure of a seed: nothing would run', async () => {
+  it('during startup rejects the run instead of reporting a failed seed', async () => {
     const worker = new WorkerProcess({ entry: entryOf('stillborn') });
     await expect(worker.run(taskOf('chaos-3', 1))).rejects.toThrow(/could not be started: [^]*cannot even start/);
   });
@@ -86,7 +86,7 @@ describe('the real worker', () => {
     expect(await tallyOf(2)).toEqual(one);
   });
 
-  it('dies of a scenario that it does not have, and that is told', async () => {
+  it("exits on an unknown scenario, which the run's outcome reports", async () => {
     const outcome = await withWorkers(1, never, async ([run]) => run?.(taskOf('no-such', 1)), { entry });
     expect(outcome?.complaints[0]).toMatch(/^the process of the run died: exit status 1\n[^]*no scenario no-such/);
   });

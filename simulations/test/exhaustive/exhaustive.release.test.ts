@@ -40,7 +40,7 @@ async function searched(...flags: string[]): Promise<Result[]> {
 
 describe('the exhaustive search', () => {
   it.each([['sequence-paxos', '--elections', '1', '--crashes', '1'], ['raft', '--entries', '0'], ['multi-paxos']])(
-    'finds nothing within small bounds of %s, and leaves nothing out',
+    'explores small bounds of %s completely and finds no violation',
     async (...flags) => {
       const [result] = await searched('--protocol', ...flags);
       expect(result).toMatchObject({ complete: true });
@@ -58,7 +58,7 @@ describe('the exhaustive search', () => {
     }
   });
 
-  it('opens what is private, and nothing else', () => {
+  it('renames private members without touching strings or comments', () => {
     const text = 'class A { #n = "#n"; #add() { return this.#n; } } // #n';
     expect(opened('a.js', text)).toBe('class A { _n = "#n"; _add() { return this._n; } } // #n');
   });

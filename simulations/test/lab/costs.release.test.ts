@@ -93,13 +93,16 @@ const expected: Readonly<Record<string, Readonly<Record<string, Expected>>>> = {
 };
 
 describe.each([...protocols.values()])('$name', (protocol) => {
-  it.each([2, 3, 4, 5, 6, 7, 8, 9])('with %i members', (nodes) => {
-    const measured = measureCosts(protocol, nodes).map(shown);
-    const derived = Object.entries(expected[protocol.name] ?? {}).map(([name, [delays, syncs, messages]]) => {
-      return `${name}: ${delays} delays, ${syncs} syncs, ${messages(nodes - 1)} messages`;
-    });
-    expect(measured).toEqual(derived);
-  });
+  it.each([2, 3, 4, 5, 6, 7, 8, 9])(
+    'takes the predicted message delays, syncs and messages with %i members',
+    (nodes) => {
+      const measured = measureCosts(protocol, nodes).map(shown);
+      const derived = Object.entries(expected[protocol.name] ?? {}).map(([name, [delays, syncs, messages]]) => {
+        return `${name}: ${delays} delays, ${syncs} syncs, ${messages(nodes - 1)} messages`;
+      });
+      expect(measured).toEqual(derived);
+    },
+  );
 });
 
 it('nodes that do not hold the key cost nothing', () => {
@@ -126,10 +129,13 @@ it.each([
   ['fast-paxos-uncoordinated', 3, 5],
   // One of them picks for all, which takes one more (Lamport, "Fast Paxos", 2006, section 3.2).
   ['fast-paxos', 4, 6],
-])('two that make one key at the same time with %s wait for %i delays, and up to %i', (name, earlier, later) => {
-  const protocol = protocols.get(name);
-  if (protocol === undefined) throw new Error(`there is no ${name}`);
-  const measured = [3, 5, 7, 9].map((nodes) => measureCollision(protocol, nodes));
-  expect(measured.map(([first]) => first)).toEqual([earlier, earlier, earlier, earlier]);
-  expect(Math.max(...measured.flat())).toBe(later);
-});
+])(
+  'when two clients create one key at once with %s, the first takes %i delays and the other up to %i',
+  (name, earlier, later) => {
+    const protocol = protocols.get(name);
+    if (protocol === undefined) throw new Error(`there is no ${name}`);
+    const measured = [3, 5, 7, 9].map((nodes) => measureCollision(protocol, nodes));
+    expect(measured.map(([first]) => first)).toEqual([earlier, earlier, earlier, earlier]);
+    expect(Math.max(...measured.flat())).toBe(later);
+  },
+);

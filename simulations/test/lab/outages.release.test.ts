@@ -5,7 +5,7 @@ import { ELECTION_TIMEOUT_MS } from '../../src/run/run.ts';
 
 const options = { nodes: 5, clients: 4, seed: 1 };
 
-it('in a constrained election Raft stands still for as long as it lasts, and Sequence Paxos for four timeouts at most', () => {
+it('a constrained election stalls Raft throughout, and Sequence Paxos for under four timeouts', () => {
   // With three there is no such election: one more is taken.
   expect(measureOutage('raft', 'constrained election', { ...options, nodes: 3 }).standsStill).toBe(true);
   const outage = measureOutage('sequence-paxos', 'constrained election', options);
@@ -13,7 +13,7 @@ it('in a constrained election Raft stands still for as long as it lasts, and Seq
   expect(outage.longestMs).toBeLessThan(4 * ELECTION_TIMEOUT_MS);
 });
 
-it('a register has no leader to lose', () => {
+it('ABD needs no election and stalls for less than one timeout under leader faults', () => {
   for (const fault of ['leader killed', 'constrained election']) {
     const outage = measureOutage('abd', fault, options);
     expect(outage).toMatchObject({ fault, standsStill: false, elections: 0, level: 'linearizable' });
@@ -21,7 +21,7 @@ it('a register has no leader to lose', () => {
   }
 });
 
-it('far from each other nodes wait longer before they elect another leader', () => {
+it('failover at a link delay of 100 ms takes between four hops and six election timeouts', () => {
   const far = { ...options, delay: 100 };
   const outage = measureOutage('sequence-paxos', 'leader killed', far);
   expect(outage).toMatchObject({ standsStill: false, elections: 1, level: 'linearizable' });

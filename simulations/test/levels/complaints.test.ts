@@ -42,14 +42,14 @@ it.each([
   expect(levelComplaints(level, [...writes, ...kept], servers(2, 2))).toEqual([]);
 });
 
-it('so are servers that differ in the end, or have lost the last write', () => {
+it('eventual: servers that diverge or lose the last write are reported', () => {
   expect(levelComplaints('eventual', writes, servers(2, 2, 1)).join()).toContain('members differ');
   expect(levelComplaints('eventual', writes, servers(1, 1)).join()).toContain(
     'members differ from what was written last',
   );
 });
 
-it('two writes of the same value are two writes', () => {
+it('two writes of the same value are distinguished by their versions', () => {
   const same = writes.map((write) => ({ ...write, value: '5' }) as LevelsCall);
   const seen = [1, 2].map(
     (version) => ({ ...get(2, 20 * version, version), result: { value: '5', version } }) as LevelsCall,

@@ -5,7 +5,7 @@ import { labTimes } from '../../src/lab/lab-world.ts';
 import { readLevelsFile } from '../../src/levels/levels-file.ts';
 import { runLevelsFile } from '../../src/levels/run-levels-file.ts';
 
-it('runs the clients of a file, and finds its level kept', () => {
+it('an example levels file runs and satisfies its consistency level', () => {
   const file = readLevelsFile(fileURLToPath(new URL('../../examples/levels/t1-1.json', import.meta.url)), {});
   const { clients, complaints } = runLevelsFile(file, 1, labTimes(10));
   expect(complaints).toEqual([]);

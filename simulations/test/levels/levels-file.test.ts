@@ -19,7 +19,7 @@ const client = { client_number: 1, server_number: 0, requests: [] };
 const right = { num_servers: 1, consistency_level: 'linearizable', clients: [client] };
 const withRequest = (request: unknown): unknown => ({ ...right, clients: [{ ...client, requests: [request] }] });
 
-it('says the same in the words of the project that it comes from', () => {
+it('a levels file accepts aliases for its level, fields and request types', () => {
   const { clients, ...rest } = read({
     num_servers: 2,
     consistency_level: 'linearizability',
@@ -45,7 +45,7 @@ it('says the same in the words of the project that it comes from', () => {
   expect(clients).toEqual([{ number: 7, server: 1, requests }]);
 });
 
-it('names a protocol, unless another one is chosen', () => {
+it("the caller's protocol overrides the one in the levels file", () => {
   expect(read({ ...right, protocol: 'broadcast' }).protocol).toBe('broadcast');
   expect(read({ ...right, protocol: 'broadcast' }, 'abd').protocol).toBe('abd');
 });
@@ -90,11 +90,11 @@ it.each([
   [': clients[0].requests[0].key: it has 0 bytes, and may have 1 to 1024', withRequest({ type: 'get', key: '' })],
   [': clients[0].requests[0].value: it is missing; it takes a text', withRequest({ type: 'set', key: 'a' })],
   [':12: clients[0].requests[0].value: it is []; it takes a text', withRequest({ type: 'set', key: 'a', value: [] })],
-])('refuses a wrong one: %s', (message, content) => {
+])('an invalid levels file is refused: %s', (message, content) => {
   expect(() => read(content)).toThrow(message);
 });
 
-it('has no more than 100 clients', () => {
+it('a levels file may have 100 clients, but not 101', () => {
   const clients = Array.from({ length: 101 }, (_, place) => ({ ...client, client_number: place }));
   expect(() => read({ ...right, clients })).toThrow(': clients: it takes 1 to 100');
   expect(read({ ...right, clients: clients.slice(1) }).clients).toHaveLength(100);

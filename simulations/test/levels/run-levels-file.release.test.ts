@@ -31,7 +31,7 @@ function run(name: string, { protocol, seed = 1, delay = 10 }: Options = {}): Le
 /** Servers 0 and 1 are far from each other, and near to the third one. */
 const apart: Delay = [[0, 95, 5], [95, 0, 5], [5, 5, 0]]; // prettier-ignore
 
-it.each(readdirSync(examples))('%s keeps its level', (name) => {
+it.each(readdirSync(examples))('%s satisfies its consistency level', (name) => {
   const { clients, complaints } = run(name);
   expect(complaints).toEqual([]);
   expect(clients.flatMap(({ requests }) => requests).length).toBeGreaterThan(3);
@@ -46,24 +46,24 @@ it.each([
   ['t4.json', 'last-writer-wins'],
   ['iriw.json', 'broadcast-local-reads'],
   ['store-buffering.json', 'broadcast-local-reads'],
-])('%s does so with %s, whatever the seed', (name, protocol) => {
+])('%s satisfies its consistency level with %s, for five seeds', (name, protocol) => {
   for (let seed = 1; seed <= 5; seed += 1) expect(run(name, { protocol, seed }).complaints).toEqual([]);
 });
 
-it('the same seed gives the same run, and another one other sleeps', () => {
+it('request times repeat for the same seed and differ for another', () => {
   const times = (seed: number): unknown =>
     run('t2.json', { seed }).clients.map(({ requests }) => requests.at(-1)?.atMs);
   expect(times(1)).toEqual(times(1));
   expect(times(1)).not.toEqual(times(2));
 });
 
-it('a client asks its server only, which passes on to the leader what it does not serve', () => {
+it('a request to a follower takes one more round trip than a request to the leader', () => {
   const { clients } = run('t1-1.json');
   const tookMs = clients.map(({ requests }) => Math.round(requests.at(-1)?.tookMs ?? 0));
   expect(tookMs.sort((a, b) => a - b)).toEqual([40, 60, 60]);
 });
 
-it('finds out a protocol that does not keep the level', () => {
+it('last-writer-wins is reported as violating linearizability', () => {
   const broken = run('t1-1.json', { protocol: 'last-writer-wins', delay: apart });
   expect(broken.complaints.join()).toContain('linearizab');
   const lines = levelsText(broken);
@@ -72,7 +72,7 @@ it('finds out a protocol that does not keep the level', () => {
   expect(lines.at(-1)).toContain('in microseconds');
 });
 
-it('shows what a weaker level allows, since keys are spread over groups', () => {
+it('store buffering occurs and is accepted at the session level', () => {
   const file = path.join(folder, 'session.json');
   writeFileSync(file, textOf('store-buffering.json').replace('sequential', 'session'));
   const { clients, complaints } = runLevelsFile(readLevelsFile(file), 1, labTimes(apart));
@@ -81,13 +81,13 @@ it('shows what a weaker level allows, since keys are spread over groups', () => 
   expect(complaints).toEqual([]);
 });
 
-it('prints the built-in example as a file that means the same', () => {
+it('the printed built-in example parses back to the same file', () => {
   const file = path.join(folder, 'example.json');
   writeFileSync(file, exampleText());
   expect(readLevelsFile(file)).toEqual(example);
 });
 
-it('tells people what each client saw, in its order', () => {
+it("the text output lists each client's requests in order, then latencies and the verdict", () => {
   const lines = levelsText(run('t1-3.json'));
   expect(lines[0]).toMatch(/^client +server +start +request +result +version +latency$/);
   expect(lines[1]).toMatch(/^ +0 +0 +0 ms +set a 100 +ok +\d+ +\d+ ms$/);

@@ -16,7 +16,7 @@ function onMultiPaxos(name: string): Scenario {
 const SEEDS = Array.from({ length: 2 }, (_, i) => i + 1);
 
 describe.each(['chaos-3', 'chaos-5'])('%s on Multi-Paxos', (name) => {
-  it.each(SEEDS)('seed %i', (seed) => {
+  it.each(SEEDS)('passes all checks with seed %i', (seed) => {
     const { complaints, figures } = runScenario(onMultiPaxos(name), { seed, seconds: 5 });
     expect(complaints).toEqual([]);
     expect(figures?.ok).toBeGreaterThan(20);

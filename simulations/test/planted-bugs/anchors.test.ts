@@ -55,13 +55,13 @@ const declarations = [
   ...declarationsOf('packages/consensus/dist/paxos/leader.js', leader),
 ];
 
-describe('a place', () => {
+describe("a mutant's anchor", () => {
   const textAt = (edit: Edit): string => {
     const { url, start, end } = locate(edit, declarations);
     return (url.endsWith('follower.js') ? follower : leader).slice(start, end);
   };
 
-  it('is in a method, a field, a class, a function or a constant, by its name', () => {
+  it('names a method, field, class, function or constant', () => {
     expect(declarations.map(({ name }) => name)).toEqual([
       'LIMIT',
       'Follower',
@@ -80,12 +80,12 @@ describe('a place', () => {
     expect(locate({ at: 'Follower', find: '#log = [];' }, declarations).url).toMatch(/paxos\/follower\.js$/);
   });
 
-  it('is found however its lines are broken', () => {
+  it('matches regardless of line breaks', () => {
     const lines = 'if (index > LIMIT)\n            return 0;';
     expect(textAt({ at: 'Follower.#suffixStart', find: 'if (index > LIMIT) return 0;' })).toBe(lines);
   });
 
-  it('that is gone is refused, with where its text is now', () => {
+  it('is refused if it is stale, with the current location of its text', () => {
     const gone = { at: 'Follower.suffixStart', find: 'if (index > LIMIT) return 0;' };
     expect(() => textAt(gone)).toThrow(
       'nothing is called Follower.suffixStart any more; it is in Follower.#suffixStart (consensus/paxos/follower): if',
@@ -98,7 +98,7 @@ describe('a place', () => {
     );
   });
 
-  it('that could be several is refused', () => {
+  it('is refused if it is ambiguous', () => {
     expect(() => textAt({ at: 'Follower', find: 'return' })).toThrow('Follower has its text 3 times, not once: return');
     expect(() => textAt({ at: 'joinSegments', find: 'return' })).toThrow(
       'joinSegments is declared 2 times; say with `module` which one is meant: consensus/paxos/follower, consensus/paxos/leader',

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { lessons } from '../../src/playground/lessons.ts';
 import { Timeline } from '../../src/playground/timeline.ts';
 
-it('turns red when the stale read returns, with only the operations that prove it', () => {
+it('lesson 6a shows a violation once its stale read returns, with only the operations that prove it', () => {
   const timeline = new Timeline(lessons.find(({ id }) => id === '6a').run.plan);
   expect(timeline.frameAt(1299, 'x').verdict.type).toBe('linearizable');
   const { type, proof } = timeline.frameAt(1301, 'x').verdict;

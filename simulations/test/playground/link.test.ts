@@ -10,12 +10,12 @@ import { RandomStream } from '../../src/world/random-stream.ts';
 const run = randomRun(1);
 const link = writeLink(run, '0.3.0');
 
-it('gives back any run', () => {
+it('a link round-trips random runs', () => {
   for (const seed of seedsUpTo(100))
     expect(readLink(writeLink(randomRun(seed), '1.2.3-rc.1'))).toEqual({ ...randomRun(seed), release: '1.2.3-rc.1' });
 });
 
-it('gives back the clients that connect beforehand', () => {
+it('a link preserves the list of pre-connected clients', () => {
   const plan = { ...run.plan, connected: [0, 2] };
   expect(readLink(writeLink({ ...run, plan }, '0.4.0')).plan).toEqual(plan);
 });
@@ -33,11 +33,11 @@ it.each([
   `<http://127.0.0.1:8080/#${link}>`,
   `#${link}%3E`,
   link.replaceAll('~', '%7E').replace('=', '%3D'),
-])('opens a link as it is passed around, %#', (text) => {
+])('opens a link that was wrapped, quoted or percent-encoded, case %#', (text) => {
   expect(readLink(text).plan).toEqual(run.plan);
 });
 
-it('has room for the longest run', () => {
+it('a link round-trips a run with the maximum number of actions', () => {
   const action = { atMs: 59_000, type: 'cas', via: 1, key: 'x', expected: '語'.repeat(12), value: '語'.repeat(12) };
   const plan = { ...run.plan, actions: Array(ACTIONS_MAX).fill(action) };
   expect(readLink(writeLink({ ...run, plan }, '0.3.0')).plan).toEqual(plan);
@@ -72,7 +72,7 @@ it.each([
   );
 });
 
-it('names a limit, another format and another release', () => {
+it('explains an exceeded limit or an unknown format, and warns about a different release', () => {
   const actions = Array(ACTIONS_MAX + 1).fill({ atMs: 1000, type: 'heal' });
   expect(() => readLink(writeLink({ ...run, plan: { ...run.plan, actions } }, '0.3.0'))).toThrow(
     'more than 500 actions',

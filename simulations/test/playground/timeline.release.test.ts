@@ -10,7 +10,7 @@ import { Timeline } from '../../src/playground/timeline.ts';
 
 const lessonPlan = (id: string) => lessons.find((lesson) => lesson.id === id).run.plan;
 
-it.each(seedsUpTo(96))('plan %i gives the same frame by any route, and passes all checkers', (seed) => {
+it.each(seedsUpTo(96))('plan %i gives the same frame after seeking back and forth, and passes all checkers', (seed) => {
   const { plan, atMs } = randomRun(seed);
   const { frame, verdicts } = replay(plan, atMs);
   expect(verdicts.flatMap(({ complaints }) => complaints)).toEqual([]);
@@ -89,7 +89,7 @@ it('finds a stale read behind many concurrent puts', () => {
   expect([type, proof.length]).toEqual(['violation', 3]);
 });
 
-it('tells the truth about a node that is down or restarts', () => {
+it("shows a restarting node as starting, and lists a node's kill among the events", () => {
   const restarted = new Timeline(lessonPlan('2')).frameAt(1400, 'x');
   expect(restarted.nodes.map(({ role }) => role)).toEqual(['leader', 'starting', 'follows n1']);
   expect(restarted.events.map(({ text }) => text)).toContain(

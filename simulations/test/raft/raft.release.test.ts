@@ -16,7 +16,7 @@ function onRaft(name: string): Scenario {
 const SEEDS = Array.from({ length: 6 }, (_, i) => i + 1);
 
 describe.each(['chaos-3', 'chaos-5'])('%s on Raft', (name) => {
-  it.each(SEEDS)('seed %i', (seed) => {
+  it.each(SEEDS)('passes all checks with seed %i', (seed) => {
     const { complaints, figures } = runScenario(onRaft(name), { seed, seconds: 5 });
     expect(complaints).toEqual([]);
     expect(figures?.ok).toBeGreaterThan(20);

@@ -42,7 +42,7 @@ describePage('the page of two runs', () => {
     await page.close();
   });
 
-  it('moves both when one is moved, and plays both', async () => {
+  it('zooms both diagrams together, and plays on the space key', async () => {
     const page = await open(browser, html);
     expect([page.complaints, page.requests]).toEqual([[], []]);
     expect(await page.ask('document.images.length')).toBe(0);

@@ -68,7 +68,7 @@ describePage('the report page', () => {
   }, 60_000);
   afterAll(() => browser?.close());
 
-  it('opens without complaints, asks for nothing, and shows the figures of the recording', async () => {
+  it('opens without errors or network requests, and shows the figures of the recording', async () => {
     const recording = leaderChange({ calls: [put(1, [30_000, 40_000], 'a', 1), get(2, [50_000, 60_000], 'a', 1)] });
     const page = await open(browser, writeReport(recording));
     expect(page.complaints).toEqual([]);
@@ -82,7 +82,7 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('opens at the leader change, tells it, and shows it close up', async () => {
+  it('opens at the leader change, with its narrative and a close-up', async () => {
     const page = await open(browser, writeReport(leaderChange({ calls: [put(1, [30_000, 40_000], 'a', 1)] })));
     const { fromUs, toUs } = await page.shown();
     expect([fromUs < 400_000, toUs > 502_000, toUs < 700_000]).toEqual([true, true, true]);
@@ -119,7 +119,7 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('tells the election before the fold, and log lines when asked', async () => {
+  it("fits the election's narrative without scrolling, and shows log lines on request", async () => {
     const page = await open(browser, writeReport(leaderChange({ calls: [put(1, [30_000, 40_000], 'a', 1)] })));
     expect(await page.text('#story')).not.toContain('is suspected');
     const hidden = `(({ scrollHeight, clientHeight }) => scrollHeight - clientHeight)(document.getElementById('story'))`;
@@ -130,7 +130,7 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('listens to keys after a click on a switch or a list, and tells the time under the pointer', async () => {
+  it('handles shortcuts after a control was clicked, and shows the time under the pointer', async () => {
     const page = await open(browser, writeReport(leaderChange()));
     const width = async (): Promise<number> => (({ fromUs, toUs }) => toUs - fromUs)(await page.shown());
     await page.page.click('#heartbeats');
@@ -150,7 +150,7 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('writes nothing over anything else, and nothing beyond the edge', async () => {
+  it('draws labels that neither overlap nor leave the diagram', async () => {
     const page = await open(browser, writeReport(crowded()));
     await page.ask(WATCH_TEXT);
     await page.show({ fromUs: 0, toUs: 3_000_000 });
@@ -246,7 +246,7 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('plays what it shows, and takes the window along', async () => {
+  it('advances the time window during playback', async () => {
     const page = await open(browser, writeReport(leaderChange()));
     await page.show({ fromUs: 100_000, toUs: 100_400 });
     const before = await page.picture('diagram');
@@ -261,7 +261,7 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('has a link that leads back to what it shows, and ignores what is none', async () => {
+  it('restores its window and group from the URL fragment, and ignores an invalid fragment', async () => {
     const page = await open(browser, writeReport(leaderChange()));
     const opening = await page.shown();
     const moment = { fromUs: 200_000, toUs: 300_000 };
@@ -307,7 +307,7 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('shows text of the run as text', async () => {
+  it("escapes HTML in the recording's strings", async () => {
     const evil = '</script><img src=x onerror=alert(1)><!--';
     const calls = [{ ...put(1, [30_000, 40_000], evil, 1), key: evil }];
     const html = writeReport(

@@ -43,7 +43,7 @@ function eventfulRun(recorded: boolean): {
 describe('a recorded run', () => {
   const { hash, recording, delivered, fired } = eventfulRun(true);
 
-  it('does the same as one that is not', () => {
+  it('has the same trace hash as an unrecorded one', () => {
     expect(eventfulRun(false).hash).toBe(hash);
   });
 
@@ -85,7 +85,7 @@ describe('a recorded run', () => {
 });
 
 describe('the band of a fault', () => {
-  it('ends with the fault, also when only the network is healed, and is not there for a node that was down', () => {
+  it('ends when the network heals, and is omitted for a pause of a crashed node', () => {
     const world = new World({ seed: 3, nodes: 3, partitions: 1, replication: 3 });
     const nemesis = new Nemesis(world);
     const recorder = new Recorder(3);

@@ -73,8 +73,8 @@ describe('faults', () => {
   });
 });
 
-describe('what replicas say', () => {
-  it('is recorded when it changes', () => {
+describe("a replica's leadership and decided index", () => {
+  it('are recorded only when they change', () => {
     const recorder = new Recorder(2);
     const views = [
       { serves: false, term: ballotOf(1, 1), log: { decidedIndex: 0 } },

@@ -42,7 +42,7 @@ describe('the page', () => {
     expect(data.faults).toMatchObject([{ fromUs: 400_000, toUs: 800_000, text: 'links cut: n1 – n2, n1 – n3' }]);
   });
 
-  it('knows since when a leader is mistaken', () => {
+  it('records when a leader was superseded and when it stepped down', () => {
     expect(data.leaders.find(({ process, group }) => process === 0 && group === 1)).toMatchObject({
       fromUs: 11_000,
       supersededUs: 501_000,
@@ -50,7 +50,7 @@ describe('the page', () => {
     });
   });
 
-  it('speaks of terms where a protocol does', () => {
+  it('says "term" instead of "ballot" for groups whose protocol uses terms', () => {
     const notes = [{ atUs: 1000, line: 'n1: no longer leads group 1: a higher ballot than 1.n1 was seen' }];
     const { elections, story } = reportData({ ...leaderChange(), notes, ledInTerms: [1] });
     expect(elections.map(({ ballot }) => ballot)).toEqual(['term 1', 'ballot 1.n1', 'term 2']);
@@ -59,7 +59,7 @@ describe('the page', () => {
     expect(ofGroup.join()).not.toContain('ballot');
   });
 
-  it('has one name for a node, also where ballots and other nodes call it otherwise', () => {
+  it('names each node consistently when its node id differs from its process number', () => {
     const notes = [
       { atUs: 1000, line: 'n1: node n2 is suspected: no heartbeat; the ballot is 7.n2' },
       { atUs: 2000, line: 'n2 crashes' },
@@ -108,7 +108,7 @@ describe('the story', () => {
     expect(textsOf({ messages })).toContain('the log of n3 was older: n2 brings entries 20–24 with its promise');
   });
 
-  it('does not take what a member promises later for what the new leader lacked', () => {
+  it("does not infer from a late promise that the new leader's log was older", () => {
     const { messages } = recording;
     const promise = messages.find(({ parts }) => parts.some(({ kind }) => kind === 'promise'));
     if (promise === undefined) throw new Error('the recording has no promise');
@@ -118,14 +118,14 @@ describe('the story', () => {
     expect(texts.filter((text) => text.startsWith('the log of n3 was older'))).toEqual([]);
   });
 
-  it('tells of a leader without a majority, for its group', () => {
+  it('reports a leader without a majority as an event of its group', () => {
     const line = 'n1: leads group 1 with ballot 1.n1, but reaches no majority';
     const { story } = reportData({ ...recording, notes: [{ atUs: 490_000, line }] });
     const text = 'n1 leads group 1 with ballot 1.n1, but reaches no majority';
     expect(story).toContainEqual({ atUs: 490_000, kind: 'leader', group: 1, text });
   });
 
-  it('names a node without a reason where the recording has none', () => {
+  it('omits the reason for a campaign if the recording has none', () => {
     expect(textsOf({ notes: [] })).toContain('n3 wants to lead group 1: prepare, ballot 2.n3');
   });
 
@@ -164,14 +164,14 @@ describe('the moments at which operations take effect', () => {
     expect(checked).toBeGreaterThan(50);
   });
 
-  it('are in the middle of what the neighbours leave', () => {
+  it('are the midpoints of the intervals that neighbouring operations allow', () => {
     const order = [put(1, [0, 100], 'a', 1), get(2, [20, 40], 'a', 1), put(3, [0, Infinity], 'b', 'unknown')];
     expect(effectPoints(order, 200)).toEqual([20, 30, 110]);
   });
 });
 
 describe('a history without a linearization', () => {
-  it('ends where it goes on no further, with the reasons', () => {
+  it('shows the longest valid order and why the next operation cannot follow', () => {
     const calls = [
       put(1, [0, 10], 'a', 1),
       put(1, [20, 30], 'b', 2),

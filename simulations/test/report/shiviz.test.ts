@@ -41,7 +41,7 @@ describe('the log for ShiViz', () => {
     expect([...counts.keys()].sort()).toEqual(['client-0', 'n1', 'n2', 'n3']);
   });
 
-  it('gives each receive a clock above that of its send, and of all that its host knew', () => {
+  it("gives each receive a clock that dominates its send and the host's previous event", () => {
     const events = parsed({ heartbeats: true, clients: true });
     const latest = new Map<string, ParsedEvent['clock']>();
     const open = new Map<string, ParsedEvent['clock'][]>();
@@ -62,7 +62,7 @@ describe('the log for ShiViz', () => {
     expect(received).toBe(leaderChange().messages.filter(({ fate }) => fate === 'delivered').length);
   });
 
-  it('keeps events apart that know nothing of each other', () => {
+  it('gives concurrent events incomparable clocks', () => {
     const events = parsed();
     const suspected = events.find(({ event }) => event.includes('prepare 2.n3'));
     const unheard = events.find(({ event }) => event.includes('accept 30 (cut)'));

@@ -62,7 +62,7 @@ describe('a single-copy register', () => {
     expect(Array.from({ length: HASTY_SEEDS_MAX }, (_, place) => place + 1).find(isCaught)).toBeDefined();
   });
 
-  it('is what the layout says, beside the metadata group', () => {
+  it("is not a built-in protocol, unlike the metadata group's protocol", () => {
     expect(protocols.has(METADATA_PROTOCOL)).toBe(true);
     expect(protocols.has(singleCopyRegister.name)).toBe(false);
   });

@@ -15,15 +15,18 @@ it.each([
   { cpuMs: 13_000, slowness: 1, ci: '', isNamed: true, exitCode: undefined },
   { cpuMs: 40_000, slowness: 5, ci: 'true', isNamed: false, exitCode: undefined },
   { cpuMs: 7000, slowness: 0.5, ci: 'true', isNamed: true, exitCode: 1 },
-])('judges $cpuMs ms at $slowness times the reference, with CI=$ci', ({ cpuMs, slowness, ci, ...expected }) => {
-  vi.stubEnv('CI', ci);
-  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
-  onTestFinished(() => {
-    write.mockRestore();
-    process.exitCode = undefined;
-  });
-  const module = { relativeModuleId: 'a.test.ts', project: { name: 'unit' }, meta: () => ({ cpuMs }) };
-  new CpuBudget(() => slowness * REFERENCE_MS).onTestRunEnd([module]);
-  const isNamed = write.mock.calls.join().includes('OVER BUDGET a.test.ts');
-  expect({ isNamed, exitCode: process.exitCode }).toEqual(expected);
-});
+])(
+  'the CPU budget scales with machine speed: $cpuMs ms at slowness $slowness, CI=$ci',
+  ({ cpuMs, slowness, ci, ...expected }) => {
+    vi.stubEnv('CI', ci);
+    const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+    onTestFinished(() => {
+      write.mockRestore();
+      process.exitCode = undefined;
+    });
+    const module = { relativeModuleId: 'a.test.ts', project: { name: 'unit' }, meta: () => ({ cpuMs }) };
+    new CpuBudget(() => slowness * REFERENCE_MS).onTestRunEnd([module]);
+    const isNamed = write.mock.calls.join().includes('OVER BUDGET a.test.ts');
+    expect({ isNamed, exitCode: process.exitCode }).toEqual(expected);
+  },
+);

@@ -30,7 +30,7 @@ function endOf({ world, load }: Rig): void {
 }
 
 describe.each([1, 2, 3])('seed %i: a client', (seed) => {
-  it('that dies hears no more of what it had asked, and goes on as another one once it is back', () => {
+  it('that crashes leaves its pending operations unknown, and resumes after its restart', () => {
     const rig = underLoad(seed);
     const { world, load } = rig;
     world.runUntil(() => !load.idle, 100);
@@ -44,7 +44,7 @@ describe.each([1, 2, 3])('seed %i: a client', (seed) => {
     endOf(rig);
   });
 
-  it('that is down takes a burst once it is back', () => {
+  it('that is down sends a queued burst after its restart', () => {
     const rig = underLoad(seed);
     const { world, load } = rig;
     const burstClient = load.processes.at(-1) ?? 0;
@@ -58,7 +58,7 @@ describe.each([1, 2, 3])('seed %i: a client', (seed) => {
     endOf(rig);
   });
 
-  it('that stands still does nothing meanwhile, and is not late for it', () => {
+  it('that is paused completes no operations, and the pause does not count against its deadlines', () => {
     const rig = underLoad(seed);
     const { world, load } = rig;
     world.clients.pause(clientOf(rig));
@@ -72,7 +72,7 @@ describe.each([1, 2, 3])('seed %i: a client', (seed) => {
     endOf(rig);
   });
 
-  it('whose clock is wrong keeps its deadlines by that clock', () => {
+  it('with a slow clock measures its deadlines by that clock', () => {
     const world = new World({ seed, nodes: 3, partitions: 1, replication: 3 });
     world.clients.clockRate = () => 0.5;
     const load = new Workload(world, { ...defaultWorkload, clients: 3, timeoutMs: 200 });

@@ -34,20 +34,17 @@ function runWith(branches: readonly Branch[]): { readonly before: readonly strin
 describe('a branch', () => {
   const { before, result } = runWith([]);
 
-  it.each(randomParts)(
-    'of %s is the run of the seed until then, another one afterwards, and the same when it is made again',
-    (part) => {
-      const branches = [{ atMs: AT_MS, seed: 9, part }];
-      const branch = runWith(branches);
-      expect(before.length).toBeGreaterThan(100);
-      expect(branch.before).toEqual(before);
-      expect(branch.result.traceHash).not.toBe(result.traceHash);
-      expect(runWith(branches).result.traceHash).toBe(branch.result.traceHash);
-      expect(branch.result.complaints).toEqual([]);
-    },
-  );
+  it.each(randomParts)('of %s matches the original run until it branches, then differs, and is repeatable', (part) => {
+    const branches = [{ atMs: AT_MS, seed: 9, part }];
+    const branch = runWith(branches);
+    expect(before.length).toBeGreaterThan(100);
+    expect(branch.before).toEqual(before);
+    expect(branch.result.traceHash).not.toBe(result.traceHash);
+    expect(runWith(branches).result.traceHash).toBe(branch.result.traceHash);
+    expect(branch.result.complaints).toEqual([]);
+  });
 
-  it('of another seed is another run', () => {
+  it('gives a different trace for a different branch seed', () => {
     const [one, other] = [8, 9].map((seed) => runWith([{ atMs: AT_MS, seed, part: 'timing' }]).result.traceHash);
     expect(one).not.toBe(other);
   });
@@ -57,7 +54,7 @@ describe('a branch', () => {
   });
 });
 
-describe('the streams of a world', () => {
+describe('the random streams of a world', () => {
   const purposes = ['faults', 'network', 'workload'];
   const drawn = (part: RandomPart): boolean[] => {
     const [plain, branched] = [new RandomSource(1), new RandomSource(1)];
@@ -66,7 +63,7 @@ describe('the streams of a world', () => {
     return purposes.map((_, place) => streams[0]?.[place]?.nextUint32() !== streams[1]?.[place]?.nextUint32());
   };
 
-  it('change by their part, those that are made later too', () => {
+  it('are reseeded only for the branched part, including streams created later', () => {
     expect([drawn('faults'), drawn('timing'), drawn('all')]).toEqual([
       [true, false, false],
       [false, true, false],

@@ -20,7 +20,7 @@ describe('a world', () => {
     return world.trace.hash;
   };
 
-  it('has turns as long as its seed says, from hardly any time to milliseconds', () => {
+  it('derives its maximum turn length from the seed, from 5 µs to 5 ms', () => {
     const seeds = Array.from({ length: 24 }, (_, seed) => seed);
     const shortest = seeds.filter((seed) => hashAfter(seed) === hashAfter(seed, 5));
     expect(shortest.length).toBeGreaterThan(3);
@@ -37,7 +37,7 @@ describe('a process', () => {
     return { schedule, process, ran: [] as string[] };
   };
 
-  it('finds its timers late after it stood still, in their order, but not the ones it cancels', () => {
+  it('fires overdue timers in order after a pause, except cancelled ones', () => {
     const { schedule, process, ran } = rig();
     const clock = process.fence().clock();
     const cancelled = clock.setTimer(30, () => ran.push('cancelled'));
@@ -56,7 +56,7 @@ describe('a process', () => {
     expect(ran).toEqual(['10 at 100', '20', '200']);
   });
 
-  it('runs nothing of an earlier life, also what was due while it stood still', () => {
+  it('drops the timers of an earlier incarnation, even those that fell due during a pause', () => {
     const { schedule, process, ran } = rig();
     process
       .fence()
@@ -74,7 +74,7 @@ describe('a process', () => {
     expect(ran).toEqual(['new']);
   });
 
-  it('takes all that comes in during a turn together, at its end', () => {
+  it('handles all inputs that arrive during a turn together at its end', () => {
     const { schedule, process, ran } = rig();
     const lengths = [1000, 20];
     const clock = process.fence().clock(undefined, () => lengths.shift() ?? 0);
@@ -132,7 +132,7 @@ describe('a disk', () => {
     expect([done, failures.length, stored()]).toEqual([false, 1, undefined]);
   });
 
-  it('that is full makes commits once there is room', () => {
+  it('that is full completes its pending commits once there is space', () => {
     const { schedule, disk, failures, write, stored } = rig();
     const done: number[] = [];
     disk.full = true;
@@ -144,7 +144,7 @@ describe('a disk', () => {
     expect([done, stored()?.[0], failures]).toEqual([[7, 8], 8, []]);
   });
 
-  it('holds the commit under way at a crash as a whole or not at all, and none that came after it', () => {
+  it('keeps or loses the commit in flight atomically at a crash, and loses those queued after it', () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 40; seed += 1) {
       const disk = new Disk(new RandomStream(seed, 'disk'), { commitUs: [1000, 1000] });
@@ -178,7 +178,7 @@ describe('a disk', () => {
     expect(Math.log2(Math.max(...flipped)) % 1).toBe(0);
   });
 
-  it('that becomes fast again does not let the commit under way take as long as it would have', () => {
+  it('completes the commit in flight as soon as its slowness ends', () => {
     const { schedule, disk, write } = rig();
     let doneUs = 0;
     disk.slowness = 5000;
@@ -290,7 +290,7 @@ describe('a world', () => {
     );
   };
 
-  it('makes a silent link again once the nodes notice, and loses what was sent over it', () => {
+  it('reconnects a silent link after about three seconds, and blocks its frames until then', () => {
     const world = formed();
     world.network.silenceLink(0, 1);
     const { blocked } = world.network.figures;
@@ -302,7 +302,7 @@ describe('a world', () => {
     expect(droppedBy(world, 0)).toBe(0);
   });
 
-  it('keeps a bounded backlog for a process that stands still, and none for one that is gone', () => {
+  it('bounds the backlog for a paused process, and discards it when the process crashes', () => {
     const bytesMax = 200;
     const world = formed(settingsWith({ limits: { peerBacklogBytesMax: bytesMax } }));
     const backlogBytes = (): number => world.network.backlogBytes(0, 2);

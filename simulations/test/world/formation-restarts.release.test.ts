@@ -44,7 +44,7 @@ function complaintOf(world: World): string | undefined {
   return clusters.size === 1 ? undefined : `clusters ${[...clusters].join()}`;
 }
 
-describe('a crash during the formation', () => {
+describe('the cluster still forms after a crash and restart', () => {
   it('of the bootstrap node, at any step', () => {
     const failed: string[] = [];
     const steps = stepsOfFormation(1);

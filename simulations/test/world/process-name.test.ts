@@ -59,7 +59,7 @@ describe('the name of a process', () => {
     expect(trace.filter((line) => line.includes('to the other nodes'))).toEqual([]);
   });
 
-  it('is told apart from the id once, where the nodes started in another order', () => {
+  it('is reported once with its node id if the nodes started out of order', () => {
     const { world, notes } = swapped();
     expect(world.processes.map((process) => world.node(process)?.id)).toEqual([1, 3, 2]);
     world.crash(1);

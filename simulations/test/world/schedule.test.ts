@@ -57,7 +57,7 @@ describe('the network', () => {
     return { network, schedule, send, heard };
   }
 
-  it('delivers every frame once when it is calm', () => {
+  it('delivers every frame once if no faults are set', () => {
     const { schedule, send, heard, network } = rig();
     for (let i = 0; i < 100; i += 1) send(1, 2);
     runAll(schedule);
@@ -65,7 +65,7 @@ describe('the network', () => {
     expect(network.figures).toEqual({ delivered: 100, repeated: 0, lost: 0, duplicated: 0, blocked: 0, resets: 0 });
   });
 
-  it('cuts by direction', () => {
+  it('blocks only one direction of a one-way cut, until it heals', () => {
     const { schedule, send, heard, network } = rig();
     network.cutOneWay(1, 2);
     send(1, 2);
@@ -79,7 +79,7 @@ describe('the network', () => {
     expect(network.figures.blocked).toBe(1);
   });
 
-  it('loses and repeats about as often as told', () => {
+  it('loses and duplicates frames at about the configured rates', () => {
     const { schedule, send, heard, network } = rig();
     network.faults = { ...network.faults, loss: 0.2, duplication: 0.3 };
     for (let i = 0; i < 2000; i += 1) send(1, 2);
@@ -103,12 +103,12 @@ describe('a world', () => {
     return world.trace.hash;
   };
 
-  it('is decided by its seed', () => {
+  it('gives the same trace for the same seed, and a different one for another', () => {
     expect(traceOf(5)).toBe(traceOf(5));
     expect(traceOf(5)).not.toBe(traceOf(6));
   });
 
-  it('calls nothing of a process that has crashed', () => {
+  it('runs no events for crashed processes', () => {
     const world = new World({ seed: 1, nodes: 3, partitions: 2, replication: 3 });
     world.startAll();
     world.runFor(800);

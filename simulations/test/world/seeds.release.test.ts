@@ -64,7 +64,7 @@ describe('with the same --seeds', () => {
     expect(states(world)).toEqual(['member', 'member', 'member', 'spare']);
   });
 
-  it('nothing is formed without one of them, whoever else is there', () => {
+  it('no cluster forms until every seed is up, even with other nodes present', () => {
     for (const missing of [0, 1, 2]) {
       const world = new World({ ...options, nodes: 5 });
       for (const process of world.processes) if (process !== missing) world.start(process);
@@ -75,7 +75,7 @@ describe('with the same --seeds', () => {
     }
   });
 
-  it('one that has gone again is not counted', () => {
+  it('a seed that crashes before formation no longer counts as present', () => {
     const world = new World(options);
     world.start(0);
     world.start(1);
@@ -112,7 +112,7 @@ function withoutFirst(steps: number): World {
 describe('the first seed dies during the formation, at any step,', () => {
   const steps = Array.from({ length: stepsOfFormation() + 5 }, (_, step) => step);
 
-  it('for ever: the others are a cluster if any of them had heard of it, and none otherwise', () => {
+  it('and stays down: the others either form a cluster or both keep waiting', () => {
     const outcomes = steps.map((step) => {
       const world = withoutFirst(step);
       world.runFor(QUIET_MS);
@@ -131,7 +131,7 @@ describe('the first seed dies during the formation, at any step,', () => {
     expect(failed).toEqual([]);
   });
 
-  it('and comes back without its data: it is one of a new cluster, or a spare of the one that there is', () => {
+  it('and returns without its data: it joins a new cluster, or becomes a spare of the existing one', () => {
     const outcomes = steps.map((step) => {
       const world = withoutFirst(step);
       world.wipe(0);
@@ -145,7 +145,7 @@ describe('the first seed dies during the formation, at any step,', () => {
 });
 
 describe('a first seed that lost its data', () => {
-  it('is a spare of the cluster that lives', () => {
+  it('becomes a spare of the running cluster', () => {
     const world = formed();
     const [clusterId] = clusters(world);
     world.wipe(0);
@@ -155,7 +155,7 @@ describe('a first seed that lost its data', () => {
     expect([...clusters(world)]).toEqual([clusterId]);
   });
 
-  it('forms none while a member with data is away, and finds the cluster when that is back', () => {
+  it('forms no new cluster while a member with data is down, and finds the old one when it returns', () => {
     const world = formed({ nodes: 5 });
     const [clusterId] = clusters(world);
     world.crash(1);
@@ -169,7 +169,7 @@ describe('a first seed that lost its data', () => {
     expect(states(world)).toEqual(['spare', 'member', 'spare', 'spare', 'spare']);
   });
 
-  it('forms a new cluster when all have lost theirs, spares as well', () => {
+  it('forms a new cluster if all other nodes, including spares, have lost their data too', () => {
     const world = formed();
     const [clusterId] = clusters(world);
     world.wipe(2);
@@ -185,7 +185,7 @@ describe('a first seed that lost its data', () => {
 });
 
 describe('a bootstrap node, started without --seeds, that lost its data', () => {
-  it('is a spare of the cluster that lives, which takes it for one of its own', () => {
+  it('becomes a spare of the running cluster', () => {
     const world = new World(plain);
     world.startInOrder();
     expect(world.runUntil(() => isHealthy(world), FORMED_MS_MAX)).toBe(true);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { SimulatedProcess } from '../../src/world/process.ts';
 import { Schedule } from '../../src/world/schedule.ts';
 
-it('time passes during a timer, however short it is', () => {
+it('the clock advances before a timer fires, however short its delay', () => {
   const schedule = new Schedule(1);
   const clock = new SimulatedProcess(schedule).fence().clock();
   let firedMs: number | undefined;
