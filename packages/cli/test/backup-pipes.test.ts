@@ -117,7 +117,7 @@ describe.skipIf(process.platform === 'win32')('a FIFO', () => {
     expect(passes).toEqual(['backup', 'backup']);
   });
 
-  test.each(['backup', 'restore'])('lets %s be cancelled while no process has opened the other end', async (command) => {
+  test.each(['backup', 'restore'])('with no process at its other end lets %s be cancelled', async (command) => {
     const { run } = await setUp({ signal: AbortSignal.abort() });
     expect(await run(command, makeFifo())).toBe(130);
   });

@@ -70,7 +70,7 @@ test('status totals the transactions, and names the home group that blocks the o
   );
 });
 
-test('a leader without a majority', async () => {
+test('a group whose leader has lost both followers is shown as "no majority"', async () => {
   const answers = { 1: { leading: true, suspects: [2, 3] } };
   expect((await view(answers)).groups[1]).toMatchObject({ leader: 1, state: 'no majority', silent: [2, 3] });
 });
@@ -92,12 +92,12 @@ test.each([
   ['feedc0de', 'n1 answers at its address'],
   ['c0ffee', 'cluster c0ffee answers at its address'],
   ['', 'a server without a cluster answers at its address'],
-])('who stands in the place of a node is named: one of cluster "%s"', async (clusterId, trouble) => {
+])('the view reports a different server at the address of a node (cluster id "%s")', async (clusterId, trouble) => {
   const answers = { ...allUp, 3: { node: 1, clusterId } };
   expect((await view(answers)).nodes[2]).toMatchObject({ status: undefined, trouble });
 });
 
-test('the tables', async () => {
+test('"groups", "nodes" and "status" show a node that does not answer', async () => {
   const client = await clientWith({ 1: { leading: true }, 2: {} });
   const streams = new Streams();
   const options = { client, output: streams.output, error: streams.error, env: {} };
@@ -151,13 +151,13 @@ test.each<[string, Answers, string, string]>([
 test.each([
   { low: [2], warning: 'n2 is low on disk space: writes continue on the other nodes' },
   { low: [2, 3], warning: 'n2, n3 are low on disk space: 2 of 2 partitions refuse writes that add data' },
-])('says what low disk space on $low means', async ({ low, warning }) => {
+])('the warning for low disk space on nodes $low says whether writes continue', async ({ low, warning }) => {
   const { nodes, groups } = await view(allUp);
   const answers = nodes.map(({ id, status }) => ({ id, status: status && { ...status, diskLow: low.includes(id) } }));
   expect(diskWarnings(answers, groups)).toEqual([`${warning}; delete keys or free disk space`]);
 });
 
-test('names another remedy than deleting keys for a node that has no space at all', async () => {
+test("a full disk's warning advises replacing the node, or freeing space if it is the only replica", async () => {
   const { nodes, groups } = await view(allUp);
   const answers = nodes.map(({ id, status }) => ({
     id,

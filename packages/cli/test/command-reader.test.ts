@@ -30,7 +30,7 @@ test.each([
   ['put a Göteborg', ['put', 'a', 'Göteborg']],
   ['put a b\u00a0c', ['put', 'a', 'b\u00a0c']],
   ['put a x\\;y', ['put', 'a', 'x;y']],
-])('%s', (line, words) => {
+])('splits a line into words: %s', (line, words) => {
   expect(texts(line)).toEqual(words);
 });
 
@@ -69,7 +69,7 @@ test.each([
   ['["a b", {"c": []}]'],
   ['{}'],
   ['[{"a":"\\u0041"}]'],
-])('JSON is taken as it stands: %s', (value) => {
+])('a JSON value is read verbatim as one word: %s', (value) => {
   expect(texts(`put j ${value}`)).toEqual(['put', 'j', value]);
   expect(texts(`cas j ${value} {"next": 2}`).slice(2)).toEqual([value, '{"next": 2}']);
 });
@@ -86,7 +86,7 @@ test.each([
   ['put j {"a" 1}', 'looks like JSON but is not valid'],
   ['put j {"a":1}x', 'there is text after its closing bracket'],
   ['put j {a:"b c"}', 'its quotes would be lost'],
-])('what looks like JSON and is not is refused: %s', (line, message) => {
+])('malformed JSON is refused unless it is in single quotes: %s', (line, message) => {
   expect(() => read(line)).toThrow(UsageError);
   expect(() => read(line)).toThrow(message);
   expect(() => read(line)).toThrow('use single quotes to store a value verbatim');
@@ -115,12 +115,12 @@ test.each([
     ['put j [', '{}', ']'],
     ['put', 'j', '[\n{}\n]'],
   ],
-])('what is open goes on in the next line: %j', (lines, words) => {
+])('an unclosed quote or JSON value continues on the next line: %j', (lines, words) => {
   for (let end = 1; end < lines.length; end += 1) expect(read(...lines.slice(0, end))).toBeUndefined();
   expect(texts(...lines)).toEqual(words);
 });
 
-test('what is open has a name, and can be dropped', () => {
+test('the reader names an unclosed quote or JSON value, and reset() discards it', () => {
   const reader = new CommandReader();
   expect(reader.open).toBeUndefined();
   for (const [line, name] of [
@@ -136,7 +136,7 @@ test('what is open has a name, and can be dropped', () => {
   expect(reader.push('get b')).toHaveLength(1);
 });
 
-test('after an error the next line begins anew', () => {
+test('a syntax error does not affect the next line', () => {
   const reader = new CommandReader();
   expect(() => reader.push('put a {"b":x} "')).toThrow(UsageError);
   expect(reader.push('get b')).toHaveLength(1);

@@ -29,8 +29,8 @@ async function run(client: Client, words: string[], options: { json?: boolean; i
 /** For the tests that need no empty cluster. */
 const { cluster } = useCluster();
 
-describe('what people see, and exit statuses', () => {
-  test('put, get, cas, delete', async () => {
+describe('text output and exit statuses', () => {
+  test('put, get, cas and delete exit with 0, or with 3 on a mismatch or an absent key', async () => {
     const client = await newClient();
     expect(await run(client, ['put', 'a', '1'])).toEqual({ status: 0, out: 'OK version 2\n', err: '' });
     expect(await run(client, ['get', 'a'])).toEqual({ status: 0, out: '1\n', err: '' });
@@ -52,7 +52,7 @@ describe('what people see, and exit statuses', () => {
     expect(await run(client, ['delete', 'a'])).toEqual({ status: 3, out: '', err: 'not found\n' });
   });
 
-  test('a level is told to programs that ask for one, and by itself', async () => {
+  test('JSON has the read level only with --level, and "level" prints the default', async () => {
     const client = await newClient();
     await run(client, ['put', 'a', '1']);
     const asked = await run(client, ['get', 'a', '--level', 'session'], { json: true });
@@ -61,7 +61,7 @@ describe('what people see, and exit statuses', () => {
     expect((await run(client, ['level'])).out).toBe('linearizable\n');
   });
 
-  test('backup and restore', async () => {
+  test('backup writes a complete file or none, and restore loads it into a new cluster', async () => {
     const client = await newClient();
     const folder = temporaryDirectory();
     const file = join(folder, 'all');
@@ -91,7 +91,7 @@ describe('what people see, and exit statuses', () => {
     expect((await run(client, ['restore', join(folder, 'none')])).err).toContain('cannot read');
   });
 
-  test('verify', async () => {
+  test('verify exits with 0 if replicas agree, and otherwise with 3 and the differing keys', async () => {
     const client = (await newCluster(3)).client;
     for (const key of ['a', 'b', 'c']) await client.put(key, '1');
     expect(await run(client, ['verify'])).toEqual({
@@ -118,7 +118,7 @@ describe('what people see, and exit statuses', () => {
     });
   });
 
-  test('scan, keys and count', async () => {
+  test('scan, keys and count print the selected range, and a bad limit or an outage fails', async () => {
     const own = await newCluster();
     const { client } = own;
     for (const key of ['b1', 'a', 'b2', 'b3']) await run(client, ['put', key, `v${key}`]);
@@ -157,7 +157,7 @@ describe('what people see, and exit statuses', () => {
     [new KvorumError('outcome-unknown', 'who knows'), 4],
     [new KvorumError('cancelled', 'stop', { outcome: 'unknown' }), 4],
     [new KvorumError('too-large', 'big'), 1],
-  ])('%s', async (failure, status) => {
+  ])('a put that fails with "%s" exits with the matching status', async (failure, status) => {
     const client = await cluster().connect();
     vi.spyOn(client, 'put').mockRejectedValue(failure);
     const ran = await run(client, ['put', 'a', '1']);
@@ -167,7 +167,7 @@ describe('what people see, and exit statuses', () => {
     if (status === 4) expect(ran.err).toMatch(/ put a 1 --idempotency-key \S+\n$/);
   });
 
-  test('an unreachable server: which one, why, and what to do', async () => {
+  test('an unreachable server gives status 2, with its address, the cause and a remedy', async () => {
     const client = await cluster().connect();
     refuseConnections(client);
     const { status, err } = await run(client, ['get', 'a']);
@@ -177,7 +177,7 @@ describe('what people see, and exit statuses', () => {
     expect(err).toContain('-s HOST:PORT');
   });
 
-  test('usage errors', async () => {
+  test('a missing argument or an empty key is a usage error', async () => {
     expect(await run(cluster().client, ['put', 'a'])).toEqual({
       status: 1,
       out: '',
@@ -188,7 +188,7 @@ describe('what people see, and exit statuses', () => {
 });
 
 describe('add', () => {
-  test('counts, from nothing on, by one unless told otherwise', async () => {
+  test('starts an absent key at 0, and adds 1 by default or any 64-bit delta', async () => {
     const client = await newClient();
     expect(await run(client, ['add', 'n'])).toEqual({ status: 0, out: '1\n', err: '' });
     expect(await run(client, ['add', 'n', '41'])).toEqual({ status: 0, out: '42\n', err: '' });
@@ -207,7 +207,7 @@ describe('add', () => {
     expect(err).toContain(`DELTA must be a 64-bit integer, not "${delta}"`);
   });
 
-  test('to something else than a number changes nothing', async () => {
+  test('to a non-numeric value exits with 3 and changes nothing', async () => {
     const client = await newClient();
     await run(client, ['put', 'n', 'Stockholm']);
     const { status, err } = await run(client, ['add', 'n', '1']);
@@ -216,7 +216,7 @@ describe('add', () => {
     expect((await run(client, ['get', 'n'])).out).toBe('Stockholm\n');
   });
 
-  test('of unknown outcome is not said to be safe to repeat', async () => {
+  test('with an unknown outcome exits with 4 and prints a retry with an idempotency key', async () => {
     const client = await cluster().connect();
     vi.spyOn(client, 'add').mockRejectedValue(new KvorumError('outcome-unknown', 'who knows'));
     const { status, err } = await run(client, ['add', 'n', '1']);
@@ -226,8 +226,8 @@ describe('add', () => {
   });
 });
 
-describe('values from elsewhere', () => {
-  test('a file', async () => {
+describe('values from files and standard input', () => {
+  test('@FILE stores the contents of the file', async () => {
     const client = await newClient();
     const path = join(temporaryDirectory(), 'value');
     writeFileSync(path, 'from a file\n');
@@ -235,7 +235,7 @@ describe('values from elsewhere', () => {
     expect((await run(client, ['get', 'a', '--raw'])).out).toBe('from a file\n');
   });
 
-  test('standard input', async () => {
+  test('"-" reads the value from standard input, unless it follows "--"', async () => {
     const client = await newClient();
     await run(client, ['put', 'a', '-'], { input: 'from outside' });
     expect((await run(client, ['get', 'a'])).out).toBe('from outside\n');
@@ -243,7 +243,7 @@ describe('values from elsewhere', () => {
     expect((await run(client, ['get', 'a'])).out).toBe('-\n');
   });
 
-  test('what cannot be read or is too large', async () => {
+  test('a missing or oversized file gives status 1 and the reason', async () => {
     const missing = await run(cluster().client, ['put', 'a', `@${temporaryDirectory()}/missing`]);
     expect(missing).toMatchObject({ status: 1, out: '' });
     expect(missing.err).toContain('there is no such file');
@@ -265,7 +265,7 @@ describe('--json', () => {
     return JSON.parse(out);
   };
 
-  test('results', async () => {
+  test('prints the result of put, get, cas and delete as one object each', async () => {
     const client = await newClient();
     expect(await json(client, ['put', 'a', '1'])).toEqual({ command: 'put', key: 'a', version: 2 });
     expect(await json(client, ['get', 'a'])).toEqual({ command: 'get', key: 'a', found: true, value: '1', version: 2 });
@@ -287,7 +287,7 @@ describe('--json', () => {
     expect(await json(client, ['delete', 'a'])).toEqual({ command: 'delete', key: 'a', existed: true, version: 6 });
   });
 
-  test('what is not UTF-8 is base64, marked', async () => {
+  test('prints keys and values that are not UTF-8 as base64, with an encoding field', async () => {
     const client = await newClient();
     await run(client, ['put', '\\xfe', '\\xff\\x00']);
     expect(await json(client, ['get', '\\xfe'])).toEqual({
@@ -301,14 +301,14 @@ describe('--json', () => {
     });
   });
 
-  test('errors', async () => {
+  test('prints an error with its code and outcome', async () => {
     const client = await cluster().connect();
     vi.spyOn(client, 'put').mockRejectedValue(new KvorumError('timeout', 'late'));
     expect(await json(client, ['put', 'a', '1'])).toMatchObject({ error: { code: 'timeout', outcome: 'unknown' } });
     expect(await json(client, ['gte'])).toMatchObject({ error: { code: 'usage', outcome: 'not-applied' } });
   });
 
-  test('the cluster', async () => {
+  test('prints status, where, nodes and group as one object each', async () => {
     const client = scriptNodes(await cluster().connect(), allUp);
     expect(await json(client, ['status'])).toEqual({
       command: 'status',

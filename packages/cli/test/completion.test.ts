@@ -32,7 +32,7 @@ test.each([
   ['help ca', ['cas ']],
   ["put it's x; get ci", ['cities ', 'city ']],
   ['frob x', []],
-])('%s', (line, expected) => {
+])('offers the completions for "%s"', (line, expected) => {
   expect(offers(line)).toEqual(expected);
 });
 

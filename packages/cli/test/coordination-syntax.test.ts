@@ -17,7 +17,7 @@ describe('durations', () => {
     ['1h30m', 5_400_000],
     ['1m5ms', 60_005],
     ['7d', 604_800_000],
-  ])('%s', (text, expectedMs) => expect(duration(text)).toBe(expectedMs));
+  ])('%s is converted to milliseconds', (text, expectedMs) => expect(duration(text)).toBe(expectedMs));
 
   test.each([
     ['0', 'greater than zero'],
@@ -27,7 +27,7 @@ describe('durations', () => {
     ['0.1ms', 'at least 1ms'],
     [`${'9'.repeat(400)}d`, 'must be shorter'],
     ...['', 's', '1h30', '1e3s', '5 s', '5sec', '1M', 'Infinity'].map((text) => [text, 'is a duration such as']),
-  ])('refusal %#', (text, rule) => {
+  ])('an invalid duration is refused with the rule that it breaks (%#)', (text, rule) => {
     expect(() => duration(text)).toThrow(rule);
     expect(() => duration(text)).toThrow('nothing was applied');
   });
@@ -47,7 +47,7 @@ describe('words that look like flags', () => {
     ['delete -- --prefix', { key: { text: '--prefix' } }],
     ['delete --lock="a"', { key: { text: '--lock=a' } }],
     ['put txn commit', { key: { text: 'txn' }, value: { text: 'commit' } }],
-  ])('%s keeps its meaning', (line, expected) => expect(parse(line)).toMatchObject(expected));
+  ])('are operands in: %s', (line, expected) => expect(parse(line)).toMatchObject(expected));
 
   test('a quoted flag is a flag where it cannot be an operand', () => {
     expect(parse('put k v --ttl="5s" --lock="my lock" --fencing-token=3')).toMatchObject({
@@ -70,7 +70,7 @@ test.each([
   ['delete --prefix --all', { prefix: bytes(''), all: true }],
   ['put k v --if-version 3', { name: 'cas', expected: { type: 'version', version: 3 } }],
   ['scan a --keys', { name: 'keys' }],
-])('%s', (line, expected) => expect(parse(line)).toMatchObject(expected));
+])('parses the operands and flags of: %s', (line, expected) => expect(parse(line)).toMatchObject(expected));
 
 test.each([
   ['put k v --ttl 1s --lease 1', 'give --ttl or --lease, not both'],

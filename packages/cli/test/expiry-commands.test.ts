@@ -19,7 +19,7 @@ test('add with --ttl and --keep-ttl sets the TTL only on a new key', async () =>
   expect((await run('put hits 1 --ttl 1h --keep-ttl')).err).toContain('--keep-ttl');
 });
 
-test.each([['ttl'], ['persist'], ['touch', '1s']])('%s of an absent key', async (name, ...rest) => {
+test.each([['ttl'], ['persist'], ['touch', '1s']])('%s of an absent key exits with 3', async (name, ...rest) => {
   expect(await run([name, 'absent', ...rest])).toEqual({ status: 3, out: '', err: 'not found\n' });
 });
 
@@ -30,7 +30,7 @@ test('a TTL beyond the limits applies nothing', async () => {
   expect(await cluster().client.get('b')).toBeUndefined();
 });
 
-test('mget, and delete by prefix', async () => {
+test('mget reports absent keys, and delete --prefix removes only matching keys', async () => {
   await run('put p/1 x; put p/2 y; put q z');
   expect(await run(['mget', 'p/2', 'p/3', 'q'])).toEqual({ status: 3, out: 'p/2\ty\nq\tz\n', err: 'not found: p/3\n' });
   expect((await run(['delete', 'p/*', '--prefix'])).err).toContain('try "delete p/ --prefix"');

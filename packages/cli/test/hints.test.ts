@@ -22,7 +22,7 @@ it.each([
 });
 
 it.each(['du', 'scan', 'keys', 'count'])(
-  '%s -h reads the prefix -h, and warns unless it is marked as one',
+  '%s -h takes -h as the prefix, and warns unless it follows "--"',
   async (name) => {
     expect(await run('put "-h1" -v')).toMatchObject({ status: 0, err: '' });
     const marked = await run(`${name} -- -h`);

@@ -8,14 +8,14 @@ import { ReverseSearch } from '../src/repl/reverse-search.ts';
 
 const newPath = (): string => join(temporaryDirectory(), 'history');
 
-test('where it is', () => {
+test('the history file is KVORUM_HISTFILE, none if that is empty, or ~/.kvorum_history', () => {
   expect(historyPath({ KVORUM_HISTFILE: '/x/y' })).toBe('/x/y');
   expect(historyPath({ KVORUM_HISTFILE: '~/y', HOME: '/home/me' })).toBe('/home/me/y');
   expect(historyPath({ KVORUM_HISTFILE: '' })).toBeUndefined();
   expect(historyPath({ HOME: '/home/me' })).toBe('/home/me/.kvorum_history');
 });
 
-test('kept across sessions, for its owner only', () => {
+test('lines are saved with mode 0600, without blank lines or immediate repeats', () => {
   const path = newPath();
   const first = new HistoryFile(path);
   first.add('put a 1');
@@ -26,7 +26,7 @@ test('kept across sessions, for its owner only', () => {
   expect(new HistoryFile(path).lines).toEqual(['put a 1', 'get a']);
 });
 
-test('permissions that are too wide are narrowed', () => {
+test('opening a world-readable history file sets its mode to 0600', () => {
   const path = newPath();
   writeFileSync(path, 'get a\n');
   chmodSync(path, 0o644);
@@ -34,7 +34,7 @@ test('permissions that are too wide are narrowed', () => {
   expect(statSync(path).mode & 0o777).toBe(0o600);
 });
 
-test('bounded, in memory and on disk', () => {
+test('a long history is trimmed to its newest lines, in memory and on disk', () => {
   const path = newPath();
   const lines = Array.from({ length: 2 * HISTORY_LINES_MAX }, (_, i) => `get ${i}`);
   writeFileSync(path, `${lines.join('\n')}\n`);
@@ -45,7 +45,7 @@ test('bounded, in memory and on disk', () => {
   expect(history.lines).toHaveLength(HISTORY_LINES_MAX);
 });
 
-test('a file that cannot be written costs nothing else', () => {
+test('an unwritable file is reported, and the history still works in memory', () => {
   const history = new HistoryFile('/proc/nowhere/history');
   history.add('get a');
   expect(history.lines).toEqual(['get a']);
@@ -61,7 +61,7 @@ test.skipIf(process.platform === 'win32')('a file that is not regular is left al
   expect(statSync(path).mode & 0o777).toBe(0o666);
 });
 
-test('shortening keeps a symbolic link', () => {
+test('trimming a history file through a symbolic link keeps the link', () => {
   const [link, target] = [newPath(), newPath()];
   writeFileSync(target, 'get a\n'.repeat(2 * HISTORY_LINES_MAX));
   symlinkSync(target, link);
@@ -70,14 +70,14 @@ test('shortening keeps a symbolic link', () => {
   expect(readFileSync(target, 'utf8')).toBe('get a\n'.repeat(HISTORY_LINES_MAX));
 });
 
-test('no path, no file', () => {
+test('without a path, the history stays in memory', () => {
   const history = new HistoryFile(undefined);
   history.add('get a');
   expect(history.lines).toEqual(['get a']);
   expect(existsSync('undefined')).toBe(false);
 });
 
-test('searching backwards', () => {
+test('reverse search finds the newest match, Ctrl-R an older one, and Enter runs it', () => {
   const search = new ReverseSearch(['put city 1', 'get a', 'get city', 'get b']);
   expect(search.onData(Buffer.from('city'))).toEqual({ type: 'more' });
   expect(search.found).toBe('get city');
@@ -88,7 +88,7 @@ test('searching backwards', () => {
   expect(search.onData(Buffer.from('\rget b\r'))).toMatchObject({ type: 'run', line: 'put city 1' });
 });
 
-test('leaving a search', () => {
+test('Ctrl-C cancels a search, and an arrow key ends it to edit the match', () => {
   const at = () => {
     const search = new ReverseSearch(['get a', 'get ab']);
     search.onData(Buffer.from('abc\x7f'));

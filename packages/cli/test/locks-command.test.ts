@@ -4,7 +4,7 @@ import { objectsOf, useCluster } from '@kvorum/test-support/cli/cluster-session'
 
 const { cluster, begin, run } = useCluster();
 
-test('lists a holder, and a break ends its "lock" at once', async () => {
+test('"locks" lists a holder, and "locks break" makes that holder exit with 76', async () => {
   // "list" and "break" remain names of locks.
   const holder = begin(['lock', 'list', '--ttl', '1h', '--label', '007']);
   await holder.streams.seeError('holding the lock "list"');
@@ -27,7 +27,7 @@ test('lists a holder, and a break ends its "lock" at once', async () => {
   expect(await run(['locks', 'list'])).toEqual({ status: 0, out: '', err: '' });
 });
 
-test('says where a listing has stopped, and escapes what it shows', async () => {
+test('a truncated listing prints its cursor, and escapes names, labels and values', async () => {
   for (const name of ['p/a\n', 'p/b'])
     await cluster().client.election(name, { label: '\u202eann' }).campaign('\x1b[2J');
   const first = await run(['locks', 'list', 'p/', '--limit', '1']);
@@ -39,7 +39,7 @@ test('says where a listing has stopped, and escapes what it shows', async () => 
   ]);
 });
 
-test('does not call a break with an unknown outcome safe to repeat', async () => {
+test('a break with an unknown outcome advises retrying only with --fencing-token', async () => {
   const client = await cluster().connect();
   vi.spyOn(client.locks, 'break').mockRejectedValue(new KvorumError('timeout', 'late', { outcome: 'unknown' }));
   expect((await run(['locks', 'break', 'a'], { client })).err).toContain('repeat it only with --fencing-token');

@@ -10,7 +10,7 @@ const { cluster, begin, run } = useCluster();
 const stateOf = (name: string) => cluster().client.mutex(name).state();
 const FREE = { holders: [], waiting: 0 };
 
-test('holds until Ctrl-C, while others wait or give up', async () => {
+test('"lock" holds the lock until Ctrl-C, while contenders wait or exit with 75', async () => {
   // The TTL outlasts every deadline, so only a release frees the lock.
   const lock = ['lock', 'a', '--ttl', '1h'];
   const first = begin(lock);

@@ -15,18 +15,18 @@ const error = (line: string): string => {
   return 'no error';
 };
 
-test('every example of the help is understood', () => {
+test('the help example of every command parses as that command', () => {
   for (const spec of commandTable) expect(parse(spec.example).name).toBe(spec.name);
 });
 
-test('commands have second names, and case does not matter', () => {
+test('commands have aliases, and are case-insensitive', () => {
   expect(parse('read a').name).toBe('get');
   expect(parse('WRITE a b').name).toBe('put');
   expect(parse('del a').name).toBe('delete');
   expect(parse('quit').name).toBe('exit');
 });
 
-test('cas has three forms', () => {
+test('cas takes an expected value, --absent or --version', () => {
   expect(parse('cas k a b')).toMatchObject({ expected: { type: 'value', value: { text: 'a' } }, value: { text: 'b' } });
   expect(parse('cas k --absent b')).toMatchObject({ expected: { type: 'absent' }, value: { text: 'b' } });
   expect(parse('cas k --version 7 b')).toMatchObject({
@@ -52,7 +52,7 @@ test('a timeout may exceed the 32 bits of a timer', () => {
   expect(parse('verify --timeout 99999999999')).toMatchObject({ timeoutMs: 99_999_999_999 });
 });
 
-test('flags of every command', () => {
+test('a command accepts the common flags --json, --timeout and --help', () => {
   expect(parse('get a --json --timeout 100')).toMatchObject({ json: true, timeoutMs: 100 });
   expect(parse('get --help')).toMatchObject({ name: 'help' });
 });
@@ -73,16 +73,16 @@ test.each([
   ['timing maybe', 'timing is "on" or "off", not "maybe"'],
   ['node x', '"x" is not a node, like n1'],
   ['help nothing-like-it', 'unknown command "nothing-like-it"; "help" lists the commands'],
-])('%s', (line, message) => {
+])('"%s" is refused with a message that names the mistake', (line, message) => {
   expect(error(line)).toBe(message);
 });
 
-test('missing arguments can be asked for', () => {
+test('a missing argument throws IncompleteCommand for put, but not for cas --absent', () => {
   expect(() => parse('put a')).toThrow(IncompleteCommand);
   expect(() => parse('cas a --absent')).not.toThrow(IncompleteCommand);
 });
 
-test('did you mean', () => {
+test('didYouMean suggests the closest name, or none if no name is close', () => {
   const names = ['get', 'put', 'groups', 'group', 'delete'];
   expect(didYouMean('grops', names)).toBe('groups');
   expect(didYouMean('GET', names)).toBe('get');
@@ -90,7 +90,7 @@ test('did you mean', () => {
   expect(didYouMean('zzz', names)).toBeUndefined();
 });
 
-test('a read has a level of its own, or that of the session', () => {
+test('read levels and fallbacks are parsed, and an unknown one is refused with the choices', () => {
   expect(parse('get a --level bounded:500')).toMatchObject({ level: 'bounded:500' });
   expect(parse('get a').name === 'get' && parse('get a')).toMatchObject({ level: undefined });
   expect(parse('scan --level session --fallback refuse')).toMatchObject({ level: 'session', fallback: 'refuse' });

@@ -74,7 +74,7 @@ function parseFlags(words: string[]): Ran {
   }
 }
 
-test('an address where nothing listens: status 2 without waiting for the timeout, and what to do', async () => {
+test('a refused connection gives status 2 and a remedy, without waiting for the timeout', async () => {
   const port = await refusingPort();
   // The timeout of a day cannot pass in this test, so only the refusal can end the command.
   const ran = await run(['-s', `127.0.0.1:${port}`, '--timeout', '1d', 'get', 'a']);
@@ -88,7 +88,7 @@ test.each([
   [['-p', '0', 'get', 'a'], 'A port is a number'],
   [['--timeout', 'soon', 'get', 'a'], 'A timeout is a duration'],
   [['-e', 'get a', 'get', 'b'], 'either -e or a command'],
-])('flags: %j', (words, message) => {
+])('the invalid flags %j give status 1 and the reason', (words, message) => {
   const ran = parseFlags(words);
   expect(ran).toMatchObject({ status: 1, out: '' });
   expect(ran.err).toContain(message);
@@ -99,7 +99,7 @@ test.each([
   [['--after', 'nonsense', 'get', 'a'], '`after` is not a valid session token'],
   [['frob'], 'unknown command "frob"'],
   [['put', 'a'], 'put needs VALUE'],
-])('usage: %j', async (words, message) => {
+])('the usage error %j gives status 1 even if no server listens', async (words, message) => {
   const ran = await run(['-s', `127.0.0.1:${await refusingPort()}`, ...words]);
   expect(ran).toMatchObject({ status: 1, out: '' });
   expect(ran.err).toContain(message);
@@ -130,14 +130,14 @@ test('the version is that of the package', () => {
   expect(parseFlags(['--version'])).toMatchObject({ status: 0, out: `${manifest.version}\n`, err: '' });
 });
 
-test('no help speaks of what does not exist', () => {
+test('--help lists exit statuses 4 and 5, and mentions no credentials or "client" subcommand', () => {
   const { out } = parseFlags(['--help']);
   expect(out).not.toMatch(/credential/i);
   expect(out.replaceAll(/\s+/g, ' ')).toContain('4 the outcome of a write is unknown; 5 access denied. A script');
   expect(out).not.toMatch(/^ {2}client/m);
 });
 
-test('one command, a script, and -e', async () => {
+test('the program runs commands from its arguments, from standard input and from -e', async () => {
   const { name } = await start();
   expect(await run(['-s', name, 'put', 'a', '-5'])).toMatchObject({ status: 0, out: 'OK version 1\n', err: '' });
   expect(await run(['-s', name, 'put', 'a', '-'], 'from outside')).toMatchObject({ status: 0 });
@@ -152,7 +152,7 @@ test('one command, a script, and -e', async () => {
   });
 });
 
-test('a session goes on from the token of another one', async () => {
+test('--after resumes from the session token of another process', async () => {
   const server = await start();
   const first = await run(['-s', server.name, '-e', 'put a 1; token']);
   const token = first.out.trim().split('\n').at(-1) ?? '';

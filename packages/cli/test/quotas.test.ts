@@ -35,7 +35,7 @@ describe('du', () => {
     ['du --limit 1', ['20 B|2|logs/', '10 B|2|(2 more)', '30 B|4|(total)']],
     ['du logs/ --separator .', ['20 B|2|logs/a.', '20 B|2|(total)']],
     ['du none', ['0 B|0|(total)']],
-  ])('%s', async (line, rows) => {
+  ])('"%s" prints sizes and key counts with a total', async (line, rows) => {
     expect(rowsOf(await run(line))).toEqual(['SIZE|KEYS|NAME', ...rows]);
   });
 
@@ -98,7 +98,7 @@ describe('set quota', () => {
     expect((await setQuota({ prefix, size })).out).toContain(`of ${shown}`);
   });
 
-  it('shares its sizes with the library', async () => {
+  it('has library equivalents that also take sizes with a unit', async () => {
     const admin = cluster().client.cluster;
     expect(await admin.setQuota(prefix, { bytes: '512M' })).toMatchObject({ bytesMax: 2 ** 29 });
     expect(await admin.setHistory({ bytes: '2G' })).toMatchObject({ bytes: 2 ** 31 });
@@ -112,7 +112,7 @@ describe('set quota', () => {
     expect(await quotas()).toMatchObject([{ prefix, keysMax: 4 }]);
   });
 
-  it('warns of a quota below the use, which then refuses a put', async () => {
+  it('warns of a quota below current usage, which then refuses a put', async () => {
     expect((await setQuota({ prefix, keys: '1' })).err).toContain('at or above its quota: "logs/"');
     expect((await run('put logs/b v')).err).toContain('"logs/" holds 2 keys, and its limit of 1 key');
   });

@@ -39,7 +39,7 @@ it('shows the last backup, and warns from the second missed one until the schedu
   expect((await json()).backup).toMatchObject({ takenMs: expect.any(Number), everyMs: null, overdue: false });
 });
 
-it('returns the reason when the backup is of another cluster, or the cluster is down', async () => {
+it('recordBackup returns an error if the backup is of another cluster, or the cluster is down', async () => {
   const { cluster, client, json } = await newCluster();
   expect(await recordBackup(client, { ageMs: 0, clusterId: 'other' })).toMatchObject({ code: 'bad-request' });
   expect((await json()).backup?.takenMs).toBeNull();

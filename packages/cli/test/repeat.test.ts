@@ -70,7 +70,7 @@ posix.each([
   ['persist k'],
   ['revert k VERSION'],
   ['txn\nadd k 1\nadd b 1\nadd c 1\nadd d 1\nput e "x y"\ncommit'],
-])('the repeat of %j succeeds, and leaves a later write alone', async (script) => {
+])('the printed retry of %j succeeds, and does not overwrite a later write', async (script) => {
   const { client } = cluster();
   const { version } = await client.put('k', '5');
   const words = printed(await run(script.replace('VERSION', String(version)), { client: await losingReplies() }));
@@ -81,7 +81,7 @@ posix.each([
   expect(found?.expiresInMs).toBeLessThanOrEqual(60_000);
 });
 
-posix.each(awkward)('the repeat keeps the bytes of %j', async (text) => {
+posix.each(awkward)('the printed retry keeps the bytes of %j through a shell', async (text) => {
   const client = await losingReplies();
   const step = `put ${JSON.stringify(`k${text}`)} "${Buffer.from(text).toString('hex').replaceAll(/../g, '\\x$&')}"`;
   for (const first of [
@@ -91,7 +91,7 @@ posix.each(awkward)('the repeat keeps the bytes of %j', async (text) => {
     expect(await run(printed(await run(first, { client })))).toMatchObject({ status: 0, err: '' });
 });
 
-test.each(awkward)('the line for the prompt keeps the bytes of %j', (text) => {
+test.each(awkward)('the retry printed for the REPL keeps the bytes of %j', (text) => {
   const values = new ValueSource();
   const givenOf = (line: string) => parseCommand(new CommandReader().push(line)![0]!).given;
   const { given } = parseCommand(['put', '--', 'k', text].map(shellWord));
@@ -146,7 +146,7 @@ posix('a repeat without an answer prints the same key, until that expires', asyn
   expect((await cluster().client.get('again'))?.text).toBe('1');
 });
 
-test('JSON has the command, without a token', async () => {
+test('a JSON error includes the retry command, with access tokens hidden', async () => {
   const { out } = await run(['put', 't', `kvorum_${'a'.repeat(43)}`, '--json'], { client: await losingReplies() });
   expect(objectsOf(out)[0]).toHaveProperty(
     'error.repeat',
@@ -183,6 +183,6 @@ test('a flag of the program keeps its last value, unless it is a list', () => {
   expect(parseInvocation(['-s', 'a:1', '-s', 'b:2']).servers).toEqual(['a:1', 'b:2']);
 });
 
-test('a later read level replaces an earlier one', async () => {
+test('a command accepts --level twice', async () => {
   expect(await run(['count', '--level', 'eventual', '--level', 'linearizable'])).toMatchObject({ status: 0 });
 });

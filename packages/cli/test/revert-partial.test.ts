@@ -3,7 +3,7 @@ import { startTestCluster } from '@kvorum/testing';
 import { expect, it, vi } from 'vitest';
 import { objectsOf, start } from '@kvorum/test-support/cli/cluster-session';
 
-it('names the partition that a neighbour has filled, and reverts the other one with --partial', async () => {
+it('revert names a partition whose history another key has filled, and --partial skips it', async () => {
   await using cluster = await startTestCluster({ nodes: 1, partitions: 2 });
   const { client } = cluster;
   const run = async (line: string) => start(line, { client: await cluster.connect() }).done;

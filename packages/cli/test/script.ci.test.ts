@@ -19,7 +19,7 @@ async function script(text: string | Buffer | (string | Buffer)[], given?: Clien
   return { status, out: streams.out, err: streams.err };
 }
 
-test('the example of the issue', async () => {
+test('a script runs put, get and cas in order and prints each result', async () => {
   const { status, out, err } = await script('put city Stockholm\nget city\ncas city Stockholm Göteborg\nget city\n');
   expect({ status, out, err }).toEqual({
     status: 0,
@@ -28,12 +28,12 @@ test('the example of the issue', async () => {
   });
 });
 
-test('CRLF, comments, empty lines, a byte order mark and a last line without an end', async () => {
+test('a script may have CRLF, comments, blank lines, a byte order mark and no final newline', async () => {
   const { status, out } = await script('\ufeffput a 1\r\n\r\n# comment\r\n  \nget a');
   expect({ status, out }).toEqual({ status: 0, out: 'OK version 2\n1\n' });
 });
 
-test('chunks end anywhere', async () => {
+test('a script that arrives byte by byte is decoded correctly', async () => {
   const bytes = Buffer.from('put a Göteborg\nget a\n');
   const { out } = await script([...bytes].map((byte) => Buffer.of(byte)));
   expect(out).toBe('OK version 2\nGöteborg\n');
@@ -63,7 +63,7 @@ test('where no server can be reached at all, the script stops', async () => {
   expect(calls).toEqual([]);
 });
 
-test('exit ends it, help needs no server', async () => {
+test('"help" works without a server, and "exit" ends the script', async () => {
   const client = await newClient();
   refuseConnections(client);
   const calls = recordCalls(client);
@@ -73,7 +73,7 @@ test('exit ends it, help needs no server', async () => {
   expect(calls).toEqual([]);
 });
 
-test('json: one object per line, errors name theirs', async () => {
+test('--json prints one object per command, and an error has its line number', async () => {
   const { out } = await script('put a 1\nfrob\n', await newClient(), true);
   const objects = out
     .trim()
@@ -82,7 +82,7 @@ test('json: one object per line, errors name theirs', async () => {
   expect(objects).toMatchObject([{ command: 'put' }, { error: { code: 'usage', line: 2 } }]);
 });
 
-test('"-" is no value where the commands come from standard input', async () => {
+test('the value "-" is refused if the script comes from standard input', async () => {
   const ran = await script('put a -\n');
   expect(ran.status).toBe(1);
   expect(ran.err).toContain('use @FILE');
@@ -116,7 +116,7 @@ describe('lost output', () => {
     ['EPIPE', 141, ''],
     ['ENOSPC', 1, 'cannot write the output: there is no disk space left\n'],
     ['EDQUOT', 1, 'cannot write the output: there is no disk space left within the quota\n'],
-  ])('%s stops a script with status %i, and says where', async (code, status, message) => {
+  ])('%s stops a script with status %i, and names the last line that ran', async (code, status, message) => {
     const streams = new Streams();
     const { input, error } = streams;
     const client = await newClient();
@@ -130,7 +130,7 @@ describe('lost output', () => {
   });
 
   test.each([['get', 'a'], ['get', 'a', '--raw'], ['get', 'b', '--json'], ['scan'], ['count'], ['help']])(
-    'of one command is never status 0: %s %s',
+    'makes a single command exit with 141 on EPIPE and 1 on EIO: %s %s',
     async (...words) => {
       const client = await newClient();
       await client.put('a', '1');
@@ -150,7 +150,7 @@ describe('lost output', () => {
   });
 });
 
-test('a script that is stopped or cannot be read to its end does not give 0', async () => {
+test('a cancelled script exits with 130, and one whose input fails exits with 1', async () => {
   for (const [how, status] of [
     ['abort', 130],
     ['fail', 1],
@@ -179,18 +179,18 @@ describe('scripts as editors save them', () => {
   };
 
   describe.each(Object.entries(encodings))('%s', (_name, encode) => {
-    test.each(['\n', '\r\n', '\r'])('with %j', async (ending) => {
+    test.each(['\n', '\r\n', '\r'])('is read correctly with the line ending %j', async (ending) => {
       const { out, err } = await script(encode(lines.join(ending)));
       expect(out).toBe('OK version 2\nGöte\nborg');
       expect(err).toMatch(/^line 4: unknown command "frob"[^\n]*\n$/);
     });
   });
 
-  test('a bare CR in quotes stays in the value where lines end otherwise', async () => {
+  test('a bare CR in quotes stays in the value if lines end with LF', async () => {
     expect((await script('put a "x\ry"\nput b "x\ry"\nget a; get b\n')).out).toContain('x\\x0dy\nx\\x0dy\n');
   });
 
-  test('concatenated files, a Latin-1 comment and the end mark of DOS', async () => {
+  test('repeated byte order marks, a Latin-1 comment and a final Ctrl-Z are ignored', async () => {
     const ran = await script(['\ufeffput a 1\n', Buffer.from('# Göteborg\n', 'latin1'), '\ufeffget a\n\x1a']);
     expect(ran).toEqual({ status: 0, out: 'OK version 2\n1\n', err: '' });
   });
@@ -230,7 +230,7 @@ describe('scripts as editors save them', () => {
     expect(ran.status).toBe(status);
   });
 
-  test('what is meant as written gets no hint', async () => {
+  test('quoted curly quotes and a "*" that matches a key get no hint', async () => {
     expect(await script('put a* "“Oslo”"\nkeys a*\nkeys b\n')).toEqual({
       status: 0,
       out: 'OK version 2\na*\n',
@@ -253,7 +253,7 @@ test('semicolons separate commands in a script too', async () => {
   expect({ status, out }).toEqual({ status: 0, out: 'OK version 2\n1\nOK version 3\nx;y\n' });
 });
 
-test('of a line that is not understood nothing is run', async () => {
+test('no command of a line runs if one of them is unknown', async () => {
   const client = await newClient();
   const calls = recordCalls(client);
   const ran = await script('put url http://x/?a;b\nget url\n', client);
@@ -262,7 +262,7 @@ test('of a line that is not understood nothing is run', async () => {
   expect(calls).toEqual(['get url']);
 });
 
-test('values of several lines', async () => {
+test('quoted and JSON values may span several lines', async () => {
   const { status, out } = await script('put a "one\ntwo"\r\nput j {\n  "b": "x y"\n}\nget a --raw; get j --raw\n');
   expect({ status, out }).toEqual({ status: 0, out: 'OK version 2\nOK version 3\none\ntwo{\n  "b": "x y"\n}' });
 });
@@ -276,7 +276,7 @@ test('a quote that is never closed is an error at the line where it was opened, 
   expect(calls).toEqual(['get a']);
 });
 
-test('a line inside a quote that cannot be read ends the script: the rest may be a value', async () => {
+test('invalid UTF-8 inside a multi-line quote ends the script', async () => {
   const client = await newClient();
   const calls = recordCalls(client);
   const ran = await script(
@@ -297,7 +297,7 @@ test('-e takes several lines too', async () => {
   expect(streams.err).toBe('a double quote is not closed\n');
 });
 
-test('news of the program around it go to the error stream', async () => {
+test('notifications from the embedding program go to standard error', async () => {
   const streams = new Streams();
   const { input, output, error } = streams;
   const news = new EventStream<string>();
@@ -329,7 +329,7 @@ async function unevenClient(): Promise<Client> {
   return client;
 }
 
-test('lines at the same time show what one after the other would, and those about a key are done in their order', async () => {
+test('a parallel script prints the same as a sequential one, apart from versions', async () => {
   const lines = Array.from({ length: 300 }, (_, n) => [
     `put key-${n % 7} ${n}`,
     `get key-${n % 7}`,
@@ -345,7 +345,7 @@ test('lines at the same time show what one after the other would, and those abou
   expect([plain(out), err]).toEqual([plain(one.out), one.err]);
 });
 
-test('exit ends a script whose lines are worked on at the same time', async () => {
+test('"exit" ends a parallel script after the earlier lines finish', async () => {
   const client = await newClient();
   const calls = recordCalls(client);
   const ran = await script('put a 1\nput b 2\nexit\nput c 3\n', client, false, 10);

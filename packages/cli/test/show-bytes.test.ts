@@ -31,7 +31,7 @@ const anyBytes = fc.oneof(
     .map((text) => new Uint8Array(Buffer.from(text))),
 );
 
-test('what is shown can be given as an argument again', () => {
+test('the output of showBytes parses back to the same bytes as a shell argument', () => {
   fc.assert(
     fc.property(anyBytes, (bytes) => {
       expect(Buffer.from(shellWord(showBytes(bytes)).bytes)).toEqual(Buffer.from(bytes));
@@ -44,7 +44,7 @@ test.each(['{"dir":"D:\\\\x64"}', '"a\\\x01"', '"a\\\xff"'])('%j is not shown as
   expect(Buffer.from(shellWord(showBytes(bytes)).bytes)).toEqual(bytes);
 });
 
-test('what completion offers reads as the same bytes', () => {
+test('a word quoted for completion parses back to the same bytes', () => {
   fc.assert(
     fc.property(anyBytes, (bytes) => {
       const words = new CommandReader().push(quoteWord(showBytes(bytes)))?.[0];
@@ -53,7 +53,7 @@ test('what completion offers reads as the same bytes', () => {
   );
 });
 
-test('text is only what is UTF-8', () => {
+test('textOf decodes valid UTF-8 losslessly, and returns undefined otherwise', () => {
   expect(textOf(Buffer.from('ö'))).toBe('ö');
   expect(textOf(Buffer.from([0xed, 0xa0, 0x80]))).toBeUndefined();
   fc.assert(

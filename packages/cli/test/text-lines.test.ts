@@ -38,7 +38,7 @@ test.each([
   ['a lone surrogate', Buffer.from('a\n\ud800b', 'utf16le'), 'not UTF-16LE'],
   ['truncated UTF-16', Buffer.from('a\nbc', 'utf16le').subarray(0, -1), 'not UTF-16LE'],
   ['a long line', Buffer.from('a\n123456789'), 'too-long'],
-])('%s spoils its own line only', (_what, bytes, fault) => {
+])('%s marks only its own line as faulty', (_what, bytes, fault) => {
   expect(read(bytes, 3, 8).map((line) => line.fault)).toEqual([undefined, fault]);
 });
 
@@ -52,7 +52,7 @@ test.each(encoders)('a saved U+FFFD is no fault, even beside a malformed line: e
   ]);
 });
 
-test('a line is complete with its line ending, whatever character comes before it', () => {
+test('a line that ends in a multi-byte character is returned without further input', () => {
   expect(new TextLines(10).push(Buffer.from('get ö\n'))).toMatchObject([{ text: 'get ö' }]);
 });
 
@@ -61,7 +61,7 @@ test('the limit of a line counts bytes, not characters', () => {
   expect(lines.map(({ fault }) => fault)).toEqual(['too-long', undefined]);
 });
 
-test('input shorter than a byte order mark', () => {
+test('empty and three-byte inputs are split into lines correctly', () => {
   expect(read(Buffer.alloc(0))).toEqual([]);
   expect(read(Buffer.from('a\nb')).map((line) => line.text)).toEqual(['a', 'b']);
 });

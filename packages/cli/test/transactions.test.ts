@@ -4,7 +4,7 @@ import { objectsOf, useCluster } from '@kvorum/test-support/cli/cluster-session'
 const { cluster, begin, run } = useCluster();
 const count = (prefix: string) => cluster().client.count({ prefix });
 
-test.each([1, 8])('a block is one write, with %i lines at a time', async (parallel) => {
+test.each([1, 8])('a txn block commits as one write, with a parallelism of %i', async (parallel) => {
   const tag = `{a${parallel}}`;
   const steps = [`check ${tag}x --absent`, `put ${tag}x 1`, `add ${tag}x 2`, `get ${tag}x`, `delete ${tag}y`];
   const ran = await run(['txn', ...steps, 'commit', `get ${tag}x`].join('\n'), { parallel });
@@ -12,7 +12,7 @@ test.each([1, 8])('a block is one write, with %i lines at a time', async (parall
   expect(ran.out.replace(/\d+/, 'N')).toBe(`OK version N\n${tag}x\t3\n${tag}x\t3\n3\n`);
 });
 
-test('the one-shot form, and each kind of check', async () => {
+test('txn with steps as arguments applies them only if all its checks hold', async () => {
   const { version } = await cluster().client.put('{b}x', 'a b');
   const checks = [`check {b}x ${version}`, 'check {b}x --exists; check {b}x --value "a b"'];
   const words = ['txn', ...checks, 'cas {b}x "a b" c', 'add {b}n', 'get {b}z'];
@@ -44,7 +44,7 @@ test.each([
   expect(await count('{c}')).toBe(0);
 });
 
-test('commands run by themselves again after discard or a failed block', async () => {
+test('commands run outside a transaction again after discard or a failed block', async () => {
   await run('txn\nput {d}1 x\ndiscard\nput {d}2 x\ntxn\nput; commit\nput {d}3 x');
   expect((await run(['keys', '{d}'])).out).toBe('{d}2\n{d}3\n');
 });
@@ -60,7 +60,7 @@ test('keys need no common tag, and mget reads them at one instant', async () => 
   expect(objectsOf(weak.out)).toMatchObject([{ error: { code: 'bad-request' } }]);
 });
 
-test('the prompt counts the steps', async () => {
+test('the prompt shows the number of queued steps, which apply only on commit', async () => {
   const prompt = begin('', { interactive: true });
   prompt.streams.type('txn\rput {f}1 x\r');
   await prompt.streams.see(' txn(1)> ');

@@ -5,7 +5,7 @@ import { parseCommand } from '../src/command-table.ts';
 import type { ParsedCommand } from '../src/command.ts';
 import { shellWord } from '../src/text/words.ts';
 
-test('of what the shell has split only \\xHH is special', () => {
+test('\\xHH is the only escape in a shell argument', () => {
   expect(Buffer.from(shellWord('a "b" \\n \\x00').bytes).toString()).toBe('a "b" \\n \0');
 });
 
@@ -16,7 +16,7 @@ const valueOf = (command: ParsedCommand): string => text(command.name === 'put' 
 
 const tricky = fc.string({ unit: fc.constantFrom('\\', 'x', '64', 'n', '@', '-', 'ö', '#'), minLength: 1 });
 
-test('after "--" every word is taken as it stands, in arguments and in lines', () => {
+test('after "--" every word is literal, in arguments and in lines', () => {
   fc.assert(
     fc.property(tricky, (value) => {
       expect(valueOf(fromShell('put', '--', 'k', value))).toBe(value);
@@ -31,7 +31,7 @@ test('double quotes after "--" work as in a shell, and the next command has esca
   expect(text(new CommandReader().push(String.raw`get -- a; get \x41`)?.[1]?.[1]?.bytes)).toBe('A');
 });
 
-test('an argument that is JSON is taken as it stands', () => {
+test('a JSON argument is kept verbatim', () => {
   fc.assert(
     fc.property(tricky, (value) => {
       for (const json of [value, [value], { value }].map((each) => JSON.stringify(each))) {
@@ -42,14 +42,14 @@ test('an argument that is JSON is taken as it stands', () => {
   );
 });
 
-test('the key of --from=KEY is what follows the sign', () => {
+test('--from=KEY decodes escapes and quotes after the "="', () => {
   const from = (command: ParsedCommand): string => text(command.name === 'scan' ? command.range.from : undefined);
   expect(from(fromShell('scan', '--from=ö\\x41'))).toBe('öA');
   expect(from(fromLine('scan --from=ö\\x41'))).toBe('öA');
   expect(from(fromLine('scan --from="a b"'))).toBe('a b');
 });
 
-test('a file name is exact or refused', () => {
+test('a file name keeps its backslashes in a shell argument, and is refused if it is not UTF-8', () => {
   expect(fromShell('backup', 'D:\\x64\\a')).toMatchObject({ file: 'D:\\x64\\a' });
   expect(fromLine('backup \\xc3\\xb6')).toMatchObject({ file: 'ö' });
   expect(() => fromLine('backup \\xff')).toThrow('is not a valid file name');

@@ -33,7 +33,7 @@ async function* chunks(bytes: Uint8Array, size = 7): AsyncGenerator<Uint8Array> 
   for (let at = 0; at < bytes.length; at += size) yield await Promise.resolve(bytes.subarray(at, at + size));
 }
 
-it('what was written is read, whatever the pieces that it comes in', async () => {
+it('encoded blocks are read back at any chunk size', async () => {
   for (const size of [1, 7, 1000]) {
     const read: Block[] = [];
     for await (const block of readBlocks(chunks(bytesOf(blocks), size))) read.push(block);
@@ -42,7 +42,7 @@ it('what was written is read, whatever the pieces that it comes in', async () =>
   }
 });
 
-it('only a block with a TTL has format 2, which it states as a header does', async () => {
+it('a block with a TTL round-trips and declares format 2, while other blocks do not', async () => {
   const [key, value] = [encodeUtf8('k'), encodeUtf8('v')];
   const block: Block = {
     type: 'entries',
@@ -68,7 +68,7 @@ it('only a backup with tokens has format 3, and it is truncated without them', a
   await expect(checkBackup(chunks(bytesOf(keys)))).rejects.toThrow('truncated');
 });
 
-it('a group that broke off and began again counts from there', async () => {
+it("only the last attempt counts if a group's section was restarted", async () => {
   const facts = await checkBackup(chunks(bytesOf(blocks)));
   expect(facts).toEqual({
     clusterId: 'c',
@@ -93,19 +93,19 @@ it('a backup is a snapshot if one section of all groups is complete', async () =
   expect(await checkBackup(chunks(fallback))).toMatchObject({ kind: 'per-partition', keys: 3 });
 });
 
-it('a backup that ends too early is refused, wherever', async () => {
+it('a backup truncated at any byte is refused', async () => {
   const whole = bytesOf(blocks);
   for (let length = 0; length < whole.length; length += 1)
     await expect(checkBackup(chunks(whole.subarray(0, length)))).rejects.toThrow('invalid or corrupt backup');
 });
 
-it('a compressed backup is named as such', async () => {
+it('a gzipped backup is refused with the advice to decompress it', async () => {
   await expect(checkBackup(chunks(gzipSync(bytesOf(blocks))))).rejects.toThrow(
     'a gzip file, not a backup; decompress it first',
   );
 });
 
-it('a backup with a bit that flipped is refused, whichever', async () => {
+it('a backup with any one bit flipped is refused', async () => {
   const whole = bytesOf(blocks);
   for (let bit = 0; bit < whole.length * 8; bit += 1) {
     const damaged = Buffer.from(whole);
@@ -119,6 +119,6 @@ it.each([
   ['a group that is missing', [...blocks.slice(0, 6), ...blocks.slice(8)], /3 keys in 1 groups, expected 3 in 2/],
   ['two of them', [...blocks, ...blocks], /data after the end marker/],
   ['no beginning', blocks.slice(1), /missing header/],
-])('%s', async (_what, list, why) => {
+])('an invalid sequence of blocks is refused: %s', async (_what, list, why) => {
   await expect(checkBackup(chunks(bytesOf(list)))).rejects.toThrow(why);
 });

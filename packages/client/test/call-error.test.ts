@@ -51,7 +51,7 @@ it.each<[string, string | undefined, (client: Client) => Promise<unknown>]>([
   ['mutex.run', 'k', (client) => client.mutex('k').run(() => 1, aborted)],
   ['election.leader', 'k', (client) => client.election('k').leader(soon)],
   ['leases.list', undefined, (client) => client.leases.list(soon)],
-])('an error of %s names the call and leads to the caller', async (operation, key, call) => {
+])('an error of %s names the call, and has the caller in its stack', async (operation, key, call) => {
   const isolated = await cluster.connect();
   cluster.partition([isolated]);
   onTestFinished(() => isolated.close({ force: true }));

@@ -56,7 +56,7 @@ it.each<[string, (client: Client) => PromiseLike<void>]>([
   expect(await other.get(`${name}/updated`)).toMatchObject({ text: '3' });
 });
 
-it('refuses new calls and ends waits while it waits for a started call', async () => {
+it('close refuses new calls and ends watches and waits, while a started call finishes', async () => {
   const client = await cluster.connect();
   await other.mutex('taken', LONG).acquire();
   const { opened, open } = gate();
@@ -102,7 +102,7 @@ it('does not wait for an abandoned scan', async () => {
   await client.close(PATIENT);
 });
 
-it('aborts the signal, and releases the lock only after the body has ended', async () => {
+it("close aborts a lock's signal, and releases the lock only after its callback ends", async () => {
   const client = await cluster.connect();
   const entered = gate();
   const running = client.mutex('{job}', LONG).run(async (held) => {
@@ -119,7 +119,7 @@ it('aborts the signal, and releases the lock only after the body has ended', asy
   expect(await isHeld('{job}')).toBe(false);
 });
 
-it('lets the lease run out if the body outlasts the grace period', async () => {
+it('close does not release a lock whose callback outlasts the grace period', async () => {
   const client = await cluster.connect();
   const [entered, finish] = [gate(), gate()];
   const running = client.mutex('outlasted', LONG).run(() => {
@@ -135,7 +135,7 @@ it('lets the lease run out if the body outlasts the grace period', async () => {
   expect(await isHeld('outlasted')).toBe(true);
 });
 
-it('waits for the other calls when a body awaits it, and releases the lock afterwards', async () => {
+it("close awaited in a lock's callback finishes other calls, and releases the lock later", async () => {
   const client = await cluster.connect();
   const seen = await client.mutex('awaited', LONG).run(async () => {
     let isWritten = false;
@@ -148,7 +148,7 @@ it('waits for the other calls when a body awaits it, and releases the lock after
   expect(await isHeld('awaited')).toBe(false);
 });
 
-it('finishes a write that a listener of a signal starts', async () => {
+it("close finishes a write started by a lock's abort listener", async () => {
   const client = await cluster.connect();
   const held = await client.mutex('listener', LONG).acquire();
   held.signal.addEventListener('abort', () => void client.put('farewell', 'written'));
@@ -156,7 +156,7 @@ it('finishes a write that a listener of a signal starts', async () => {
   expect(await other.get('farewell')).toMatchObject({ text: 'written' });
 });
 
-it('can be started from a body, and again from a listener of its signal', async () => {
+it("close can be called from a lock's callback, and again from its abort listener", async () => {
   const client = await cluster.connect();
   const closings: Promise<void>[] = [];
   await client.mutex('inside', LONG).run(({ signal }) => {
@@ -183,7 +183,7 @@ it('closes at once with force, also during a graceful close', async () => {
   await Promise.all([client.close(PATIENT), client.close({ force: true }), write]);
 });
 
-it('refuses an invalid timeout, and ignores the argument of an event', async () => {
+it('close refuses an invalid timeout, and ignores a signal name as its argument', async () => {
   const client = await cluster.connect();
   await expect(client.close({ timeoutMs: -1 })).rejects.toMatchObject(refusal('bad-request'));
   await client.close('SIGTERM' as never);

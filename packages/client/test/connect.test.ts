@@ -39,7 +39,7 @@ async function failure(promise: Promise<unknown>): Promise<KvorumError> {
 }
 
 describe('operations', () => {
-  test('put, get, cas, delete', async () => {
+  test('put, get, cas and delete return their results with versions and the serving node', async () => {
     const { client } = await start();
     const served = { node: 1, ballot: 2, revision: 3, index: 3, group: 1, level: 'linearizable', ageMs: 0 };
     expect(await client.get('a')).toBeUndefined();
@@ -62,7 +62,7 @@ describe('operations', () => {
     expect(await client.delete('a')).toMatchObject({ existed: false });
   });
 
-  test('scan, keys, count and getMany', async () => {
+  test('scan, keys, count and getMany return the selected keys, and invalid scan options are refused', async () => {
     const { client } = await start();
     for (const name of ['b/1', 'b/2', 'a', 'c']) await client.put(name, `of ${name}`);
     const read = async (entries: AsyncIterable<{ key: Uint8Array; text?: string }>): Promise<unknown[]> => {
@@ -97,7 +97,7 @@ describe('operations', () => {
     await expect(read(client.scan({ prefix: 1 as never }))).rejects.toMatchObject({ code: 'bad-request' });
   });
 
-  test('add counts in 64 bits, and refuses what is no number', async () => {
+  test('add sums 64-bit integers, and refuses fractional, unsafe or oversized deltas', async () => {
     const { client } = await start();
     expect(await client.add('n', 2)).toMatchObject({ value: 2n, version: 1 });
     expect(await client.add('n', 2n ** 62n)).toMatchObject({ value: 2n ** 62n + 2n });
@@ -107,7 +107,7 @@ describe('operations', () => {
     await expect(client.add('n', 2n ** 63n)).rejects.toMatchObject({ code: 'bad-request' });
   });
 
-  test('bytes stay as they are, and text of what is not UTF-8 says so', async () => {
+  test('binary values round-trip, and their text has U+FFFD for invalid UTF-8', async () => {
     const { client } = await start();
     const bytes = Uint8Array.of(0xff, 0, 0x61);
     await client.put(bytes, bytes);
@@ -134,7 +134,7 @@ describe('operations', () => {
       expect(JSON.parse(JSON.stringify(entry))).toMatchObject({ keyText: 'a' });
   });
 
-  test('long results share the getter of their text: with one of its own each would outlive its caller', async () => {
+  test('results with long values share one getter function for their text', async () => {
     const { client } = await start();
     await client.put('a', 'Göteborg'.repeat(100));
     const getterOf = (found: object = {}): unknown =>
@@ -144,7 +144,7 @@ describe('operations', () => {
     expect(getters[1]).toBe(getters[0]);
   });
 
-  test('the caller may reuse its array at once', async () => {
+  test('changing the array after calling put does not change the stored value', async () => {
     const { client } = await start();
     const value = Uint8Array.of(1);
     const written = client.put('a', value);
@@ -161,7 +161,7 @@ describe('operations', () => {
     expect(server.frames.slice(before)).toHaveLength(1);
   });
 
-  test('commands of one turn for one group travel in one request, as far as they may; a large one by itself', async () => {
+  test('small commands of one turn are batched up to the limit, and a large one is sent alone', async () => {
     const { server, client } = await start();
     await client.put('a', '1');
     const before = server.requests.length;
@@ -178,7 +178,7 @@ describe('operations', () => {
     expect(counts).toEqual([COMMANDS_PER_REQUEST_MAX, 1, 1, 1]);
   });
 
-  test('onServed is told also where nothing is found', async () => {
+  test('onServed is called for a get of an absent key', async () => {
     const { client } = await start();
     const told: unknown[] = [];
     await client.get('a', { onServed: (served) => told.push(served) });
@@ -186,7 +186,7 @@ describe('operations', () => {
   });
 });
 
-describe('what does not work', () => {
+describe('invalid input and connection failures', () => {
   test.each([
     [(client: Client) => client.get(''), 'bad-request', 'the key is empty'],
     [(client: Client) => client.get('k'.repeat(1025)), 'too-large', '1025 bytes; the limit is 1024'],
@@ -205,7 +205,7 @@ describe('what does not work', () => {
     ],
     [(client: Client) => client.get('a', { timeoutMs: 0 }), 'bad-request', 'timeoutMs must be a number above 0'],
     [(client: Client) => client.get('a', { timeoutMs: NaN }), 'bad-request', 'timeoutMs must be'],
-  ] as const)('%s', async (call, code, message) => {
+  ] as const)('an invalid call is rejected as not applied: %s', async (call, code, message) => {
     const client = createClient();
     const error = await failure(call(client));
     expect(error).toMatchObject({ code, outcome: 'not-applied' });
@@ -219,11 +219,11 @@ describe('what does not work', () => {
     [{ servers: 7 as unknown as string }, 'a server must be a "HOST:PORT" string'],
     [{ timeoutMs: -1 }, 'timeoutMs must be'],
     [{ localPort: 70000 }, 'localPort must be a port'],
-  ])('options %j', async (options, message) => {
+  ])('connect rejects the options %j', async (options, message) => {
     expect((await failure(connect(options))).message).toContain(message);
   });
 
-  test('a key and a value at the limit', async () => {
+  test('a key and a value of the maximum size round-trip', async () => {
     const { client } = await start();
     const value = new Uint8Array(limits.valueBytesMax).fill(7);
     await client.put('k'.repeat(1024), value);
@@ -232,7 +232,7 @@ describe('what does not work', () => {
     expect(Buffer.compare(found?.value ?? new Uint8Array(), value)).toBe(0);
   });
 
-  test('a server that refuses: which one and why', async () => {
+  test('a refused connection fails as unavailable, with the address and the cause', async () => {
     const gone = await FakeServer.start();
     await gone.stop();
     const error = await failure(connect({ servers: gone.name, timeoutMs: 5000, giveUpRefusedMs: 50 }));
@@ -251,7 +251,7 @@ describe('what does not work', () => {
       return server;
     }
 
-    test('connecting says so at once, and names both versions', async () => {
+    test('connect fails at once, and names both versions', async () => {
       const [one, two] = [await newer(), await newer()];
       const error = await failure(connect({ servers: `${one.name},${two.name}`, timeoutMs }));
       expect(error).toMatchObject({ code: 'unsupported-version', retryable: false, outcome: 'not-applied' });
@@ -268,7 +268,7 @@ describe('what does not work', () => {
       expect((await failure(connect({ servers: server.name }))).message).toContain('kvorum migrate');
     });
 
-    test('an operation and a question say so as well', async () => {
+    test('put and inspect fail with unsupported-version', async () => {
       const server = await newer();
       const client = createClient({ servers: server.name, timeoutMs });
       cleanups.push(() => client.close());
@@ -283,7 +283,7 @@ describe('what does not work', () => {
       );
     });
 
-    test('one server of its own version is enough', async () => {
+    test('connect succeeds if one seed has a compatible version', async () => {
       const [other, server] = [await newer(), await FakeServer.start()];
       cleanups.push(() => server.stop());
       const client = await connect({ servers: `${other.name},${server.name}` });
@@ -292,7 +292,7 @@ describe('what does not work', () => {
     });
   });
 
-  test('of several servers one is enough', async () => {
+  test('connect succeeds if one of two seeds is up', async () => {
     const gone = await FakeServer.start();
     await gone.stop();
     const server = await FakeServer.start();
@@ -304,14 +304,14 @@ describe('what does not work', () => {
 });
 
 describe('cancelling', () => {
-  test('before it began', async () => {
+  test('a put with an already aborted signal fails as cancelled and not applied', async () => {
     const { client } = await start();
     const reason = new Error('changed my mind');
     const error = await failure(client.put('a', '1', { signal: AbortSignal.abort(reason) }));
     expect(error).toMatchObject({ code: 'cancelled', outcome: 'not-applied', cause: reason });
   });
 
-  test('a write that was sent has an unknown outcome, a read has none', async () => {
+  test('a write in flight ends with an unknown outcome, and a read as not applied', async () => {
     const { server, client } = await start();
     await client.put('warm', 'up');
     server.silentFor.add('execute').add('read');
@@ -346,7 +346,7 @@ describe('cancelling', () => {
     expect(await failure(call(client, abort.signal))).toMatchObject(abortError);
   });
 
-  test('a deadline with the write under way has an unknown outcome', async () => {
+  test('a write that times out in flight has an unknown outcome', async () => {
     const { server, client } = await start();
     await client.put('warm', 'up');
     server.silentFor.add('execute');
@@ -356,7 +356,7 @@ describe('cancelling', () => {
     });
   });
 
-  test('connecting', async () => {
+  test('an abort during connect rejects it as cancelled', async () => {
     const gone = await FakeServer.start();
     await gone.stop();
     const abort = new AbortController();
@@ -380,7 +380,7 @@ describe('closing', () => {
     await client.close();
   });
 
-  test('await using', async () => {
+  test('through Symbol.asyncDispose makes later calls fail as closed', async () => {
     const { server } = await start();
     const other = await connect({ servers: server.name });
     await other[Symbol.asyncDispose]();
@@ -388,7 +388,7 @@ describe('closing', () => {
   });
 });
 
-test('what a node says about itself', async () => {
+test("inspect returns a node's status, or the address and cause if it cannot connect", async () => {
   const { server, client } = await start();
   expect(await client.inspect(server.address)).toMatchObject({ node: 1, clusterId: 'c0ffee', groups: [] });
   const error = await failure(client.inspect({ host: '127.0.0.1', port: 1 }));
@@ -396,7 +396,7 @@ test('what a node says about itself', async () => {
 });
 
 describe('status events', () => {
-  test('what is the case now, then what changes, until the client is closed', async () => {
+  test('report the current state, then a disconnect and a reconnect, and end on close', async () => {
     const { server, client } = await start();
     const seen: string[] = [];
     const reading = (async () => {
@@ -412,7 +412,7 @@ describe('status events', () => {
     expect(seen.slice(0, 4)).toEqual(['connected', 'layout 1', 'disconnected: connection lost', 'connected']);
   });
 
-  test('a reader that leaves', async () => {
+  test('leaving the loop early keeps the client usable', async () => {
     const { client } = await start();
     for await (const event of client.status()) {
       expect(event.type).toBe('connected');
@@ -427,7 +427,7 @@ function describeEvent(event: ConnectionEvent): string {
   return event.type === 'connected' ? 'connected' : `disconnected: ${event.reason}`;
 }
 
-test('one signal may be for many calls', async () => {
+test('one signal shared by 30 reads causes no process warning', async () => {
   const { client } = await start();
   const warnings: Error[] = [];
   const note = (warning: Error): void => void warnings.push(warning);
@@ -451,7 +451,7 @@ test('a linearizable read may be answered by any member', async () => {
   });
 });
 
-test('a client of a cluster that another one has taken the place of does not write into that one', async () => {
+test('a client refuses to write once a different cluster answers at its address', async () => {
   const { server, client } = await start();
   await client.put('a', '1');
   server.clusterId = 'decaf';
@@ -469,7 +469,7 @@ test('a client of a cluster that another one has taken the place of does not wri
 });
 
 describe('a session', () => {
-  test('goes on in another client from its token', async () => {
+  test('continues in another client that is given its token', async () => {
     const { server, client } = await start();
     expect(client.session.token()).toBeDefined();
     await client.put('a', '1');
@@ -483,7 +483,7 @@ describe('a session', () => {
     expect(found?.served).not.toHaveProperty('ageMs');
   });
 
-  test('of another cluster, or of none, is refused', async () => {
+  test('is refused if its token is malformed, of a newer format or of another cluster', async () => {
     const { server, client } = await start();
     const foreign = formatToken({ clusterId: 'other', revisions: new Map([[1, 7]]) });
     const other = await connect({ servers: server.name, after: foreign });
@@ -503,7 +503,7 @@ describe('a session', () => {
       expect(await failure(connect({ servers: server.name, after }))).toMatchObject({ code: 'bad-request' });
   });
 
-  test('that has seen more than there is, is refused', async () => {
+  test('is refused if its token names a future revision or an unknown group', async () => {
     const { server } = await start();
     const from = async (group: number): Promise<Client> => {
       const after = formatToken({ clusterId: 'c0ffee', revisions: new Map([[group, 700]]) });
@@ -528,7 +528,7 @@ describe('a session', () => {
 });
 
 test.each(['strong', 'bounded:', 'bounded:-1', 'bounded:1e3', 'bounded:999999999', 7])(
-  'there is no level %s, and those that there are stand in the refusal',
+  'the invalid read level %s is refused with the list of valid levels',
   async (level) => {
     const { client } = await start();
     const refused = await failure(client.get('a', { level: level as never }));

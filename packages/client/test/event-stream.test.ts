@@ -25,7 +25,7 @@ test('readers do not take events from each other', async () => {
   expect(await Promise.all(readers)).toEqual([[0, 1], [1]]);
 });
 
-test('returning ends a reader that waits', async () => {
+test('return() ends a pending next()', async () => {
   const events = new EventStream<number>().subscribe([]);
   const waiting = events.next();
   await events.return?.();

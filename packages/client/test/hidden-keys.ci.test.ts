@@ -54,14 +54,14 @@ describe.each([false, true])('a range around the hidden keys (snapshot: %s)', (s
   });
 });
 
-it('deletes none by an outer prefix, in any batch', async () => {
+it('deletePrefix of an enclosing prefix spares hidden keys, in every batch', async () => {
   await putAll([...HIDDEN, ...VISIBLE, ...numbered('\xff\0a', 2500)]);
   expect(await client.deletePrefix(bytes('\xff'))).toEqual({ deleted: 2504 });
   expect(await namesIn(client.keys())).toEqual(['a']);
   expect((await client.getMany(HIDDEN.map(bytes))).map((found) => found?.text)).toEqual(HIDDEN.map(() => 'v'));
 });
 
-it('shows none to an outer watch, and records none', async () => {
+it('hidden keys appear neither in a watch of all keys nor in the history', async () => {
   const watch = client.watch({ prefix: '' });
   await watch.ready;
   await putAll([...HIDDEN, `${event}12345678news`]);
@@ -123,7 +123,7 @@ describe.each([
   });
 });
 
-it('reverts no key to a link, whose attachments have no history', async () => {
+it('does not revert a key to a value that links to attachments', async () => {
   const { version } = await client.put('linked/key', bytes(attachment + ID));
   const to = new Date();
   // A later change must have a later time.

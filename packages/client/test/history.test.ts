@@ -115,7 +115,7 @@ describe('revert', () => {
     expect(await client.get('raced')).toMatchObject({ version: third.version });
   });
 
-  it('lists the versions that exist when it is given another', async () => {
+  it("lists the key's retained versions when given an unknown one", async () => {
     const { version } = await client.put('listed', '1');
     const deleted = await client.delete('listed');
     const message = new RegExp(`its versions are ${deleted.version} \\(deleted\\), ${version} `);
@@ -157,7 +157,7 @@ describe('the settings', () => {
     expect(await collect(own.history({ prefix: '' }))).toMatchObject([{ text: 'recorded' }]);
   });
 
-  it('let the history of an idle cluster end', async () => {
+  it('expire the history after ageMs, even in an idle cluster', async () => {
     await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
     await cluster.client.put('k', 'v');
     await cluster.client.cluster.setHistory({ ageMs: 1000 });

@@ -45,7 +45,7 @@ class Work {
   }
 }
 
-describe('the event loop gets its turns', () => {
+describe('the client yields to the event loop', () => {
   it.each<[string, () => AsyncIterable<unknown>]>([
     ['a watch', () => client.watch({ prefix: 'jobs/', start: 'state' })],
     ['a scan', () => client.scan({ prefix: 'jobs/' })],

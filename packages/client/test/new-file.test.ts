@@ -48,7 +48,7 @@ it('ignores the leftover of a killed run with the same pid', async () => {
   expect(readFileSync(file, 'utf8')).toBe('one, two');
 });
 
-it('takes the longest file name', async () => {
+it('accepts a file name of 255 bytes', async () => {
   await writeNewFile(path.join(directory, 'x'.repeat(255)), content);
   expect(readdirSync(directory)).toEqual(['x'.repeat(255)]);
 });

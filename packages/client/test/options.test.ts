@@ -41,7 +41,7 @@ it('warns once of each unknown option, and lists the known ones', async () => {
   ]);
 });
 
-it('warns in every call, under the name of that call alone', async () => {
+it('every method warns once of an unknown option, under its own name', async () => {
   const typo: object = { timeout: 5, signal: AbortSignal.abort() };
   const { client, server, warnings } = await start({ timeout: 5 });
   await Promise.allSettled([

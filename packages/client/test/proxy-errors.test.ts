@@ -10,7 +10,7 @@ it.each<[number, string, RegExp]>([
   [503, '<html><body><h1>503 Service Unavailable</h1>', /^a proxy answered with HTTP status 503 \(Service/],
   [504, '', /^a proxy answered with HTTP status 504;/],
   [429, '{"message":"slow down"}', /^a proxy or web server answered with HTTP status 429;/],
-])('status %i with %j may pass', (status, body, reason) => {
+])('status %i with %j is reported as a transient proxy error', (status, body, reason) => {
   expect(explainStatus(status, body)).toEqual({ reason: expect.stringMatching(reason) as string, refused: false });
 });
 

@@ -19,7 +19,7 @@ async function ownCluster(options) {
 }
 
 describe('a quota', () => {
-  it('refuses growth alone, and has room again after a delete', async () => {
+  it('refuses only writes that add keys or bytes, and has room again after a delete', async () => {
     await client.cluster.setQuota('a/', { keys: 10, bytes: 100 });
     const puts = await Promise.allSettled(times(30, (at) => client.put(`a/${10 + at}`, '1')));
     expect(puts.filter(({ status }) => status === 'fulfilled')).toHaveLength(10);
@@ -39,7 +39,7 @@ describe('a quota', () => {
     await eventually(() => client.put('a/new', ''));
   });
 
-  it('shares a change of the layout with concurrent ones, of which only the invalid fail', async () => {
+  it('is batched with concurrent quota changes, of which only the invalid ones fail', async () => {
     const { client: own } = await ownCluster({ nodes: 1, partitions: 1 });
     const set = (at) => own.cluster.setQuota(at === 9 ? '' : `${at}/`, { keys: 1 }, { timeoutMs: 60_000 });
     const results = await Promise.allSettled(times(258, set));
@@ -48,7 +48,7 @@ describe('a quota', () => {
     expect(own.layout.epoch).toBeLessThan(64);
   });
 
-  it('counts the keys that are older, and keeps them above its limit', async () => {
+  it('counts existing keys, and allows overwrites but no new key above its limit', async () => {
     await Promise.all(times(5000, (at) => client.put(`b/${10_000 + at}`, 'abc')));
     const quota = { prefix: 'b/', keys: 5000, bytes: 50_000, bytesMax: 100, isEstimate: false };
     expect(await client.cluster.setQuota('b/', { bytes: 100 })).toEqual(quota);
@@ -105,7 +105,7 @@ describe('a quota', () => {
     expect(await client.put('e/1', 'v', once)).toMatchObject({ version });
   });
 
-  it('tells a writer that has lost a race so, although its value would grow the key', async () => {
+  it('reports a stale version as a mismatch, even if the write would exceed the limit', async () => {
     const [{ version }, gone] = [await client.put('h/1', 'longest'), await client.put('h/2', 'longest')];
     await client.cluster.setQuota('h/', { bytes: 1 });
     const [current] = await Promise.all([client.put('h/1', ''), client.delete('h/2')]);

@@ -87,7 +87,7 @@ const riskyFor = {
   delete: [always, comparisons],
 };
 
-it.each(Object.entries(writes))('%s refuses what could change the write', async (method, write) => {
+it.each(Object.entries(writes))('%s refuses unknown options that are unsafe to ignore', async (method, write) => {
   const held = await client.mutex('misplaced').acquire();
   onTestFinished(() => held.release());
   const names = (riskyFor[method] ?? [always, lifetimes, existence, comparisons, bounds]).join(' ').split(' ');
@@ -116,7 +116,7 @@ it('only warns of harmless options', async () => {
   warn.mockRestore();
 });
 
-it('takes shared options that change no write', async () => {
+it('accepts harmless values in shared options, but refuses unsafe values of the same options', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   const shared = { ttlMs: 60_000, overwrite: true, dryRun: false, appVersion: '1.2', token: 'kvorum_abc' };
   for (const options of [shared, new AbortController()]) {

@@ -138,7 +138,7 @@ describe('revertPrefix', () => {
     expect(await client.count({ prefix: 'tight/' })).toBe(0);
   });
 
-  it('is judged by the sum of its parts under a quota', async () => {
+  it('is checked against a quota by its net change', async () => {
     await using cluster = await startTestCluster({ nodes: 1, partitions: 3 });
     const own = cluster.client;
     await putAll(own, 'q/a', 1200, 'v');
@@ -243,7 +243,7 @@ describe('revertPrefix', () => {
     expect(await client.revertPrefix('lasting/', { to })).toMatchObject({ restored: 0 });
   });
 
-  it('ends its holds when it is aborted before a write, or its plan is refused', async () => {
+  it('releases its hold on the history when aborted before a write, or when its plan is refused', async () => {
     await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
     const own = cluster.client;
     const retainedAfterLoad = async (): Promise<number> => {
@@ -287,7 +287,7 @@ describe('revertPrefix', () => {
   it.each([
     [4, { isAtomic: true }],
     [18, { isAtomic: false }],
-  ])('keeps all that it replaces: %i MB', async (count, result) => {
+  ])('records every replaced value in the history: %i MB', async (count, result) => {
     const prefix = `{kept${count}}/`;
     const to = await moment();
     for (let at = 0; at < count; at += 1) await client.put(`${prefix}${at}`, 'v'.repeat(1_000_000));

@@ -60,7 +60,7 @@ describe('a scan of several groups', () => {
     expect(await keysOf(groups(), { limit: 5, reverse: true })).toBe('kjihg');
   });
 
-  it('counts what the groups have', async () => {
+  it('counts the keys of a range across all groups', async () => {
     expect(await countGroups([0, 1, 2], groups().ask, all)).toBe(11);
     expect(await countGroups([0, 1, 2], groups().ask, { ...all, range: keysWith(encodeUtf8('c')) })).toBe(1);
   });

@@ -7,7 +7,7 @@ const { client } = await sharedCluster();
 const numbered = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, n) => prefix + String(n).padStart(4, '0'));
 
-test('later pages are of the same instant', async () => {
+test('later pages of a snapshot scan still have keys that were deleted meanwhile', async () => {
   const keys = numbered('page/', 1000);
   await Promise.all(keys.map((key) => client.put(key, 'old')));
   const found: string[] = [];
@@ -19,7 +19,7 @@ test('later pages are of the same instant', async () => {
   expect(await client.count({ prefix: 'page/', snapshot: true })).toBe(0);
 });
 
-test('every option selects the keys of a plain scan', async () => {
+test('range, order, cursor and limit select the same keys with and without a snapshot', async () => {
   await Promise.all(numbered('k/', 30).map((key) => client.put(key, key)));
   const names = async (options: ScanOptions) =>
     (await collect(client.keys({ prefix: 'k/', ...options }))).map(({ keyText, version }) => [keyText, version]);

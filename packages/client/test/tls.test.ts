@@ -60,7 +60,7 @@ it('trusts an intermediate CA without its root, and no other CA of that root', a
   await expect(open({ servers, tls: { ca: sibling.cert } })).rejects.toThrow('not signed by a trusted CA');
 });
 
-it('takes the files from the variables, which tls: false ignores', async () => {
+it('reads KVORUM_CA_FILE and KVORUM_TOKEN_FILE, unless tls is false', async () => {
   vi.stubEnv('KVORUM_CA_FILE', caFile);
   vi.stubEnv('KVORUM_TOKEN_FILE', tokenFile);
   const [server, plain] = [await secured(), await start({})];

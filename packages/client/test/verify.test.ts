@@ -50,7 +50,7 @@ async function differing(...states: State[]): Promise<string[]> {
 
 const all: Entries = { a: [3, 'x'], b: [5, 'y'], c: [9, 'z'] };
 
-it('is cancelled as everything else is, also before it has begun', async () => {
+it('verify rejects as cancelled if its signal is already aborted', async () => {
   const group: GroupLayout = { id: 1, members: [1], protocol: 'raft' };
   const cancelled = { ...settings, signal: AbortSignal.abort() };
   const verification = verifyGroups(coreOf([{ revision: 9, entries: all }]), [group], cancelled);
@@ -69,7 +69,7 @@ it.each<[what: string, other: State, found: string[]]>([
   ['one with a lease more', { revision: 9, entries: { ...all, b: [5, 'y', { lease: 1024 }] } }, ['b: 5 5']],
   ['one that is ahead, and touched a key', { revision: 10, entries: { ...all, b: [5, 'y', { expiresInMs: 7 }] } }, []],
   ['one with an older value', { revision: 12, entries: { ...all, c: [7, 'old'] } }, ['c: 9 7']],
-])('%s', async (_, other, found) => {
+])('verify reports only differences that lag cannot explain, if the other replica is %s', async (_, other, found) => {
   expect(await differing({ revision: 9, entries: all }, other)).toEqual(found);
   expect(await differing(other, { revision: 9, entries: all })).toEqual(
     found.map((line) => line.replace(/(\d+) (\d+)$/, '$2 $1')),
@@ -111,7 +111,7 @@ describe('a member that fails', () => {
   it.each([
     [Infinity, 'unavailable'],
     [1, 'unsupported'],
-  ] as const)('%d times with %s is named', async (times, code) => {
+  ] as const)('%d times with %s makes verify reject with the name of that member', async (times, code) => {
     await expect(verifyGroups(failing(times, code), groups, impatient)).rejects.toThrow('cannot verify n2');
   });
 });

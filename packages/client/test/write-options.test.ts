@@ -32,12 +32,12 @@ describe('a TTL', () => {
     expect(await client.ttl('absent')).toBeUndefined();
   });
 
-  it('removes the key', async () => {
+  it('removes the key when it expires', async () => {
     await client.put('brief', '', { ttlMs: 100 });
     expect(await client.waitFor('brief', (entry) => entry === undefined)).toBeUndefined();
   });
 
-  it('leaves the results of cas as they are', async () => {
+  it('on a cas does not change the result of a match or a mismatch', async () => {
     const options = { ttlMs: HOUR_MS };
     const { applied, version } = await client.cas('c', { expected: undefined }, 'a', options);
     expect(applied).toBe(true);

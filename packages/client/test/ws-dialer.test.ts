@@ -40,7 +40,7 @@ function dial(dialer: WsDialer, address: Address): Dialed {
   return { connection, events, frames };
 }
 
-test('frames go both ways', async () => {
+test('an open connection sends a request and receives its reply', async () => {
   const server = await start();
   const { connection, events, frames } = dial(new WsDialer(defaultClientTimings), server.address);
   expect(events).toEqual([]);
@@ -81,7 +81,7 @@ test('a name with several addresses is explained by their errors', () => {
   expect(explainDialError(error, undefined)).toEqual(trouble);
 });
 
-test('closing is told once, with the reason, and to the server', async () => {
+test('closing twice reports the first reason once, and disconnects from the server', async () => {
   const server = await start();
   const dialer = new WsDialer(defaultClientTimings);
   const { connection, events } = dial(dialer, server.address);
@@ -112,7 +112,7 @@ test('a text frame ends the connection', async () => {
   expect(frames).toEqual([]);
 });
 
-test('a broken connection', async () => {
+test('a terminated socket closes with "connection lost"', async () => {
   const server = await start();
   const { events } = dial(new WsDialer(defaultClientTimings), server.address);
   await until(() => events.includes('open'));
@@ -129,7 +129,7 @@ async function troubleWith(address: Address, dialer = new WsDialer(defaultClient
   return dialer.trouble(address)?.reason ?? '';
 }
 
-test('nobody listens', async () => {
+test('a port without a listener is reported as "connection refused"', async () => {
   const server = await FakeServer.start();
   await server.stop();
   const dialer = new WsDialer(defaultClientTimings);
@@ -137,7 +137,7 @@ test('nobody listens', async () => {
   expect(dialer.trouble(server.address)?.refused).toBe(true);
 });
 
-test('another protocol version', async () => {
+test('a server of another protocol version is reported as incompatible', async () => {
   const chosen = await start({ subprotocol: 'kvorum.client.99' });
   expect(await troubleWith(chosen.address)).toMatch(`the server does not support ${CLIENT_SUBPROTOCOL}`);
   const refused = await start({ httpStatus: '426 Upgrade Required' });
@@ -153,7 +153,7 @@ test('another protocol version', async () => {
   expect(dialer.trouble(newer.address)).toMatchObject({ refused: true, otherVersion: true });
 });
 
-test('a name that the server does not go by', async () => {
+test("HTTP 421 is reported as a rejected host name, with the server's remedy", async () => {
   const server = await start({
     httpStatus: '421 Misdirected Request',
     refusal: 'this server does not go by the name db; if it should, start it with --allowed-host db',
@@ -163,7 +163,7 @@ test('a name that the server does not go by', async () => {
   );
 });
 
-test('something else than a Kvorum server', async () => {
+test('a plain WebSocket, HTTP or SSH server is reported as "not a Kvorum server"', async () => {
   const plain = await start({ subprotocol: false });
   expect(await troubleWith(plain.address)).toBe('not a Kvorum server');
   const web = await start({ httpStatus: '404 Not Found' });
@@ -172,7 +172,7 @@ test('something else than a Kvorum server', async () => {
   expect(await troubleWith(other)).toBe('not a Kvorum server');
 });
 
-test('refusals of a server', async () => {
+test("HTTP 503, 401 and 403 are reported with the server's reason", async () => {
   const full = await start({ httpStatus: '503 Service Unavailable' });
   expect(await troubleWith(full.address)).toBe('the server is not accepting connections: because!');
   for (const httpStatus of ['401 Unauthorized', '403 Forbidden']) {
@@ -181,14 +181,14 @@ test('refusals of a server', async () => {
   }
 });
 
-test('somebody who accepts and says nothing', async () => {
+test('a server that never answers the handshake is reported as "timed out"', async () => {
   const silent = await tcpServer(() => undefined);
   expect(await troubleWith(silent, new WsDialer({ ...defaultClientTimings, handshakeTimeoutMs: 50 }))).toBe(
     'timed out',
   );
 });
 
-test('an address that is none', async () => {
+test('a malformed host is reported as "invalid address"', async () => {
   expect(await troubleWith({ host: 'a b', port: 1 })).toMatch('invalid address');
 });
 

@@ -64,7 +64,7 @@ test.each<[string, (rig: Rig) => unknown, number[]]>([
   ['is recovering', (rig) => rig.groupFields.set(2, { learner: true }), [2, 2, 3, 3]],
   ['is catching up', (rig) => rig.groupFields.set(2, { caughtUp: false }), [2, 2, 3, 3]],
   ['knows no leader', (rig) => rig.groupFields.set(2, { caughtUp: false, leader: 0 }), [3, 3, 3, 3]],
-])('the replicas in sync if n2 %s', async (_, change, inSync) => {
+])("counts each group's in-sync replicas if n2 %s", async (_, change, inSync) => {
   const rig = new Rig(6);
   change(rig);
   expect((await rig.view()).groups.map((group) => group.inSync)).toEqual(inSync);
@@ -110,7 +110,7 @@ describe('health', () => {
     [3, [2, 3], 'unavailable', 'The cluster has no quorum: n2 and n3 do not answer.'],
     [5, [4, 5], 'unavailable', '2 of 3 partitions have no quorum: n4 and n5 do not answer.'],
     [9, [6, 7, 8, 9], 'degraded', '4 of 9 nodes do not answer, but all 3 partitions are available.'],
-  ])('%i nodes, of which %j are down', async (size, down, level, sentence) => {
+  ])('reports the availability of %i nodes, of which %j are down', async (size, down, level, sentence) => {
     const rig = new Rig(size);
     for (const node of down) rig.down.add(node);
     expect((await rig.view()).health).toEqual({ level, sentence });
@@ -135,7 +135,7 @@ describe('health', () => {
     );
   });
 
-  test('an intent is a fault once it is stuck', async () => {
+  test('is degraded once an intent is 5 s old', async () => {
     const rig = new Rig();
     const report = (oldestIntentAgeMs: number): void => {
       for (const node of [1, 2, 3]) rig.groupFields.set(node, { intents: 1, oldestIntentAgeMs, oldestIntentHome: 2 });
@@ -148,20 +148,20 @@ describe('health', () => {
     expect(sentence).toMatch(/available\. A transaction has locked keys .* for 5 s: it waits for its home, group 2\.$/);
   });
 
-  test('an election is not a lost quorum', async () => {
+  test('reports an election as "no leader", not as a lost quorum', async () => {
     const rig = new Rig();
     rig.groupFields.set(2, { leading: false });
     expect((await rig.view()).health).toEqual({ level: 'unavailable', sentence: '1 of 3 partitions has no leader.' });
   });
 
-  test('a node that cannot join', async () => {
+  test('shows why a node cannot join', async () => {
     const rig = new Rig();
     rig.knownLayout = undefined;
     rig.fields.set(1, { state: 'forming', joinProblem: 'cannot join through a:1: it does not speak TLS' });
     expect((await rig.view()).health.sentence).toBe('Cannot join through a:1: it does not speak TLS.');
   });
 
-  test('a cluster that is forming', async () => {
+  test('shows how many nodes are present while the cluster is forming', async () => {
     const rig = new Rig();
     rig.knownLayout = undefined;
     rig.fields.set(1, { state: 'forming', present: 2, wanted: 3 });
@@ -179,7 +179,7 @@ test('lag is measured against the leaders', async () => {
   expect((await rig.view()).nodes.map(({ report }) => report?.lag)).toEqual([0, 0, 8]);
 });
 
-test('viewers share one collection', async () => {
+test('concurrent or closely spaced views share one round of status requests', async () => {
   const rig = new Rig();
   await Promise.all([rig.view(), rig.view()]);
   await rig.view(500);

@@ -49,7 +49,7 @@ test.each([
   ['gzip, br', 'br'],
   ['br;q=0, GZIP; q=0.5', 'gzip'],
   ['identity', null],
-])('Accept-Encoding: %s', async (accepted, encoding) => {
+])('the page is served in an encoding that "Accept-Encoding: %s" allows', async (accepted, encoding) => {
   const response = await get('/ui/', { 'accept-encoding': accepted });
   expect(response.headers.get('content-encoding')).toBe(encoding);
   expect(await response.text()).toMatch(/^<!doctype html>/);

@@ -10,7 +10,7 @@ import { WATCHDOG_SCRIPT } from '../../src/locks/watchdog.ts';
 
 vi.mock('../../src/locks/process-list.ts', { spy: true });
 
-test('the tree keeps an orphan, but not a stranger with a reused pid', () => {
+test('the tree keeps an orphaned descendant, but not an unrelated process with a reused pid', () => {
   const running = { exitCode: null, signalCode: null } as ChildProcess;
   const tree = new ProcessTree(running, { pid: 10, mark: 'MARK=1', sharedGroup: undefined });
   const look = (...others: ProcessEntry[]) => {
@@ -26,7 +26,7 @@ test('the tree keeps an orphan, but not a stranger with a reused pid', () => {
   expect(look(orphan, { pid: 12, parent: 1, group: 12, started: '900' })).toEqual([10, 11]);
 });
 
-test.runIf(process.platform === 'linux')('the watchdog ends an orphan, but not such a stranger', async () => {
+test.runIf(process.platform === 'linux')('the watchdog kills an orphan, but spares a reused pid', async () => {
   const start = () => {
     const child = spawn('sleep', ['60'], { detached: true });
     onTestFinished(() => void child.kill('SIGKILL'));

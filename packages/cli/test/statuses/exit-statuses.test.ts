@@ -81,7 +81,7 @@ const sample: typeof cases = [
 ];
 
 test.each(tierOfRun() === 'release' ? cases : sample)(
-  '%s exits with a true status after %s at any step',
+  '%s exits with a status that matches its effect after %s at any step',
   async (name, fault) => {
     const command = writingCommands[name]!;
     const complete = await skip(attempt(command, fault, Infinity));

@@ -90,7 +90,7 @@ test('import reads get --json and mget --json', async () => {
   expect((await run(['scan'])).out).toBe('a\t1\nget/a\t1\nmget/a\t1\n');
 });
 
-test('a TTL that an unchanged key does not get is reported', async () => {
+test('import warns that it does not apply a TTL to an unchanged key', async () => {
   await run('put a 1');
   expect((await pipe('{"key":"a","value":"1","ttlMs":5000}')).err).toContain('not applied to 1 unchanged key');
 });
@@ -102,7 +102,7 @@ test('the largest key and value survive the round trip', async () => {
   expect((await pipe(out)).out).toContain('1 unchanged');
 });
 
-test('the released format is read, and still written', async () => {
+test('the export fixture imports, and exports again in the same format', async () => {
   expect((await run(['import', fixture('export-1.jsonl')])).out).toBe('OK 5 keys imported from jsonl\n');
   expect(await contents()).toEqual({
     '61': ['47c3b67465626f7267', undefined],
@@ -185,7 +185,7 @@ test.each([
   [',x\n', 'the key is empty'],
   [`${'k'.repeat(1025)},x\n`, 'has 1025 bytes; the limit is 1024'],
   [`big,${'x'.repeat(2 ** 20 + 1)}\n`, 'the value of "big" has 1048577 bytes'],
-])('a fault at the end of a pipe writes nothing: %#', async (last, message) => {
+])('an invalid row at the end of piped input makes import write nothing: %#', async (last, message) => {
   const { status, err } = await pipe(rows(10_000) + last);
   expect({ status, keys: await cluster().client.count() }).toEqual({ status: 1, keys: 0 });
   expect(err).toContain('standard input: line 10002: ');
@@ -233,7 +233,7 @@ test('Ctrl-C ends the wait for a pipe', async () => {
   expect(await running.stop()).toMatchObject({ status: 130 });
 });
 
-test('restore and import point to each other', async () => {
+test("restore and import each suggest the other for a file in the other's format", async () => {
   const file = path.join(temporaryDirectory(), 'data');
   for (const text of ['{}', rows(100), Buffer.from(`\ufeff${rows(1)}`, 'utf16le')]) {
     writeFileSync(file, text);

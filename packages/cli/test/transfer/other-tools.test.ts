@@ -60,7 +60,7 @@ describe.each(Object.entries(containers))('records as %s', (_, write) => {
     expect(await parse(write(records.slice(0, 1)))).toMatchObject({ pairs: PAIRS.slice(0, 1), warnings: [] });
   });
 
-  test.each([etcd, consul])('with only key and value get a remedy that works: %#', async (make) => {
+  test.each([etcd, consul])('with only key and value are decoded by the suggested --format: %#', async (make) => {
     const records = PAIRS.map(([key, value]) => make(key, value)).map(({ key, value = null }) => ({ key, value }));
     expect(await afterRemedy(write(records), 'decode')).toEqual(PAIRS);
     // An export of 0.3 can have such values, and is no array.
@@ -76,7 +76,7 @@ describe.each(Object.entries(containers))('records as %s', (_, write) => {
     [consul, 'json'],
     [consul, 'jsonl'],
     [consul, 'etcd'],
-  ])('under the wrong format are refused, with a remedy that works: %#', async (make, format) => {
+  ])('under the wrong format are refused, and the suggested --format decodes them: %#', async (make, format) => {
     expect(await afterRemedy(write(recordsOf(make)), 'decode', format)).toEqual(PAIRS);
   });
 
@@ -85,7 +85,7 @@ describe.each(Object.entries(containers))('records as %s', (_, write) => {
     expect({ pairs, warnings }).toEqual({ pairs: PAIRS, warnings: [expect.stringContaining('taken as text')] });
   });
 
-  test('of etcd with only their keys decoded get a remedy that works', async () => {
+  test('of etcd with only their keys decoded are read by the suggested --format', async () => {
     expect(await afterRemedy(write(recordsOf((key, value) => ({ ...etcd(key, value), key }))), 'decode')).toEqual(
       PAIRS,
     );
@@ -96,11 +96,11 @@ test.each([
   PAIRS.map((pair) => pair.map((text) => json(base64(text))).join()).join('\n'),
   PAIRS.map(([key, value]) => `${key}\t${base64(value)}`).join('\n'),
   json(Object.fromEntries(PAIRS.map((pair) => pair.map(base64)))),
-])('base64 in a table or an object gets a remedy that works: %j', async (text) => {
+])('base64 in a table or an object is decoded by the suggested --format: %j', async (text) => {
   expect(await afterRemedy(text, 'decode')).toEqual(PAIRS);
 });
 
-test('one record with base64 and another member gets a remedy that works', async () => {
+test('one record with base64 and an extra member is decoded by the suggested --format', async () => {
   const text = json({ key: base64('shop/price'), value: base64('12.50'), note: 'new' });
   expect(await afterRemedy(text, 'decode')).toEqual(PAIRS.slice(2));
 });
@@ -201,7 +201,7 @@ test.each(['key,value\na,1\nb,2\nc,3\n', 'key,value\ntotal_limit,5\nsummary,x\n'
   },
 );
 
-test('unmarked values get a remedy even if most of them are binary', async () => {
+test('a --format is suggested for unmarked base64 values even if some are binary', async () => {
   const text = lines({ key: 'a', value: '//4BAg==' }, { key: 'b', value: base64('hello') });
   expect((await afterRemedy(text, 'decode'))[1]).toEqual(['b', 'hello']);
 });
@@ -230,7 +230,7 @@ describe("records with the layout of Consul's export", () => {
     },
   );
 
-  test('keep a word if the flags are no number', async () => {
+  test('keep a base64-like value as text if "flags" is not a number', async () => {
     expect(await valuesOf(fileOf(['true'], 'beta'))).toEqual(['true']);
   });
 

@@ -58,7 +58,7 @@ const lineEnd = fc.constantFrom('\n', '\r\n', '\r');
 const chunkBytes = fc.integer({ min: 1, max: 80 });
 
 describe('properties', () => {
-  test.each(Object.entries(writers))('%s: any text arrives, however it is saved and split', async (_, write) => {
+  test.each(Object.entries(writers))('%s: text round-trips in any encoding and chunk size', async (_, write) => {
     const property = fc.asyncProperty(
       pairs,
       lineEnd,
@@ -151,7 +151,7 @@ test.each<[string, string, InputOptions?]>([
   ]);
 });
 
-test('keeps spaces and inner quotes of cells, and takes a tagged key for a table', async () => {
+test('keeps spaces and inner quotes of cells, and reads a leading {tag} as CSV rather than JSON', async () => {
   expect((await parse('{t}a, 5" disk \n{t}b,{"n":1}\n')).pairs).toEqual([
     ['{t}a', ' 5" disk '],
     ['{t}b', '{"n":1}'],
@@ -164,7 +164,7 @@ test.each(['設定', 'Настройки', '一覧'])('reads UTF-16 without a by
     expect((await parse(input, {}, 1)).pairs).toEqual([['a', '1']]);
 });
 
-test('takes an object with the member "command" for keys and values', async () => {
+test('reads an object whose only member is "command" as a key and a value', async () => {
   expect((await parse('{"command":"scan"}')).pairs).toEqual([['command', 'scan']]);
 });
 

@@ -43,7 +43,7 @@ it('lists decoded changes, and continues past invalid values', async () => {
     });
 });
 
-it('reverts a key, with the options of the client', async () => {
+it('reverts a key only if expectedVersion matches', async () => {
   const bucket = client.bucket<bigint>('undo', { codec: richJson() });
   const first = await bucket.put('k', 1n);
   const second = await bucket.put('k', 2n);
@@ -53,7 +53,7 @@ it('reverts a key, with the options of the client', async () => {
   expect((await bucket.get('k'))?.value).toBe(1n);
 });
 
-it('refuses to revert to a value that it could not read', async () => {
+it('refuses to revert to a value that fails the schema', async () => {
   const bucket = client.bucket('strict', { schema: z.number() });
   const { version } = await client.put('strict/k', '"old"');
   await bucket.put('k', 1);
@@ -61,7 +61,7 @@ it('refuses to revert to a value that it could not read', async () => {
   expect((await bucket.get('k'))?.value).toBe(1);
 });
 
-it("gives a key that comes back the bucket's TTL, or the one that it was written with", async () => {
+it("gives a reverted key the bucket's TTL, or its original TTL with restoreTtl", async () => {
   const bucket = client.bucket('brief', { ttlMs: 60_000 });
   const { version } = await bucket.put('k', 1, { ttlMs: 3_600_000 });
   await bucket.delete('k');

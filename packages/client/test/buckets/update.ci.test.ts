@@ -72,7 +72,7 @@ it('ends an update whose callback hangs by its signal or timeout', async () => {
   expect(await next).toBe(1);
 });
 
-it('passes the turn of a slow callback on, and loses no write', async () => {
+it('lets the next update overtake a slow callback, and loses no write', async () => {
   await using impatient = await cluster.connect({ timeoutMs: 1000 });
   const bucket = impatient.bucket<number>('counts');
   const { change, finish } = pending();

@@ -15,7 +15,7 @@ function setUp(members = [1, 2, 3], group: Partial<GroupLayout> = {}, ofSecond: 
 }
 
 describe.concurrent('canStop', () => {
-  it('agrees for a leader, a follower and a node without replicas, by name or address', async () => {
+  it('allows stopping a leader, a follower or a node without replicas, by name or address', async () => {
     const { cluster } = setUp();
     for (const [name, id] of Object.entries({ n1: 1, 'a:3': 3, 5: 5 }))
       expect(await cluster.api.canStop(name)).toEqual({ canStop: true, nodes: [id], blockers: [] });
@@ -27,7 +27,7 @@ describe.concurrent('canStop', () => {
     await expect(cluster.api.canStop(name)).rejects.toMatchObject({ code: 'bad-request' });
   });
 
-  it('agrees for the node that is down, and for no other member', async () => {
+  it('allows stopping a member that is down, but not a second member', async () => {
     const { cluster, reasons } = setUp();
     cluster.down.add(2);
     expect(await reasons('n2')).toEqual([]);
@@ -113,7 +113,7 @@ describe.concurrent('canStop', () => {
     expect(await reasons('n3')).toEqual(['n4 does not answer']);
   });
 
-  it('trusts the voters of the leader over the layout, and no leader of an ended configuration', async () => {
+  it("prefers the leader's voters to the layout, unless its configuration is outdated", async () => {
     const ahead = setUp();
     ahead.cluster.down.add(4);
     ahead.cluster.reportOf = () => ({ ...inSync, configuration: 1, voters: [1, 3, 4] });

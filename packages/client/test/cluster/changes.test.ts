@@ -38,7 +38,7 @@ describe('plan', () => {
     expect(cluster.changes).toEqual([]);
   });
 
-  it('sees nothing new in a repeated change, although the epoch has advanced', async () => {
+  it('reports a repeated change as unchanged, although the epoch has advanced', async () => {
     const cluster = new ScriptedCluster(draining);
     cluster.onChange = () => ({ type: 'layout', layout: { ...draining, epoch: 9 } });
     expect(await cluster.api.plan(drain)).toMatchObject({ changed: false, moves: [{ group: 0 }] });
@@ -60,7 +60,7 @@ describe('plan', () => {
 });
 
 describe('change', () => {
-  it('outlives the node that accepted it', async () => {
+  it('completes although the node that accepted it goes down', async () => {
     const cluster = accepting();
     const remaining: number[] = [];
     await cluster.api.change(

@@ -24,7 +24,7 @@ it.each([
   ['n1', [1]],
   ['n1.', [5, 6]],
   ['db-4', []],
-])('canStop takes %s for the members %j', async (name, nodes) => {
+])('canStop resolves %s to the members %j', async (name, nodes) => {
   expect(await clusterWith([1, 3, 5]).api.canStop(name)).toEqual({ canStop: true, nodes, blockers: [] });
 });
 

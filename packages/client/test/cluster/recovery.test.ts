@@ -71,7 +71,7 @@ it('fences the data groups that keep their majority, and tries a failed one agai
   expect(cluster.submitted.map(([group]) => group)).toEqual([2, 3, 3]);
 });
 
-it('refuses a plan that no longer describes the loss', async () => {
+it('refuses a confirmed plan if another node has gone down since', async () => {
   const cluster = without([1, 2, 3], [FIVE]);
   const plan = await cluster.api.planRecovery();
   cluster.down.add(4);

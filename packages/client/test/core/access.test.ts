@@ -142,7 +142,7 @@ it('fails calls promptly after a revocation, also with a node down; a write in f
   expect(inFlight).toEqual(['unauthenticated unknown']);
 });
 
-it('does not hold an earlier denial against a new call', () => {
+it('a new call succeeds once the nodes accept the token again', () => {
   const world = new World();
   world.deny(1, 2, 3);
   expect(world.run(get)).toEqual(['unauthenticated not-applied']);

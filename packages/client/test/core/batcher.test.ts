@@ -43,7 +43,7 @@ function underWay(count: number, ms = 3): Rig {
 }
 
 describe('the commands of a turn', () => {
-  it('are one block for each group, before the frames leave', () => {
+  it('form one block per group before the end-of-turn callbacks run', () => {
     const rig = new Rig();
     let leftBefore = 0;
     rig.batcher.atEndOfTurn(() => (leftBefore = rig.left.length));
@@ -51,7 +51,7 @@ describe('the commands of a turn', () => {
     expect(leftBefore).toBe(2);
   });
 
-  it('are several, in their order, where they differ in their deadlines or are too much', () => {
+  it('are split into blocks, in order, by differing deadlines and by count and size limits', () => {
     const rig = new Rig();
     for (const deadlineMs of [1000, 1015, 995, 994]) rig.add(1, 1, { deadlineMs });
     expect(rig.after(0)).toEqual([3, 1]);
@@ -64,7 +64,7 @@ describe('the commands of a turn', () => {
 });
 
 describe('callers who write again at once', () => {
-  it('leave with those who have their answer next', () => {
+  it('wait for the next reply, and share a block with its callers', () => {
     const rig = underWay(30);
     expect(rig.answer(0).add(1, 30).after(1)).toEqual([]);
     expect(rig.answer(1).add(1, 30).after(0)).toEqual([60]);
@@ -88,7 +88,7 @@ describe('callers who write again at once', () => {
     expect(rig.answer(1).answer(3).add(1, 60).after(0)).toEqual([60]);
   });
 
-  it('do not wait if they are few or many, or not all of them, or others', () => {
+  it('do not wait if they are few, their writes are large, or not all write again in that turn', () => {
     expect(underWay(20).answer(0).add(1, 20).after(0)).toEqual([20]);
     const heavy = underWay(600).answer(0).add(1, 600);
     expect(heavy.add(2, 4, { weight: 52_000 }).after(0)).toEqual([600, 1, 1, 1, 1]);
@@ -112,7 +112,7 @@ describe('a few callers who write again at once', () => {
     return rig;
   }
 
-  it('leave together while their server is congested', () => {
+  it('are batched together while their server is congested', () => {
     const rig = afterLatencies(4, 40);
     expect(rig.answer(1, near).add(1, 3).after(0)).toEqual([]);
     expect(rig.answer(2, near).add(1, 3).after(0)).toEqual([6]);
@@ -124,7 +124,7 @@ describe('a few callers who write again at once', () => {
     expect([rig.after(49), rig.after(1)]).toEqual([[], [3]]);
   });
 
-  it('leave at once with a call whose deadline is near', () => {
+  it('are sent at once when a call with a near deadline joins them', () => {
     const rig = afterLatencies(4, 40);
     expect(rig.answer(1, near).add(1, 3).after(0)).toEqual([]);
     expect(rig.add(2, 1, { deadlineMs: 200 }).after(0)).toEqual([3, 1]);

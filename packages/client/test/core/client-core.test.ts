@@ -25,7 +25,7 @@ import { submitting } from '../../src/core/procedures/requests.ts';
 import type { Freshness, Seen } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
 
-it('does not go on asking once every operation has ended', () => {
+it('stops dialling once every operation has timed out', () => {
   const clock = new ManualClock();
   let dialled = 0;
   const dialer: Dialer = {
@@ -130,7 +130,7 @@ it('explains a timeout with the refusal of its session, also after a new layout'
   expect(done.mock.lastCall?.[0]).toMatchObject({ code: 'unavailable', message: expect.stringContaining('disk full') });
 });
 
-it('does not explain a timeout with trouble that is over', () => {
+it('does not blame a timeout on an earlier connection failure that has ended', () => {
   const clock = new ManualClock();
   const { core, refuse } = answering(clock, [1, 2], () => undefined);
   refuse([1, 2]);
@@ -179,7 +179,7 @@ it('follows a hint to a new leader at once, also after it has paused', () => {
 });
 
 // More clients than a node keeps sessions for: each pushed another one's out, which opened its own again at once.
-it('pauses when the session that it has just opened is gone again and again', () => {
+it('backs off when each new session expires at once', () => {
   const clock = new ManualClock();
   let opened = 0;
   const { core } = answering(clock, [1], () => {
@@ -197,7 +197,7 @@ it('pauses when the session that it has just opened is gone again and again', ()
 });
 
 // It took the node for out of reach, and asked the one that is no member until it had rested for half a second.
-it('dials a node at once again that closed a standing connection', () => {
+it('redials a node at once after it closes an established connection', () => {
   const clock = new ManualClock();
   const { core, close } = answering(clock, [1], (node) => (node === 1 ? served(1) : refused('unavailable', 0)));
   const get = (timeoutMs: number): unknown => {
@@ -213,7 +213,7 @@ it('dials a node at once again that closed a standing connection', () => {
 });
 
 // Two requests were given up just before the node had been silent for a second, and went to the same node again.
-it('goes elsewhere once a node has been silent for a second, also with what it has just asked it', () => {
+it('retries pending reads on another node after one second of silence', () => {
   const clock = new ManualClock();
   let left = 2;
   const { core } = answering(clock, [1, 2], (node, request) => {
@@ -279,7 +279,7 @@ describe('a leader that falls silent', () => {
   const questions = (asked: readonly { readonly request: GroupRequest }[]): number =>
     asked.filter(({ request }) => request.type === 'revision').length;
 
-  it('is left for its successor as soon as there is one, with the same session and sequence', () => {
+  it('has its pending write retried at its successor, with the same session and sequence', () => {
     const { asked, put } = silentLeader((atMs) => (atMs < 2900 ? 0 : 2));
     const tookMs = put();
     expect(tookMs).toBeGreaterThanOrEqual(200);
@@ -291,7 +291,7 @@ describe('a leader that falls silent', () => {
     expect(put()).toBe(0);
   });
 
-  it('is asked about less and less often while it leads still', () => {
+  it('is checked with backoff while it still leads, and the write is not resent', () => {
     const { asked, put } = silentLeader(() => 1);
     expect(put()).toBe(900);
     // After 100 ms of silence, 200 and 400, and what the sweeps add.
@@ -299,13 +299,13 @@ describe('a leader that falls silent', () => {
     expect(asked.filter(({ request }) => request.type === 'execute')).toHaveLength(1);
   });
 
-  it('is not asked about while it takes no longer than ever', () => {
+  it('triggers no leader check while its latency is as usual', () => {
     const { asked, put } = silentLeader(() => 1, { tookMs: 250, answered: Infinity });
     expect(put()).toBe(250);
     expect(questions(asked)).toBe(0);
   });
 
-  it('is left after a second where no other member can speak for it', () => {
+  it('triggers no leader check under the leaderless ABD protocol', () => {
     const { asked, put } = silentLeader(() => 2, { protocol: 'abd' });
     put();
     expect(questions(asked)).toBe(0);
@@ -336,7 +336,7 @@ describe('a leader whose connection stalls', () => {
     return { get, delaysMs, refuse };
   }
 
-  it('is reached through another member, until the connection has long been prompt', () => {
+  it('is reached through another member, until its own connection has stayed fast', () => {
     const { get, delaysMs } = stalling();
     expect(get().tookMs).toBeLessThan(200);
     for (let n = 0; n <= 50; n += 1) {
@@ -347,7 +347,7 @@ describe('a leader whose connection stalls', () => {
     expect(Array.from({ length: 21 }, () => get().node).indexOf(1)).toBe(20);
   });
 
-  it('is left too if its replies trickle in ever later, without a silence', () => {
+  it('is also bypassed if its latency keeps growing without a silence', () => {
     const { get, delaysMs } = stalling();
     const nodes = Array.from({ length: 40 }, (_, n) => ((delaysMs[1] = 40 * n), get(20).node));
     expect(new Set(nodes.slice(20))).toEqual(new Set([2]));
@@ -368,7 +368,7 @@ describe('a leader whose connection stalls', () => {
 });
 
 // The request was bound to the node whose turn it was, and waited there until the connection was given up.
-it('waits for no node in particular while all are out of reach', () => {
+it('uses the first node that returns after an outage, although the dial to another hangs', () => {
   const clock = new ManualClock();
   const { core, refuse } = answering(clock, [1, 2], (node) => served(node));
   const get = (): number => {
@@ -432,7 +432,7 @@ describe('a read at a weaker level', () => {
     return { asked, get, add };
   }
 
-  it('is asked of one member, with what the session has seen', () => {
+  it("goes to one member, with the session's highest revision as its floor", () => {
     const { asked, get } = reading((node) => {
       return { type: 'value', found: undefined, served: { node, ballot: 1, revision: 40 + node } };
     });
@@ -481,7 +481,7 @@ describe('a read at a weaker level', () => {
     expect(nodesOf(80)).not.toContain(local);
   });
 
-  it('is asked of another member, too, when it takes longer than usual', () => {
+  it('is hedged to another member when it takes longer than usual', () => {
     // From the tenth read on, whoever answers it stands still.
     const reader = readSlowly(10, () => 5).at(-1)?.node;
     const took = readSlowly(14, (node, read) => (read >= 10 && node === reader ? 3000 : 5));
@@ -494,7 +494,7 @@ describe('a read at a weaker level', () => {
     expect(Math.max(...took.map(({ ms }) => ms))).toBeLessThan(100);
   });
 
-  it('sees why a command failed before it', () => {
+  it('has the revision of an earlier failed command as its floor', () => {
     const { asked, get, add } = reading((node, request) => {
       const by = { node, ballot: 1, revision: 40 };
       if (request.type === 'open-session') return { type: 'session', session: 7, served: by };
@@ -506,7 +506,7 @@ describe('a read at a weaker level', () => {
     expect(asked.at(-1)?.request).toMatchObject({ type: 'local-read', floor: 40 });
   });
 
-  it('says what the client has seen of all groups', () => {
+  it('carries the highest revision that the client has seen if it is causal', () => {
     const { asked, get } = reading((node) => {
       return { type: 'value', found: undefined, served: { node, ballot: 1, revision: 40 } };
     });
@@ -518,7 +518,7 @@ describe('a read at a weaker level', () => {
     ]);
   });
 
-  it('says that the leader answered instead of its member, and fails instead where that was asked for', () => {
+  it('reports a fallback to the leader, or fails as behind with fallback "refuse"', () => {
     expectMark('read-fell-back');
     const clock = new ManualClock();
     const answer = (node: number, { type }: GroupRequest): ReplyBody =>
@@ -538,7 +538,7 @@ describe('a read at a weaker level', () => {
     ['behind', ['local-read', 'read', 'anything']],
     // The leader itself would not know its place in the order.
     ['not-leader', ['local-read', 'anything']],
-  ] as const)('takes what a member has where nobody else helps: %s', (code, requests) => {
+  ] as const)('with fallback "weaker" accepts stale data from any member after the refusal %s', (code, requests) => {
     const clock = new ManualClock();
     const asked: string[] = [];
     const answer = (node: number, request: GroupRequest): ReplyBody => {
@@ -558,7 +558,7 @@ describe('a read at a weaker level', () => {
     expect(asked.filter((what) => what === 'anything')).toHaveLength(2);
   });
 
-  it('that refuses says so when nobody can tell and a new leader would be there by now', () => {
+  it('with fallback "refuse" fails as behind if no leader appears within 600 ms', () => {
     const clock = new ManualClock();
     const { core } = answering(clock, [1, 2], () => {
       return { type: 'refused', code: 'not-leader', message: 'nobody leads', leader: 0, epoch: 0 };
@@ -587,7 +587,7 @@ describe('a read at a weaker level', () => {
   );
 });
 
-it('asks nobody about its session token any more once it is closed', () => {
+it('stops verifying its session token once it is closed', () => {
   const clock = new ManualClock();
   let asked = 0;
   const after: Seen = { clusterId: 'c', revisions: new Map([[1, 5]]) };
@@ -602,7 +602,7 @@ it('asks nobody about its session token any more once it is closed', () => {
   expect(asked).toBe(before);
 });
 
-it('keeps what is too much for its window to itself, and says in time that it was not sent', () => {
+it('holds back requests beyond its window, and fails them as busy before their deadline', () => {
   const clock = new ManualClock();
   let asked = 0;
   const { core } = answering(clock, [1], () => {
@@ -623,7 +623,7 @@ it('keeps what is too much for its window to itself, and says in time that it wa
 it.each([
   [0, 200],
   [2 ** 31, 300],
-])('pauses for as long as a busy node says, and by chance up to as long again', (random, pauseMs) => {
+])("waits for a busy node's retryAfterMs plus random jitter", (random, pauseMs) => {
   const clock = new ManualClock();
   const askedMs: number[] = [];
   const busy = { type: 'refused', code: 'busy', message: 'full', leader: 0, epoch: 0, retryAfterMs: 200 } as const;
@@ -635,7 +635,7 @@ it.each([
   expect(askedMs).toEqual([0, pauseMs]);
 });
 
-describe('a page that its node has no time for', () => {
+describe('a scan page that its node refuses as busy', () => {
   const message = "this client's reads exceed its share of the node's time";
 
   it('times out only once the node has stopped serving the other pages of the client', () => {
@@ -699,14 +699,14 @@ describe('the commands of a block', () => {
   it.each([
     ['all for one of them', refusal('too-large')],
     ['for different reasons', [refusal('busy'), refusal('too-large'), refusal('unavailable')]],
-  ])('go on alone, with their sequences, when they are refused %s', (_, first) => {
+  ])('are retried singly, with the same sequence numbers, when refused %s', (_, first) => {
     const { clock, asked, ended } = three(first, [written], refusal('too-large'));
     clock.advance(3000);
     expect(asked).toEqual(['a1 b2 c3 from 1', 'a1 from 1', 'b2 from 1', 'c3 from 1']);
     expect(ended).toEqual(['a', 'b too-large not-applied', 'c']);
   });
 
-  it('leave without one that is cancelled, before or between their attempts', () => {
+  it('are sent without one that was cancelled before or between attempts', () => {
     const { clock, core, asked, ended, calls } = three('none');
     core.cancel(calls[1]);
     clock.advance(10);
@@ -716,7 +716,7 @@ describe('the commands of a block', () => {
     expect(ended).toEqual(['b cancelled not-applied', 'a cancelled unknown', 'c']);
   });
 
-  it('may have been applied when the caller of the first closes the client', () => {
+  it('end with an unknown outcome if the callback of the first closes the client', () => {
     const { clock, core, ended, hooks } = three();
     hooks.onEnd = () => core.close();
     clock.advance(10);
@@ -762,12 +762,12 @@ describe('the gets of a turn', () => {
   const values = four.map(() => 'value');
   const all = (gets: number): ReplyBody => served(1, gets);
 
-  it('are one request, where one member leads', () => {
+  it('share one request under Raft, but not under ABD', () => {
     expect(ask(four, all)).toEqual({ requests: [4], outcomes: values });
     expect(ask(four, all, 'abd')).toEqual({ requests: [1, 1, 1, 1], outcomes: values });
   });
 
-  it('travel together only if they ask the same of a member', () => {
+  it('share a request only if level, age bound and fallback are equal', () => {
     const levels: (Freshness | undefined)[] = [
       { level: 'eventual' },
       undefined,
@@ -785,7 +785,7 @@ describe('the gets of a turn', () => {
   });
 
   // The pause ended with a second attempt, and the answer to the first was taken for one of an older state.
-  it('are asked again once where a second member answers some of them during a pause', () => {
+  it('are retried only once if a hedged request answers some of them during a backoff', () => {
     const clock = new ManualClock();
     const requests: number[] = [];
     const busy = { type: 'refused', code: 'busy', message: 'full', leader: 0, epoch: 0, retryAfterMs: 250 } as const;
@@ -807,7 +807,7 @@ describe('the gets of a turn', () => {
     expect(outcomes).toMatchObject([{ type: 'value' }, { type: 'value' }, { type: 'value' }]);
   });
 
-  it.each([0, 1])('fail where a node gives every request %i values', (count) => {
+  it.each([0, 1])('fail as bad-request if the reply to four gets has %i values', (count) => {
     expect(ask(four, () => served(1, count)).outcomes).toEqual(four.map(() => 'bad-request'));
   });
 });

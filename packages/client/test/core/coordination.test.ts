@@ -67,7 +67,7 @@ it('fails an invalid command alone, and does not send it', () => {
   expect(requests.map(({ commands }) => commands.length)).toEqual([1]);
 });
 
-it('takes the failure of a retried transaction as definite', () => {
+it('reports a failed lock check as not applied, even after an attempt with an unknown outcome', () => {
   const key = encodeUtf8('k');
   const atomic: Command = { type: 'atomic', key, checks: [{ type: 'lock', key, token: 1 }], operations: [] };
   const { requests, outcomes } = run([[atomic]], { type: 'failed', code: 'lock-lost' }, 1);

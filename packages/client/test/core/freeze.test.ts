@@ -66,14 +66,17 @@ function worldAfterOneWrite(): World {
   return world;
 }
 
-it.each([[['monotonic', 'wall']], [['monotonic']], [['wall']]] as const)('succeeds if %j advanced', (clocks) => {
-  const world = worldAfterOneWrite();
-  world.freeze(clocks);
-  const outcomes = world.put('second');
-  world.timers.advance(TIMEOUT_MS);
-  expect(outcomes).toMatchObject([{ type: 'result' }]);
-  expect(world.writes).toBe(2);
-});
+it.each([[['monotonic', 'wall']], [['monotonic']], [['wall']]] as const)(
+  'a write succeeds after a freeze in which the clocks %j advanced',
+  (clocks) => {
+    const world = worldAfterOneWrite();
+    world.freeze(clocks);
+    const outcomes = world.put('second');
+    world.timers.advance(TIMEOUT_MS);
+    expect(outcomes).toMatchObject([{ type: 'result' }]);
+    expect(world.writes).toBe(2);
+  },
+);
 
 it.each(['monotonic', 'wall'] as const)('does not repeat a write that was in flight (%s clock)', (clock) => {
   const world = worldAfterOneWrite();

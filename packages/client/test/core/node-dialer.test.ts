@@ -95,7 +95,7 @@ it('relays while the address is silent, and reports it when the address answers 
   expect([direct[0]?.sent.length, relayed[0]?.sent.length]).toEqual([0, 1]);
 });
 
-it('does not stay on the relay because a node started between the two dials', () => {
+it('finds the direct path if the node starts between the direct and the relayed dial', () => {
   const { direct, relayed, events } = rig();
   direct[0]?.handlers.onClose('connection refused');
   relayed[0]?.answerAs(n2);
@@ -112,7 +112,7 @@ it('tries the relay again when a load balancer picks a backend that is dead or h
   expect([events, relayed[1]?.closedWith]).toEqual([['open'], 'the relayed connection is not needed']);
 });
 
-it('believes a relay that cannot reach the node', () => {
+it('gives up without another relay if the relay reports the node as unavailable', () => {
   const { clock, direct, relayed, events } = rig();
   direct[0]?.handlers.onClose('connection refused');
   relayed[0]?.handlers.onClose('cannot relay', 'unavailable');
@@ -120,7 +120,7 @@ it('believes a relay that cannot reach the node', () => {
   expect([events, relayed.length]).toEqual([['connection refused'], 1]);
 });
 
-it('closes both paths, and gives a silent address no head start the next time', () => {
+it('closing ends both dials, and the next dial to a silent address relays at once', () => {
   const { clock, direct, relayed, connection, dial } = rig();
   clock.advance(timings.relayAfterMs);
   connection.close('too slow');

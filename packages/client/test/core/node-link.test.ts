@@ -45,7 +45,7 @@ function rig() {
 
 const status = (json: string): ReplyBody => ({ type: 'status', json });
 
-it('takes what is pushed until the last reply, and grants more when told to', () => {
+it('a stream delivers replies until the last one, and sends credit only while it is open', () => {
   const { link, asked, open, answer } = rig();
   const pushed: ReplyBody[] = [];
   const ends: unknown[] = [];
@@ -68,7 +68,7 @@ it('takes what is pushed until the last reply, and grants more when told to', ()
   expect(asked).toHaveLength(2);
 });
 
-it('hears nothing of a stream that was cancelled, and tells the node', () => {
+it('cancelling a stream notifies the node and drops later replies', () => {
   const { link, asked, open, answer } = rig();
   const heard: unknown[] = [];
   const stream = link.openStream(
@@ -84,7 +84,7 @@ it('hears nothing of a stream that was cancelled, and tells the node', () => {
   expect(heard).toEqual([]);
 });
 
-it('does not take a stream with nothing new for a silent connection, but a request without an answer', () => {
+it('an unanswered request counts as silence, but an idle stream does not', () => {
   const { link, open, answer, pass } = rig();
   link.openStream(
     { type: 'status' },
@@ -103,7 +103,7 @@ it('does not take a stream with nothing new for a silent connection, but a reque
   expect(link.silentForMs).toBe(10);
 });
 
-it('loses a stream with its connection, once', () => {
+it('a stream ends as lost exactly once when its connection closes', () => {
   const { link, open, close } = rig();
   const ends: unknown[] = [];
   link.openStream(

@@ -23,7 +23,7 @@ function rig() {
 }
 
 describe('a dial that exceeds the connect timeout', () => {
-  it('releases its requests on time, and still becomes the connection', () => {
+  it('fails its requests on time, but is still used if it opens later', () => {
     const { clock, dialer, link, answers, ask } = rig();
     ask();
     const first = dialer.last;
@@ -46,7 +46,7 @@ describe('a dial that exceeds the connect timeout', () => {
     expect(link.connected).toBe(true);
   });
 
-  it('is the only one, and ends at its own limit or with the client', () => {
+  it('stays open, one at a time, until dialMsMax or the link closes', () => {
     const { clock, dialer, link, ask } = rig();
     const open = (): number => dialer.calls.filter(({ connection }) => connection.closedWith === undefined).length;
     const timeOut = (): void => {
@@ -63,7 +63,7 @@ describe('a dial that exceeds the connect timeout', () => {
   });
 });
 
-it('waits for the first dial as long as the dialer expects it to take', () => {
+it("times out the first dial after twice the dialer's expected connect time", () => {
   const clock = new ManualClock();
   const dialer = Object.assign(new FakeDialer(), { expectedConnectMs: () => 1200 });
   const host = {

@@ -88,7 +88,7 @@ it('returns only states that existed, whatever is written and deleted meanwhile'
   fc.assert(property, { seed: 1, numRuns: 3000 });
 });
 
-it('notices that two keys were never absent together', () => {
+it('does not report two keys as absent if they were never absent at the same time', () => {
   let reads = 0;
   const store = new Store((self) => {
     const [next, other] = (reads += 1) % 2 === 1 ? ['a1', 'b1'] : ['b1', 'a1'];
@@ -106,7 +106,7 @@ const withoutReservations = () => ({
   reserve: () => expect.unreachable(),
 });
 
-it('runs the body of a transaction again whose reads have equal revisions in different groups', () => {
+it('retries a transaction with inconsistent reads, even if their groups have equal revisions', () => {
   const store = new Store(() => undefined);
   const host = Object.assign(store, {
     random: { nextUint32: () => 0 },
@@ -134,7 +134,7 @@ it('runs the body of a transaction again whose reads have equal revisions in dif
   expect(done).toHaveBeenCalledWith([2, 1]);
 });
 
-it('pauses no writer for one busy group, or for deletes of older keys', () => {
+it('needs no cluster snapshot if only one group changes, or only older keys are deleted', () => {
   const old = Array.from({ length: 20 }, (_, index) => `b-old${index}`);
   const store = new Store((self) => {
     self.write('a1');
@@ -162,7 +162,7 @@ it('turns to a snapshot of the cluster in time if its rounds are slow', () => {
   expect([a, store.pins]).toEqual([b, 1]);
 });
 
-it('goes on when its snapshot of the cluster is lost', () => {
+it('takes another cluster snapshot if the first has expired', () => {
   const store = new Store((self) => ['a1', 'b1'].forEach((key) => self.write(key)));
   store.lostPins = 1;
   const [a, b] = versionsRead(store, ['a1', 'b1']);

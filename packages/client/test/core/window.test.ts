@@ -18,7 +18,7 @@ class Rig {
 }
 
 describe('a window', () => {
-  it('lets in what fits, and the rest in order, as others make room', () => {
+  it('admits items that fit, and queued items in order as space is freed', () => {
     const rig = new Rig();
     expect([rig.window.enter('a', 6), rig.window.enter('b', 5), rig.window.enter('c', 1)]).toEqual([
       true,
@@ -30,7 +30,7 @@ describe('a window', () => {
     expect(rig.window.enter('d', 4)).toBe(true);
   });
 
-  it('lets in what is larger than all of it, alone', () => {
+  it('admits an item larger than the whole window, but nothing beside it', () => {
     const rig = new Rig();
     expect(rig.window.enter('large', 99)).toBe(true);
     expect(rig.window.enter('small', 1)).toBe(false);
@@ -38,7 +38,7 @@ describe('a window', () => {
     expect(rig.begun).toEqual(['small']);
   });
 
-  it('goes on with the next one when one that was let in is over at once', () => {
+  it('drains 10,000 queued items that each finish synchronously', () => {
     const rig = new Rig();
     rig.window.enter('a', 10);
     for (let n = 0; n < 10_000; n += 1) rig.window.enter(`${n}`, 10);
@@ -53,7 +53,7 @@ describe('a window', () => {
 });
 
 describe('a backlog', () => {
-  it('is never too much of what came at once, or of what is not much', () => {
+  it('is not overloaded by a sudden burst, or by a lasting queue within its limit', () => {
     const rig = new Rig();
     for (let n = 0; n < 101; n += 1) rig.window.enter('', 10);
     rig.clock.advance(5000);
@@ -64,7 +64,7 @@ describe('a backlog', () => {
     expect(rig.backlog.isTooMuch()).toBe(false);
   });
 
-  it('is too much where more comes than goes for a while, until enough of it is done', () => {
+  it('is overloaded while arrivals keep exceeding completions, and recovers as it drains', () => {
     const rig = new Rig();
     /** How many of those that come, three for each that goes, are not taken. */
     const refusedIn = (ms: number): number => {

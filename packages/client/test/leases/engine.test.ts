@@ -50,7 +50,7 @@ describe('renewal', () => {
     expect([lease.isHeld, ann.list()]).toEqual([true, [lease.id]]);
   });
 
-  it('counts from the time of sending, and ends the lease then although nobody answers', () => {
+  it('expires a lease locally at 90 % of its TTL from sending, if no renewal is answered', () => {
     const { cluster, ann, ben } = setUp();
     const sentMs = cluster.clock.monotonicMs();
     const lease = ann.grant();
@@ -102,7 +102,7 @@ describe('parts', () => {
     expect(lease.endReason?.code).toBe('lease-expired');
   });
 
-  it('gives a new part the time of a renewal that came just before its link', () => {
+  it('extends a new part by a renewal that arrived just before it was linked', () => {
     const { cluster, ann, ben } = setUp();
     const lease = ann.grant(false);
     cluster.run(TTL_MS / 2);
@@ -115,7 +115,7 @@ describe('parts', () => {
     expect(remainingMsAway(ben, lease)).toBeGreaterThan(0.9 * TTL_MS);
   });
 
-  it('gives a part that time also if the client that linked it has died', () => {
+  it('extends a part by an earlier renewal even if the client that linked it has died', () => {
     const { cluster, ann, ben, cy } = setUp();
     const lease = ann.grant(false);
     const { id, ttlMs } = lease;

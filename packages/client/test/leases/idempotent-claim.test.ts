@@ -26,7 +26,7 @@ it.each([
   ['unknown', [late]],
   ['not-applied', [queued, late]],
   ['not-applied', [lost, paused, queued, cancelled]],
-])('ends with the outcome %s (%#)', (outcome, replies) => {
+])('an interrupted idempotent claim has the outcome %s (%#)', (outcome, replies) => {
   const script = [layout, ...replies];
   const next: Action<unknown> = (_timeoutMs, done) => {
     done(script.shift());

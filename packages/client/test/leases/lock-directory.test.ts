@@ -57,7 +57,7 @@ describe('locks.list', () => {
 });
 
 describe('locks.break', () => {
-  it.each(['another client', 'the same client'])('by %s aborts the holder, which keeps all else', async (who) => {
+  it.each(['another client', 'the same client'])('by %s aborts the holder, but spares its other locks', async (who) => {
     const holder = who === 'the same client' ? client : await cluster.connect();
     const held = await holder.mutex(who, { ttlMs }).acquire();
     const other = await holder.mutex(`${who} 2`, { ttlMs }).acquire();

@@ -118,7 +118,7 @@ describe('mutex', () => {
     expect(await mutex.state()).toEqual(FREE);
   });
 
-  it('tells the caller of run that the lock was lost meanwhile, but not that it released it', async () => {
+  it("rejects run with lock-lost after a revocation, but not after the callback's own release", async () => {
     const mutex = client.mutex('robbed', LONG);
     for (const robber of [client, other]) {
       const run = mutex.run((held) => robber.leases.revoke(held.lease.id));
@@ -243,7 +243,7 @@ it.each<[string, string, () => unknown]>([
   await expect(Promise.resolve().then(call)).rejects.toMatchObject({ code, outcome: 'not-applied' });
 });
 
-it('is released by the cleanup of work that was cancelled', async () => {
+it('releases a lock even if the signal given to release is already aborted', async () => {
   const mutex = cluster.client.mutex('cleanup');
   const held = await mutex.acquire();
   await held.release({ signal: AbortSignal.abort() });

@@ -58,7 +58,7 @@ describe('a holder', () => {
     expect(ann.types).not.toContain('lease-renew');
   });
 
-  it('learns it for a lease that it keeps by id', () => {
+  it('learns at once of the revocation of a lease that it keeps by id', () => {
     const { cluster, ann, ben } = setUp();
     const { id } = grantOne(ben);
     const kept = ann.call<KeptLease>((done) => ann.engine.keep(id)(TIMEOUT_MS, done));
@@ -91,7 +91,7 @@ describe('a holder', () => {
     expect(ended(leases)).toEqual(leases.slice(0, 1));
   });
 
-  it('learns it with a token that is limited to a prefix', () => {
+  it('learns at once of a revocation with a token that is limited to a prefix', () => {
     const cluster = formSecured();
     manage(cluster, 1, create('ann', 'writer', { prefixes: [b('ann/')] }));
     cluster.run(1000);
@@ -102,7 +102,7 @@ describe('a holder', () => {
     expect(lease.isHeld).toBe(false);
   });
 
-  it('learns it from a renewal before cluster version 3, and opens no watch', () => {
+  it('learns of a revocation by renewing before cluster version 3, and opens no watch', () => {
     const { cluster, ann, ben } = setUp();
     seeVersion2(ann);
     const subscribe = vi.spyOn(ann.core.watches, 'subscribe');

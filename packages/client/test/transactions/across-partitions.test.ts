@@ -90,7 +90,7 @@ it('writes TTLs and leased keys in any partition', async () => {
   await expect.poll(() => client.getMany(leased, { snapshot: true })).toEqual(leased.map(() => undefined));
 });
 
-it('has seen the decision of a transaction once it has read any of its keys', async () => {
+it("reading a transaction's key advances the session token to the commit's version", async () => {
   const [home, other] = spread('causal');
   const fresh = await cluster.connect();
   for (let n = 0; n < 5; n += 1) await fresh.put(home, '');
@@ -127,7 +127,7 @@ it('finishes 100 concurrent transfers among ten accounts with the default option
   expect(sumOf(await client.getMany(accounts))).toBe(0);
 });
 
-it('lets a body wait for another transaction on its keys, although it has the turn', async () => {
+it('does not deadlock if a retried transaction awaits another one on the same key', async () => {
   const increment = async (tx: Transaction) => tx.put('nested', String((await numberAt(tx, 'nested')) + 1));
   await client.transaction(async (tx) => {
     await increment(tx);
@@ -151,7 +151,7 @@ it('reads one instant with getMany and with a transaction while the keys keep ch
   });
 });
 
-it('runs a body again that found two keys absent which never were so together', async () => {
+it('retries a transaction that read two keys as absent which were never absent together', async () => {
   const [a, b] = spread('token');
   await client.put(b, '');
   const found = await client.transaction(async (tx) => {

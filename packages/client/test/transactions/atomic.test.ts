@@ -69,7 +69,7 @@ it('names the counter, its value and the bound that it would cross', async () =>
   });
 });
 
-it('copies its bytes, and commits once', async () => {
+it('copies keys and values when a step is added, and refuses reuse after commit', async () => {
   const [key, value] = [Buffer.from('{d}/k'), Buffer.from('v')];
   const atomic = client.atomic().put(key, value).add('{d}/n', 1);
   key.fill(0);

@@ -30,7 +30,7 @@ function commandsAt({ requests }: FakeServer): string[] {
   );
 }
 
-it.each(Object.entries(writes))('refuses %s until the cluster is finalized, and not once more', async (_, write) => {
+it.each(Object.entries(writes))('refuses %s across partitions until the finalize', async (_, write) => {
   const { server, client } = await start({});
   await expect(write(client)).rejects.toMatchObject(refusal('cross-partition', /cluster finalize.*same tag/));
   server.clusterVersion = 3;
@@ -38,7 +38,7 @@ it.each(Object.entries(writes))('refuses %s until the cluster is finalized, and 
   await expect.poll(() => commandsAt(server)).toEqual(['distributed']);
 });
 
-it('does the same for a transaction that only reads, but takes snapshots of keys before', async () => {
+it('refuses a read-only transaction across partitions until the finalize, but not getMany', async () => {
   const { server, client } = await start({});
   await expect(read(client)).rejects.toMatchObject(refusal('cross-partition', /cluster finalize/));
   expect(await client.getMany(keys, { snapshot: true })).toHaveLength(keys.length);
@@ -46,7 +46,7 @@ it('does the same for a transaction that only reads, but takes snapshots of keys
   expect(await read(client)).toHaveLength(keys.length);
 });
 
-it('refuses them under a register protocol', async () => {
+it('refuses writes and snapshots across partitions under a register protocol', async () => {
   const { client } = await start({ protocol: 'last-writer-wins', clusterVersion: 3 });
   await expect(writes.atomic(client)).rejects.toMatchObject(refusal('cross-partition', /^a transaction must/));
   await expect(client.getMany(keys, { snapshot: true })).rejects.toMatchObject(refusal('unsupported'));

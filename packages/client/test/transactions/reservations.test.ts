@@ -49,7 +49,7 @@ it.each([[['one']], [['a', 'b', 'c', 'd', 'e']]])('commits although %j is writte
   expect(sums).toEqual(keys.map(() => 1000 + writes.length / keys.length));
 });
 
-it('commits past a window that is full of writes which wait for it', async () => {
+it('commits although the send window is full of writes that wait for its reservation', async () => {
   const writes: Promise<unknown>[] = [];
   await client.transaction(
     async (tx) => {

@@ -19,12 +19,12 @@ const CURSOR: Cursor = {
 const BAD_CURSOR = expect.objectContaining({ code: 'bad-cursor', outcome: 'not-applied' }) as Error;
 
 describe('the text of a cursor', () => {
-  it('keeps format 1', () => {
+  it('parses and formats as the fixture of format 1', () => {
     expect(parseCursor(STORED, KEYS)).toEqual(CURSOR);
     expect(formatCursor(CURSOR, KEYS)).toBe(STORED);
   });
 
-  it('is read as a text file returns it', () => {
+  it('is accepted with a byte order mark and trailing whitespace', () => {
     expect(parseCursor(`\uFEFF${STORED} \r\n`, KEYS)).toEqual(CURSOR);
   });
 
@@ -41,7 +41,7 @@ describe('the text of a cursor', () => {
     expect(() => parseCursor(STORED, { type: 'prefix', bytes: encodeUtf8('config') })).toThrow(BAD_CURSOR);
   });
 
-  it('is never found in arbitrary values', () => {
+  it('is refused as bad-cursor if it is an arbitrary value', () => {
     const values = fc.oneof(fc.anything(), fc.base64String());
     fc.assert(
       fc.property(values, (value) => {

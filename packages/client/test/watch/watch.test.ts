@@ -89,7 +89,7 @@ describe('on a healthy cluster', () => {
     for (const { key, version } of events) expect(await client.get(key)).toMatchObject({ version });
   });
 
-  it('a state of many pages resumes in its middle', async () => {
+  it('a watch resumes in the middle of its initial state without gap or duplicate', async () => {
     const { client } = cluster;
     const keys = Array.from({ length: 200 }, (_, at) => `state/${at}`);
     await Promise.all(keys.map((key) => client.put(key, 'x'.repeat(4000))));

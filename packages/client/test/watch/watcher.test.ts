@@ -139,7 +139,7 @@ describe('a watcher', () => {
     expect(rig.after(400)).toEqual(['synced']);
   });
 
-  it('keeps a timer, and with it the process, until it is closed', () => {
+  it('holds one timer while open, and no timer or stream after close', () => {
     const rig = started();
     expect(rig.servers.clock.timers).toBe(1);
     rig.watcher.close();
@@ -156,7 +156,7 @@ describe('a watcher', () => {
     expect([released, rig.watches.gate.isOpen]).toEqual([['first', 'second'], true]);
   });
 
-  it('lets writes pass while no member starts it, and delivers them later', () => {
+  it('does not block writes while its subscription is unanswered, and delivers them later', () => {
     const rig = new Rig();
     const read = vi.spyOn(rig.servers, 'read');
     rig.servers.choose = () => [];
@@ -200,7 +200,7 @@ describe('a watcher', () => {
     },
   );
 
-  it('outlasts busy members once it has started', () => {
+  it('turns stale and resumes if members refuse it as busy after its start', () => {
     const rig = started();
     rig.servers.refusal = new KvorumError('busy', 'too many watches');
     rig.servers.group(1).commit({ a: '1' });
@@ -275,7 +275,7 @@ describe('a watcher that has received some parts of a large transaction', () => 
     expect(items).toEqual(['reset recovered 1', 'before', ...keys, 'synced']);
   });
 
-  it('holds a bounded amount', () => {
+  it('delivers an oversized transaction in pieces, without losing a change', () => {
     const rig = halfway('v'.repeat(50_000));
     const first = rig.after(2000);
     expect(first.length).toBeLessThan(keys.length);

@@ -30,7 +30,7 @@ describe('bytes in the key browser', () => {
     expect(preview(Uint8Array.of(0xff, 0), 20)).toEqual({ text: 'ff 00', isHex: true });
   });
 
-  it('form one path segment', () => {
+  it('are percent-encoded as one URL path segment', () => {
     expect(percentEncode(fromText('a/../é?%'))).toBe('a%2f..%2f%c3%a9%3f%25');
   });
 });

@@ -28,6 +28,6 @@ it.each([
   ['binary values are not compared', 'a', '\0'],
   ['too large to compare', 'a'.repeat(64 * 1024 + 1), 'a'],
   ['too many differences to show', 'a '.repeat(30_000), 'b '.repeat(30_000)],
-])('says: %s', (reason, before, after) => {
+])('returns "%s" instead of a diff', (reason, before, after) => {
   expect(compare(before, after)).toBe(reason);
 });

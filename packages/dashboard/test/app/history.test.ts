@@ -66,7 +66,7 @@ describe('the history of views', () => {
     expect(writeRates(...views, viewAt(0, {}))).toEqual([null]);
   });
 
-  it('is bounded', () => {
+  it('keeps at most 300 samples and 10 readings', () => {
     const { samples, readings } = Array.from({ length: 400 }, (_, second) => viewAt(second * 1000, {})).reduce(
       record,
       NO_HISTORY,
@@ -74,7 +74,7 @@ describe('the history of views', () => {
     expect([samples.length, readings.length]).toEqual([300, 10]);
   });
 
-  it('prefers recent fsyncs to old ones', () => {
+  it('computes the fsync p99 from recent fsyncs, or from all if none is recent', () => {
     const history = record(NO_HISTORY, viewAt(0, { fsyncs: [0, 0, 0, 100] }));
     expect(fsyncP99Ms(history, 1, vitals({ fsyncs: [100, 0, 0, 100] }))).toBeCloseTo(0.2475);
     expect(fsyncP99Ms(history, 1, vitals({ fsyncs: [0, 0, 0, 100] }))).toBeCloseTo(1.99);

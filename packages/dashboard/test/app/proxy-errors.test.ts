@@ -12,7 +12,7 @@ it.each<[number, RegExp]>([
   [502, /may have been applied: a proxy answered with HTTP status 502/],
   [503, /may have been applied: a proxy answered with HTTP status 503/],
   [504, /may have been applied: a proxy answered with HTTP status 504/],
-])('a write that gets an HTML page with status %i', async (status, message) => {
+])("a proxy's HTML page with status %i is explained with the write's outcome", async (status, message) => {
   expect(await answer(status, 'text/html', '<html></html>').catch(explainWriteError)).toMatch(message);
 });
 

@@ -522,7 +522,7 @@ describePage('the dashboard', () => {
     await expectAccessible();
   });
 
-  it('fits a phone', async () => {
+  it('does not scroll horizontally at a width of 390 px', async () => {
     await page.setViewport({ width: 390, height: 800 });
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(390);
   });
