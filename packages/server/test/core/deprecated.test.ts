@@ -7,7 +7,7 @@ import { CorruptRecord, decodeHardState, ELECTION_TIMEOUT_MS, encodeHardState } 
 const ballot = { number: 7, priority: 1, node: 1 };
 const hardState = { promisedBallot: ballot, acceptedBallot: ballot, decidedIndex: 5, compactedIndex: 5 };
 
-it('keeps the constants', () => {
+it('the deprecated limits and ELECTION_TIMEOUT_MS keep their values', () => {
   expect(limits).toMatchObject({ sessionIdleMs: 600_000, firstFrameTimeoutMs: 10_000 });
   expect(ELECTION_TIMEOUT_MS).toBe(100);
 });

@@ -33,7 +33,7 @@ function setUp(hangs: (port: number, leader: number) => boolean) {
   return { cluster, leader, first, write, heal };
 }
 
-it('a leader whose flush hangs says so and hands over, and leads again when it has completed', () => {
+it('a leader whose flush hangs reports a stalled disk, hands over, and leads again after the flush', () => {
   const { cluster, leader, first, heal } = setUp((port, leading) => port === leading);
   const server = cluster.server(first);
   cluster.run(4000);

@@ -126,8 +126,8 @@ class Rig {
 
 const scripted = (name = METADATA_PROTOCOL): ScriptedProtocol => new ScriptedProtocol(name);
 
-describe('a newer layout', () => {
-  it('has replicas closed and opened, those once it is on disk; the others go on', () => {
+describe('an incoming layout', () => {
+  it('closes removed replicas at once, opens new ones once it is on disk, and keeps the rest', () => {
     const protocol = scripted();
     const layout = { ...withGroup(layoutOf(3, [1, 2, 3]), 3, { members: [2, 3] }), epoch: 1 };
     const rig = new Rig(layout, protocol.table);
@@ -144,7 +144,7 @@ describe('a newer layout', () => {
     expect(rig.logger.lines.at(-1)).toBe('info the layout has epoch 2 now');
   });
 
-  it('has the peers changed: who is gone is asked no more, who is new from the next round on', () => {
+  it('updates the peers, so that heartbeats go to added nodes and no longer to removed ones', () => {
     const rig = new Rig(layoutOf(1, [1, 2, 3]), scripted().table);
     const next = { ...layoutOf(1, [1, 3, 4]), epoch: 2 };
     rig.groups.adoptLayout(next);
@@ -161,7 +161,7 @@ describe('a newer layout', () => {
   it.each<[what: string, change: Partial<GroupLayout>]>([
     ['other members', { members: [1, 4] }],
     ['another order of preference', { members: [2, 1, 3] }],
-  ])('with %s of a group has its replica replaced by another one', (_what, change) => {
+  ])('with %s of a group closes its replica and opens a new one', (_what, change) => {
     const protocol = scripted();
     const rig = new Rig(layoutOf(1, [1, 2, 3, 4]), protocol.table);
     const former = rig.groups.replicas.get(1);
@@ -173,7 +173,7 @@ describe('a newer layout', () => {
     expect(now).toMatchObject({ members: change.members ?? [1, 2, 3, 4] });
   });
 
-  it('that changes the protocol of a group is refused, with a line', () => {
+  it('that changes the protocol of a group is rejected and logged', () => {
     const rig = new Rig(layoutOf(1), new Map([...scripted().table, ...scripted('other').table]));
     rig.groups.adoptLayout(withGroup(layoutOf(1), 1, { protocol: 'other' }));
     expect([rig.groups.layout.epoch, rig.layouts]).toEqual([1, []]);
@@ -190,7 +190,7 @@ describe('a newer layout', () => {
     expect([rig.hosted, rig.groups.healthy]).toEqual([[], false]);
   });
 
-  it('answers who waits for a replica that goes, and sends later ones elsewhere', () => {
+  it('that removes a replica refuses its pending reads as unavailable, and later ones as not-leader', () => {
     const protocol = scripted();
     const layout = layoutOf(1, [1, 2, 3]);
     const rig = new Rig(layout, protocol.table);
@@ -207,13 +207,13 @@ describe('a newer layout', () => {
     ['of the same epoch', (layout: Layout) => ({ ...layout, groups: [] })],
     ['of an earlier epoch', (layout: Layout) => ({ ...layout, epoch: 0 })],
     ['of another cluster', (layout: Layout) => ({ ...layout, epoch: 2, clusterId: 'other' })],
-  ])('that is %s is none', (_what, change) => {
+  ])('is ignored if it is %s', (_what, change) => {
     const rig = new Rig(layoutOf(1), scripted().table);
     rig.groups.adoptLayout(change(rig.groups.layout));
     expect([rig.groups.layout.epoch, rig.hosted, rig.layouts]).toEqual([1, [0, 1], []]);
   });
 
-  it('with an epoch far above all that can be is refused, with a line', () => {
+  it('with an implausibly high epoch is rejected and logged', () => {
     const rig = new Rig(layoutOf(1), scripted().table);
     rig.groups.adoptLayout({ ...layoutOf(1), epoch: 2 ** 32 + 2 });
     expect(rig.groups.layout.epoch).toBe(1);
@@ -225,7 +225,7 @@ describe('a newer layout', () => {
     expect(rig.groups.layout.epoch).toBe(2 ** 32 + 1);
   });
 
-  it('that has this node run a protocol that it does not know is refused, with a line; another node’s is not its business', () => {
+  it('with an unknown protocol is rejected and logged only if this node would host that group', () => {
     const rig = new Rig(layoutOf(2), scripted().table);
     const foreign = withGroup(layoutOf(2), 2, { protocol: 'later' });
     rig.groups.adoptLayout(foreign);
@@ -238,7 +238,7 @@ describe('a newer layout', () => {
     expect([rig.groups.layout.epoch, rig.hosted]).toEqual([3, [0, 1]]);
   });
 
-  it('after the node has stopped opens nothing', () => {
+  it('opens no replica if the node stops before the layout is on disk', () => {
     const rig = new Rig(layoutOf(1), scripted().table);
     rig.groups.adoptLayout(withGroup(layoutOf(1), 1, { members: [1, 2] }));
     rig.groups.stop();
@@ -250,7 +250,7 @@ describe('a newer layout', () => {
 describe('a replica that takes the place of another', () => {
   const write = { group: 1, hardState: b('h'), compactedIndex: undefined, append: undefined };
 
-  it('is opened once what the other asked to be written to the log is on disk', () => {
+  it("opens only after its predecessor's log writes are on disk", () => {
     const protocol = scripted();
     const rig = new Rig(layoutOf(1), protocol.table);
     protocol.replicas.get(1)?.answers.push(() => ({ persist: { write, receipt: 1 } }));
@@ -268,7 +268,7 @@ describe('a replica that takes the place of another', () => {
     expect(seat?.logStorage.readLog(1)?.hardState).toEqual(b('h'));
   });
 
-  it('is opened once what the other had flushed is on disk', () => {
+  it("opens only after its predecessor's state flush is on disk", () => {
     const protocol = scripted();
     const rig = new Rig(layoutOf(1), protocol.table);
     const script = protocol.replicas.get(1);
@@ -293,7 +293,7 @@ describe('a replica that takes the place of another', () => {
   });
 });
 
-describe('what a replica tells its node', () => {
+describe('on replica events and peer messages, a node', () => {
   function told(...events: readonly ReplicaEvent[]): Rig {
     const protocol = scripted();
     const rig = new Rig(layoutOf(1, [1, 2, 3]), protocol.table);
@@ -306,19 +306,19 @@ describe('what a replica tells its node', () => {
   }
   const term = { number: 7, node: 2 };
 
-  it('of a heartbeat that changed is told to the members at once', () => {
+  it('sends a changed heartbeat to the other members at once', () => {
     const rig = told({ type: 'heartbeat-changed' });
     expect(rig.transport.sent.map(({ to }) => to)).toEqual([2, 3]);
     expect(rig.sent).toMatchObject([1, 2].map(() => ({ type: 'heartbeat-reply', round: 0, groups: [{ group: 1 }] })));
   });
 
-  it('of a number that cannot be is logged, and nothing else', () => {
+  it('logs an implausibly high ballot and sends nothing', () => {
     const rig = told({ type: 'implausible', from: 2, term });
     expect(rig.logger.lines.at(-1)).toBe('warn n2 sent the implausibly high ballot 7.n2 in group 1; it is ignored');
     expect(rig.sent).toEqual([]);
   });
 
-  it('of more commits than there are ends it, if it has said so itself; anybody else is ignored, with a line', () => {
+  it('reports lost WAL writes if a peer proves them, and logs and ignores a claim with an invalid proof', () => {
     const rig = new Rig(layoutOf(1, [1, 2, 3]), scripted().table);
     const nothing = rig.peerCommits.own(0);
     const tell = (yours: CommitCount): void => {
@@ -336,7 +336,7 @@ describe('what a replica tells its node', () => {
     expect(rig.forgotten).toEqual([{ witness: 2, count: 7 }]);
   });
 
-  it('that asks the same a thousand times in a frame is answered once', () => {
+  it('answers a request once even if a frame repeats it a thousand times', () => {
     const rig = new Rig(layoutOf(1), scripted().table);
     const writer = new Writer();
     for (let round = 1; round <= 1000; round += 1) {
@@ -349,7 +349,7 @@ describe('what a replica tells its node', () => {
     expect(rig.sent.map(({ type }) => type).sort()).toEqual(['heartbeat-reply', 'layout']);
   });
 
-  it('of a message that does not decode is counted and logged, as a frame that does not is', () => {
+  it('counts and logs both malformed messages and malformed frames', () => {
     const rig = told({ type: 'bad-message', from: 3, reason: 'unexpected end' });
     expect(rig.logger.lines.at(-1)).toBe('warn dropped a malformed frame from n3: unexpected end');
     rig.transport.handlers?.onFrame(2, Uint8Array.of(99));
@@ -357,7 +357,7 @@ describe('what a replica tells its node', () => {
     expect(rig.groups.badFrames).toBe(2);
   });
 
-  it('of a log that it cannot catch up with has a snapshot fetched, one at a time', () => {
+  it('requests one snapshot when a replica reports twice that it needs one', () => {
     const needed = { type: 'snapshot-needed', from: 2, atLeast: 5 } as const;
     const rig = told(needed, needed);
     expect(rig.sent.map(({ type }) => type)).toEqual(['snapshot-retain', 'snapshot-retain', 'snapshot-request']);
@@ -376,7 +376,7 @@ it('a node does not start on a layout with a protocol that it does not know', ()
   expect(new Rig(withGroup(layout, 2, { members: [2, 3] }), protocols).hosted).toEqual([0, 1]);
 });
 
-it('a group comes to a node that runs, serves, goes and comes back with what it had, without a restart', () => {
+it('a running node gains a group, loses it, and serves the earlier data when it regains it', () => {
   const layout = layoutOf(2, [1, 2]);
   const alone = (members: readonly number[]): Layout =>
     withGroups(layout, [

@@ -121,7 +121,7 @@ describe("the server's core", () => {
   const root = fileURLToPath(new URL('../../src/core', import.meta.url));
   const sourceOf = (file: string): string => readFileSync(path.join(root, file), 'utf8');
 
-  it("reaches a group's tables only in state/", () => {
+  it("accesses a group's tables only in state/", () => {
     const files = readdirSync(root, { recursive: true, encoding: 'utf8' });
     const outside = files.filter((file) => file.endsWith('.ts') && unitOf(file) !== 'state');
     expect(outside.filter((file) => /\.tables\b(?!\.ts)|\bTables\b/.test(sourceOf(file)))).toEqual([]);
@@ -155,7 +155,7 @@ describe.each(Object.entries(LAYERS))('%s', (folder, layers) => {
     expect([...imports.keys()].filter(isFolder).sort()).toEqual(layers.filter(isFolder).sort());
   });
 
-  it('has no cycle among its folders and the files at its top', () => {
+  it('has no import cycle among its folders and top-level files', () => {
     expect([...imports.keys()].flatMap((unit) => dependenciesOf(unit).get(unit) ?? [])).toEqual([]);
   });
 

@@ -46,7 +46,7 @@ it('a restarted node that sees its leaders is not caught up until it has their e
   expect(notServing(3)).toEqual([]);
 });
 
-it('a new node fails its probes until its replicas have moved to it, and later moves do not count', () => {
+it('a new node fails its serving and health probes until its first moves end, and serves during later ones', () => {
   const cluster = MemoryCluster.form(3);
   const { node, logStorage } = cluster.startSpare(4);
   const probes = nodeProbes({ node }, {} as ProcessMetrics, defaultTimings, () => false);
@@ -119,11 +119,11 @@ describe('CatchUp', () => {
     });
   }
 
-  it('never passes a replica that stays far behind', () => {
+  it('never reports a replica as caught up while it stays 20 rounds behind', () => {
     expect(verdicts(() => 20)).not.toContain(true);
   });
 
-  it('does not flap when the lag varies around the bound for entering', () => {
+  it('keeps reporting a replica as caught up while its lag varies between 3 and 23 rounds', () => {
     expect(verdicts((round) => 3 + Math.abs((round % 40) - 20)).slice(40)).not.toContain(false);
   });
 });

@@ -99,7 +99,7 @@ function describeBatch(batch: readonly LogWrite[] | undefined): string[] {
 }
 
 describe('one turn', () => {
-  it('of all groups is one commit and one frame for each peer', () => {
+  it('batches the output of all groups into one commit, and one frame per peer', () => {
     const rig = new Rig();
     for (const group of [1, 2]) {
       rig.groups.get(group)?.script.answers.push(() => ({
@@ -116,14 +116,14 @@ describe('one turn', () => {
     expect(rig.flushes).toBe(1);
   });
 
-  it('sends what the node itself says in the same frames', () => {
+  it('sends node-level messages and group messages in the same frame', () => {
     const rig = new Rig();
     rig.loop.send(2, { type: 'layout-request' });
     rig.turn(1, { send: [to(2, 'a')] });
     expect(rig.sent).toEqual(['2: layout-request 1.a']);
   });
 
-  it('has no commit when there is nothing to write, and messages that wait for a write go at once', () => {
+  it('without writes commits nothing, and sends sendAfterPersist messages at once', () => {
     const rig = new Rig();
     rig.turn(1, { sendAfterPersist: [to(2, 'a')] });
     expect(rig.storage.batches).toEqual([]);
@@ -138,7 +138,7 @@ describe('one turn', () => {
     expect(rig.flushes).toBe(2);
   });
 
-  it('splits frames far below their limit', () => {
+  it('splits large output into frames below the size limit', () => {
     const rig = new Rig();
     const payload = new Uint8Array(FRAME_BYTES_MAX / 4);
     rig.turn(1, { send: Array.from({ length: 8 }, () => ({ to: 2, message: payload })) });
@@ -149,7 +149,7 @@ describe('one turn', () => {
 });
 
 describe('commits', () => {
-  it('go one at a time, and the next batch forms meanwhile, in the order of its writes', () => {
+  it('run one at a time, while later writes collect in order in the next batch', () => {
     const rig = new Rig();
     rig.turn(1, { persist: persist(1, 1, 0, 'a') });
     rig.turn(1, { persist: persist(1, 2, 1, 'b') });
@@ -166,7 +166,7 @@ describe('commits', () => {
     expect(rig.storage.readLog(1)?.entries.map(({ payload }) => text(payload))).toEqual(['a', 'B', 'd']);
   });
 
-  it('tell how long they waited for the one before, and how long they took', () => {
+  it('record their queue time and sync time as metrics', () => {
     const rig = new Rig();
     const stage = (name: string): number | undefined => {
       return rig.metrics.quantile('stage_duration_seconds', 1, { stage: name });
@@ -181,7 +181,7 @@ describe('commits', () => {
     expect(stage('sync')).toBeCloseTo(0.03, 2);
   });
 
-  it('give the last receipt of each group back once its write is done', () => {
+  it("return only a group's last receipt of the batch, once the batch is on disk", () => {
     const rig = new Rig();
     rig.turn(1, { persist: persist(1, 1, 0) });
     rig.turn(1, { persist: persist(1, 2, 1) });
@@ -205,7 +205,7 @@ describe('commits', () => {
     expect([rig.receipts(1), rig.groups.get(1)?.script.steps.length]).toEqual([[], turns]);
   });
 
-  it('are waited for as far as they were asked for', () => {
+  it('call a whenCommitted callback once the writes submitted before it are on disk', () => {
     const rig = new Rig();
     const done: string[] = [];
     rig.loop.whenCommitted(() => done.push('nothing to wait for'));
@@ -222,7 +222,7 @@ describe('commits', () => {
     expect(done.slice(1)).toEqual(['first', 'second']);
   });
 
-  it('that take too many heartbeat rounds are told, until they are done', () => {
+  it('are reported as stalled after too many heartbeat rounds, until they complete', () => {
     const rig = new Rig();
     const rounds = (count: number): boolean[] => Array.from({ length: count }, () => rig.loop.onHeartbeatRound());
     expect(rounds(10)).not.toContain(true);
@@ -263,7 +263,7 @@ describe('a message that depends on a write', () => {
     expect(rig.sent).toEqual(['2: 1.a']);
   });
 
-  it('waits for the batch that forms when an earlier turn wrote into that', () => {
+  it('waits for the next batch if an earlier turn of its group wrote into that batch', () => {
     const rig = new Rig();
     rig.turn(2, { persist: persist(2, 1, 0) });
     rig.turn(1, { persist: persist(1, 1, 0) });
@@ -276,7 +276,7 @@ describe('a message that depends on a write', () => {
 });
 
 describe('a loop that was stopped', () => {
-  it('calls no port any more', () => {
+  it('sends no message, starts no commit and runs no callback', () => {
     const rig = new Rig();
     rig.turn(1, { persist: persist(1, 1, 0), sendAfterPersist: [to(2, 'a')] });
     rig.loop.whenCommitted(() => expect.unreachable());
@@ -288,7 +288,7 @@ describe('a loop that was stopped', () => {
   });
 });
 
-it('a commit that ends and what comes in with it are one turn', () => {
+it('a completed commit and a simultaneous wake-up are handled in one turn', () => {
   const rig = new Rig();
   rig.groups.get(1)?.script.answers.push(() => ({ persist: persist(1, 1, 0) }));
   rig.loop.wake(1);
@@ -339,7 +339,7 @@ it('steps a group that only has something to write once the commit in flight has
   expect(steps()).toBe(before + 2);
 });
 
-describe('a decision', () => {
+describe('a decide message', () => {
   /** Group 2 has decided, while a commit of group 1 is in flight unless `isCommitting` is false. */
   function decided(isCommitting = true) {
     const rig = new Rig();
@@ -383,7 +383,7 @@ describe('a decision', () => {
   });
 });
 
-it('holds a write and its acknowledgement once, even if another hold begins before the next turn', () => {
+it('commits and acknowledges a held write on release, even if another hold begins before the next turn', () => {
   const rig = new Rig();
   rig.loop.holdCommits(true);
   rig.turn(1, {

@@ -158,7 +158,7 @@ describe('the bootstrap node', () => {
     expect(again()).toMatchObject({ node: 2, state: { type: 'forming', present: 2 } });
   });
 
-  it('tells nobody the layout before it is on disk, and then everybody the same', () => {
+  it('reveals the layout only once it is on disk, and gives every node the same one', () => {
     const rig = new Rig();
     rig.commitAll();
     rig.checkIn('b', 2);
@@ -178,7 +178,7 @@ describe('the bootstrap node', () => {
     expect(rig.checkIn('d', 4, 'theirs')()).toMatchObject({ node: 0, state: { type: 'rejected' } });
   });
 
-  it('can die after any commit of the formation: started again, it forms the same cluster', () => {
+  it('forms the same cluster after a crash at any commit of the formation', () => {
     for (let commits = 0; commits < 8; commits += 1) {
       const rig = new Rig();
       let left = commits;
@@ -212,7 +212,7 @@ describe('the bootstrap node', () => {
     }
   });
 
-  it('counts its starts', () => {
+  it('increments its incarnation at each start', () => {
     const rig = new Rig();
     rig.commitAll();
     for (const incarnation of [2, 3, 4]) {
@@ -224,7 +224,7 @@ describe('the bootstrap node', () => {
 });
 
 describe('a node that joins', () => {
-  it('asks until it is a member, and is one once that is on disk', () => {
+  it('repeats its check-in until it is admitted, and becomes a member once the layout is on disk', () => {
     const rig = new Rig({ join: at(7), address: at(1002) });
     rig.commitAll();
     rig.answerCheckIn({ type: 'forming', present: 2, wanted: 3, protocol: 'sequence-paxos' });
@@ -241,7 +241,7 @@ describe('a node that joins', () => {
     expect(readIdentity(rig.nodeRecords)).toMatchObject({ clusterId: 'cluster-a', node: 2 });
   });
 
-  it('checks in under the instance it has on disk: a restart is no new node', () => {
+  it('checks in with the same instance id after a restart', () => {
     const rig = new Rig({ join: at(7) });
     rig.commitAll();
     rig.dialer.last.handlers.onOpen();
@@ -262,7 +262,7 @@ describe('a node that joins', () => {
     expect(told).toEqual([]);
   });
 
-  it('is sent on, and sends others on', () => {
+  it('redirects the check-ins of others to its join address, and follows a redirect itself', () => {
     const rig = new Rig({ join: at(7) });
     rig.commitAll();
     expect(rig.checkIn('x', 5)()).toMatchObject({ state: { type: 'elsewhere', address: at(7) } });
@@ -271,7 +271,7 @@ describe('a node that joins', () => {
     expect(rig.dialer.last.address).toEqual(at(8));
   });
 
-  it('that is one too many waits as a spare, and tells clients where the members are', () => {
+  it('a complete cluster waits as a spare, and serves the layout to clients', () => {
     const rig = new Rig({ join: at(7) });
     rig.commitAll();
     const layout = layoutOf(2);
@@ -284,7 +284,7 @@ describe('a node that joins', () => {
     expect(rig.dialer.calls).toHaveLength(2);
   });
 
-  it('that is rejected stops with the reason', () => {
+  it('stops with the reason if it is rejected', () => {
     const rig = new Rig({ join: at(7) });
     rig.commitAll();
     rig.answerCheckIn({ type: 'rejected', reason: 'because' }, 0);
@@ -293,7 +293,7 @@ describe('a node that joins', () => {
     expect(rig.dialer.calls).toHaveLength(1);
   });
 
-  it('of a cluster already, at another address, tells the cluster until the layout has it', () => {
+  it('again from a new address checks in until the layout has that address', () => {
     const rig = new Rig({ join: at(7), address: at(1002) });
     rig.commitAll();
     const layout = rig.layout();
@@ -316,7 +316,7 @@ describe('a node that joins', () => {
     expect(readStoredLayout(rig.nodeRecords)?.epoch).toBe(2);
   });
 
-  it('of a cluster already goes on asking the others when another cluster listens where one of them did', () => {
+  it("again tries the other members if another cluster answers at a member's address", () => {
     const rig = new Rig({ join: at(7), address: at(1002) });
     rig.commitAll();
     const layout = rig.layout();
@@ -334,7 +334,7 @@ describe('a node that joins', () => {
     expect(rig.logger.lines.join()).toContain('this is another cluster; trying the other nodes');
   });
 
-  it('of a cluster already goes on asking the others when a node that is no member sends it elsewhere', () => {
+  it("again tries the members instead of following a non-member's redirect", () => {
     const rig = new Rig({ join: at(7), address: at(1002) });
     rig.commitAll();
     const layout = rig.layout();
@@ -361,7 +361,7 @@ describe('a seed that is not the first', () => {
     return [address.port, request?.body.type === 'check-in' ? request.body.clusterId : 'no check-in'];
   }
 
-  it('waits for the cluster that the first one names, says so to all from when it is on disk on, and until that one names another', () => {
+  it('stores the cluster id from the first seed, and checks in with it until that seed names another', () => {
     const rig = new Rig({ seeds, address: at(2) });
     rig.commitAll();
     expect(asked(rig)).toEqual([1, undefined]);
@@ -385,7 +385,7 @@ describe('a seed that is not the first', () => {
     expect(rig.rejections).toEqual([]);
   });
 
-  it('ends when one of the others turns out to be itself, with the flags that are missing', () => {
+  it('stops and suggests --advertise if another seed address turns out to be its own', () => {
     const rig = new Rig({ seeds, address: at(2002) });
     rig.commitAll();
     const { instance = '' } = readIdentity(rig.nodeRecords) ?? {};
@@ -401,7 +401,7 @@ it('does not begin a cluster with a protocol that it does not know', () => {
 });
 
 describe('a node that is told that it is a member', () => {
-  it('of a layout that does not say so keeps asking, and writes nothing of it', () => {
+  it('retries and stores no layout if the layout gives its id to another node', () => {
     const rig = new Rig({ join: at(7), address: at(1002) });
     rig.commitAll();
     // Another directory has that number.
@@ -415,7 +415,7 @@ describe('a node that is told that it is a member', () => {
     expect(rig.node.state).toBe('member');
   });
 
-  it('with a group whose protocol it does not know stops, and names the protocol', () => {
+  it('stops and names the protocol if one of its groups uses an unknown one', () => {
     const rig = new Rig({ join: at(7), address: at(1002) });
     rig.commitAll();
     rig.answerCheckIn({ type: 'member', layout: withLaterProtocol(rig.layout()) });
@@ -454,7 +454,7 @@ describe('a node that was a member', () => {
     expect(() => rig.restart()).toThrow(`the ${name} record has format 2; this version of Kvorum reads format 1`);
   });
 
-  it('does not start on the records of two nodes, or of two clusters', () => {
+  it('does not start if its identity and layout records belong to different nodes or clusters', () => {
     const rig = member();
     for (const layout of [layoutOf(2), { ...rig.layout(), clusterId: 'cluster-b' }]) {
       rig.nodeRecords.records.set(LAYOUT_RECORD, encodeLayoutRecord(layout));
@@ -463,7 +463,7 @@ describe('a node that was a member', () => {
     }
   });
 
-  it('starts on a layout that names it no more', () => {
+  it('starts as a removed, unhealthy spare if its stored layout no longer lists it', () => {
     const rig = member();
     const layout = rig.layout();
     const nodes = layout.nodes.filter(({ id }) => id !== 2);
@@ -491,7 +491,7 @@ describe('a node that was a member', () => {
     expect(rig.node.state).toBe(state);
   });
 
-  it('is one again as soon as its new incarnation is on disk, not before', () => {
+  it('becomes a member again only once its new incarnation is on disk', () => {
     const rig = member();
     rig.restart({ address: rig.node.addressOf(rig.node.id)! });
     expect([rig.node.state, rig.transport.handlers]).toEqual(['joining', undefined]);
@@ -499,7 +499,7 @@ describe('a node that was a member', () => {
     expect([rig.node.state, readIdentity(rig.nodeRecords)?.incarnation]).toEqual(['member', 2]);
   });
 
-  it('tells those who check in that it stops, and calls no port any more', () => {
+  it('is unhealthy once stopped, sends no peer messages and writes no node records', () => {
     const rig = member();
     rig.node.stop();
     expect(rig.node.state).toBe('stopping');
@@ -512,7 +512,7 @@ describe('a node that was a member', () => {
   });
 });
 
-describe('what a node is', () => {
+describe('the state of a node', () => {
   it('goes from new to member, when the layout is on disk', () => {
     const rig = new Rig();
     rig.commitAll();
@@ -542,7 +542,7 @@ describe('what a node is', () => {
     expect(rig.node.state).toBe('member');
   });
 
-  it('goes from member to spare, when it finds that another one has its place', () => {
+  it('goes from member to spare when the node learns that it was replaced', () => {
     const rig = new Rig({ join: at(7) });
     rig.commitAll();
     const layout = rig.layout();
@@ -560,14 +560,14 @@ describe('what a node is', () => {
     expect(rig.logger.lines.at(-1)).toMatch(/n2 has been replaced in cluster/);
   });
 
-  it('that stopped before its identity was on disk asks nobody any more', () => {
+  it('prevents any check-in if the node stopped before its identity was on disk', () => {
     const rig = new Rig({ join: at(7) });
     rig.node.stop();
     rig.commitAll();
     expect(rig.dialer.calls).toEqual([]);
   });
 
-  it('stays stopping, whatever is still written', () => {
+  it('stays stopping when a pending write of its membership completes', () => {
     const rig = new Rig({ join: at(7) });
     rig.commitAll();
     rig.answerCheckIn({ type: 'member', layout: rig.layout() });

@@ -132,7 +132,7 @@ function encode(list: readonly PeerMessage[]): Uint8Array {
 }
 
 describe('peer messages', () => {
-  it('of every kind survive a frame', () => {
+  it('of every kind round-trip through a frame', () => {
     const seen = new Set<string>();
     const property = fc.property(messages, (sent) => {
       for (const item of sent) {
@@ -144,7 +144,7 @@ describe('peer messages', () => {
     expect(seen.size).toBe(31);
   });
 
-  it('read the same whatever their sender said before, and keep what it says again', () => {
+  it('decode the same given earlier group heartbeats, and reuse those that are unchanged', () => {
     const groupsOf = (item: PeerMessage) => (item.type === 'heartbeat-reply' ? item.groups : []);
     let kept = 0;
     const property = fc.property(messages, messages, (earlier, sent) => {
@@ -157,7 +157,7 @@ describe('peer messages', () => {
     expect(kept).toBeGreaterThan(10);
   });
 
-  it('that are kept from one heartbeat to the next do not keep their frame', () => {
+  it('copy heartbeat bodies, so that keeping one does not retain the frame', () => {
     const group = { group: 1, body: Uint8Array.of(1, 2, 3) };
     const reply = {
       type: 'heartbeat-reply',
@@ -175,7 +175,7 @@ describe('peer messages', () => {
     expect(kept?.body.buffer).not.toBe(frame.buffer);
   });
 
-  it('that were cut give a prefix of the frame or a DecodeError', () => {
+  it('in a truncated frame decode to a prefix of the messages or throw DecodeError', () => {
     const property = fc.property(messages, (sent) => {
       const frame = encode(sent);
       for (let length = 0; length < frame.length; length += 1) {
@@ -200,7 +200,7 @@ describe('peer messages', () => {
     }
   });
 
-  it('between replicas are what the protocol wrote, whoever wrote the frame', () => {
+  it('between replicas have the same bytes whether written in place or encoded from a body', () => {
     const body = Uint8Array.of(1, 2, 3);
     const writer = new Writer();
     const start = beginReplicaMessage(writer, 7);

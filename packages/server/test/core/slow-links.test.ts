@@ -54,7 +54,7 @@ it('lengthens the round to the gaps of a link that delivers in bursts', () => {
   expect(suspicions()).toBe(early);
 });
 
-it('keeps that length for the next transfer, but not after a single gap', () => {
+it('keeps the longer round after repeated gaps, but not after a single gap', () => {
   const lengthAfter = (bursts: number): number => {
     const { clock, beats, transfer, link } = rig(undefined);
     transfer(bursts, 300);
@@ -65,7 +65,7 @@ it('keeps that length for the next transfer, but not after a single gap', () => 
   expect([lengthAfter(2), lengthAfter(6)]).toEqual([100, 450]);
 });
 
-it('serves any round trip within the election timeout', () => {
+it('stops suspecting a peer whose round trip is long but within the election timeout', () => {
   const { clock, suspicions } = rig(1500, timingsFor(100, 3000));
   clock.advance(20_000);
   const early = suspicions();

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { ANONYMOUS, Caller, OPEN, read, toGroup } from '@kvorum/test-support/core/secured-cluster';
 
-it('serves reads, refuses writes and is not healthy, until there is space', () => {
+it('a sole member with a full disk serves reads, refuses writes and is unhealthy until it has space', () => {
   const cluster = MemoryCluster.form(1, OPEN);
   const { node, logStorage } = cluster.server(1);
   const caller = new Caller(cluster, 1, ANONYMOUS);

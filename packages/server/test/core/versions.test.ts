@@ -54,7 +54,7 @@ it('refuses an operation that is newer than the cluster version, and names the n
   });
 });
 
-it.each(['atomic', 'distributed'] as const)('takes a TTL under 100 ms from cluster version 4: %s', (type) => {
+it.each(['atomic', 'distributed'] as const)('allows a TTL under 100 ms from cluster version 4: %s', (type) => {
   const key = Uint8Array.of(1);
   const touch = (ttlMs: number) =>
     ({
@@ -67,7 +67,7 @@ it.each(['atomic', 'distributed'] as const)('takes a TTL under 100 ms from clust
   expect([gateOperation(touch(100), 3), gateOperation(touch(1), 4)]).toEqual([undefined, undefined]);
 });
 
-it.each(['atomic', 'distributed'] as const)('takes a large transaction from cluster version 4: %s', (type) => {
+it.each(['atomic', 'distributed'] as const)('allows over 1,000 checks from cluster version 4: %s', (type) => {
   const key = mapKeyToBytes(hiddenKinds.named);
   const gated = (checks: number, version: number) =>
     gateOperation({ type, key, checks: Array(checks).fill({ type: 'exists', key }), operations: [] }, version);
@@ -81,7 +81,7 @@ it.each(['atomic', 'distributed'] as const)('takes a large transaction from clus
 it.each([
   { type: 'history-hold', key: Uint8Array.of(1), end: undefined, id: 1, isHeld: true },
   { type: 'purge', key: Uint8Array.of(1), end: undefined },
-] as const)('has a $type retried at a node that has not seen the finalize, whatever its version', (command) => {
+] as const)('refuses a $type with the retryable code unavailable before cluster version 4', (command) => {
   const replies = [1, 2, 3, 4].map((version) => gateOperation(command, version));
   const retried = { code: 'unavailable' };
   expect(replies).toMatchObject([retried, retried, retried, undefined]);

@@ -142,7 +142,7 @@ describe('revocation and expiry', () => {
     expect(bystander.outcome(status)).toBe('status');
   });
 
-  it('get a warning only while a token is in use shortly before it expires', () => {
+  it('cause a warning only for a token that is in use shortly before it expires', () => {
     const cluster = formSecured(1);
     const expiresAtMs = cluster.clock.wallMs() + 8000;
     for (const name of ['app', 'unused']) manage(cluster, 1, create(name, 'reader', { expiresAtMs }));
@@ -173,7 +173,7 @@ describe('the initial admin token', () => {
     expect(codes).toEqual([undefined, 'unauthenticated', 'unauthenticated']);
   });
 
-  it.each(['secured', 'transitional'] as const)('is asked for once if a %s cluster has no admin', (mode) => {
+  it.each(['secured', 'transitional'] as const)('is requested in one log line if a %s cluster has no admin', (mode) => {
     const cluster = MemoryCluster.form(1, withTls(mode, { initialAdminHash: undefined }));
     cluster.run(2000);
     expect(cluster.server(1).log.match(/no admin token.*--admin-hash-file/g)).toHaveLength(1);
@@ -203,7 +203,7 @@ describe('the initial admin token', () => {
     expect(outcome(cluster, 3, admin, read)).toBe('unauthenticated');
   });
 
-  it('expires on a founder that cannot read the table', () => {
+  it('loses data access after the staleness limit on a founder that cannot read the token table', () => {
     const cluster = MemoryCluster.form(3, OPEN);
     cluster.kill(...PORTS);
     cluster.start(3, withTls('secured'));
@@ -247,7 +247,7 @@ describe('a stale token table', () => {
     cluster.until(() => caller.outcome(localRead) === 'value');
   });
 
-  it('does not tell an HTTP caller that a token which it lacks is invalid', () => {
+  it("answers an HTTP caller's unknown token with unavailable instead of unauthenticated", () => {
     const cluster = withApp();
     const codeOf = (action: 'http' | 'connect') => cluster.server(3).node.authenticate(token('new'), action)?.code;
     expect(codeOf('http')).toBe('unauthenticated');
@@ -267,7 +267,7 @@ describe('a stale token table', () => {
     expect(caller.connection.closedWith).toContain('stale');
   });
 
-  it('ages across restarts', () => {
+  it('counts the time that its node was stopped towards its age', () => {
     const cluster = withApp();
     cluster.run(STALENESS_MS);
     cluster.kill(1, 2);
@@ -335,7 +335,7 @@ describe('an open node', () => {
     expect(securityOf(cluster, 1)).toEqual({ mode: 'open', enforced: false, tokenTableVersion: 0 });
   });
 
-  it('carries tokens and principals for the others, and stops when it finds the cluster enforced', () => {
+  it('replicates tokens and session owners, and stops once the cluster enforces security', () => {
     const cluster = formSecured(3, 'transitional');
     const onRejected = vi.fn();
     restart(cluster, 3, { ...OPEN, onRejected });
@@ -388,7 +388,7 @@ describe('enforcement', () => {
     expect(log).toContain('--security-transition is ignored');
   });
 
-  it('holds from the first start of a secured node', () => {
+  it('keeps a node that first started secured from restarting open, even before a cluster forms', () => {
     const cluster = new MemoryCluster(withTls('secured'));
     cluster.start(2);
     cluster.kill(2);
@@ -418,7 +418,7 @@ describe('plaintext in the transition', () => {
     expect(caller.outcome(list)).toBe('unavailable');
   });
 
-  it('gives no table to a spare', () => {
+  it('keeps a spare from fetching the token table until the member has TLS', () => {
     const cluster = formSecured(1, 'transitional');
     cluster.server(1).hasTls = false;
     const sent = vi.spyOn(cluster.server(1).node, 'onClientFrame');
@@ -491,7 +491,7 @@ describe('the audit log', () => {
     expect(cluster.server(1).log).toContain('node certificate of db-1 requests: token revoke admin');
   });
 
-  it('names who did what, and a flood of denials hides no action', () => {
+  it('records principals and actions without secrets, and rate-limits denials but not actions', () => {
     const cluster = withApp();
     const server = cluster.server(2);
     const caller = new Caller(cluster, 2, app);

@@ -48,7 +48,7 @@ function merged(table: TokenTable, backup: TokenSet, sender?: string) {
   return result;
 }
 
-describe('a merge', () => {
+describe("merging a backup's tokens", () => {
   it('lets every revocation win, keeps the other tokens of the cluster, and can be repeated', () => {
     const edit = fc.tuple(
       fc.constantFrom('create', 'revoke', 'seed'),
@@ -77,7 +77,7 @@ describe('a merge', () => {
     fc.assert(property, { seed: 41, numRuns: 500 });
   });
 
-  it('gives a name to the token of the cluster, unless the backup has revoked that', () => {
+  it("keeps the cluster's token when names collide, unless the backup has revoked that token", () => {
     expect(merged(seededWith('new'), seededWith('old')).merge.skipped).toEqual([
       { name: 'admin', reason: 'name-taken' },
     ]);
@@ -96,13 +96,13 @@ describe('a merge', () => {
     }
   });
 
-  it('adds no token to a table that may have forgotten its revocation', () => {
+  it("skips the backup's tokens as maybe-revoked if the cluster's revocation list is full", () => {
     const { table, merge } = merged({ ...NO_TABLE, revoked: FULL_LIST }, tableOf(reader('a')));
     expect(table.tokens).toEqual([]);
     expect(merge.skipped).toEqual([{ name: 'a', reason: 'maybe-revoked' }]);
   });
 
-  it('fits the fullest backup into a new cluster, and refuses more', () => {
+  it('fits a backup with the most tokens into a new cluster, and throws beyond the count or size limit', () => {
     const backup = tableOf(...Array.from({ length: TOKENS_MAX - 1 }, (_, place) => reader(`t${place}`)));
     const { table } = merged(seededWith('admin'), backup);
     expect(table.tokens).toHaveLength(TOKENS_MAX);
@@ -112,7 +112,7 @@ describe('a merge', () => {
     expect(() => merged(large('abcd'), large('efgh'))).toThrow('cannot hold 8 tokens');
   });
 
-  it('leaves a revoked sender five minutes, which no repetition extends', () => {
+  it("keeps the caller's token for five minutes if the backup revokes it, and no longer when repeated", () => {
     const backup = withoutToken(seededWith('admin'), 'admin');
     const { table, merge } = merged(seededWith('admin'), backup, 'admin');
     expect(table.tokens).toMatchObject([{ name: merge.senderName, expiresAtMs: 301_000 }]);
@@ -121,7 +121,7 @@ describe('a merge', () => {
   });
 });
 
-describe('the requests', () => {
+describe('token backup and restore requests', () => {
   const backup = access({ type: 'backup' });
   const restore = (set: TokenSet, dryRun = false): RequestBody => access({ type: 'restore', dryRun, set });
 
@@ -142,7 +142,7 @@ describe('the requests', () => {
     }
   });
 
-  it('need an admin, valid tokens and a server of this release', () => {
+  it('are refused for a writer or an invalid token, and unsupported in client protocol 11', () => {
     const cluster = formSecured(1);
     manage(cluster, 1, create('app', 'writer'));
     for (const body of [backup, restore(NO_TABLE, true), restore(NO_TABLE)]) {

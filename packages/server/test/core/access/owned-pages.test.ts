@@ -20,7 +20,7 @@ it.each([
   ['a foreign owner', false, atomic([], put(record, encodeUtf8('other')))],
   ['the removal of a record', false, { type: 'delete', key: record }],
   ['a link whose pages would be refused', false, put(own, page), true],
-])('allows %s: %s', (_, isAllowed, command, importsOwnersLast = false) => {
+])('keepsPagesOwned allows %s: %s', (_, isAllowed, command, importsOwnersLast = false) => {
   const commands = encodeCommands([{ sequence: 1, command }]);
   expect(keepsPagesOwned([encodeUtf8('app/')], commands, importsOwnersLast)).toBe(isAllowed);
 });

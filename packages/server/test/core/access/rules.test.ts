@@ -365,7 +365,7 @@ function decisions(caller: Caller): Record<string, string> {
   );
 }
 
-it('the tables have every command and query', () => {
+it('the test cases of this file cover every command and query type', () => {
   expect(new Set(Object.keys({ ...commands, ...groupWide, ...queries }))).toEqual(
     new Set([...allOperationTypes, 'gets']),
   );
@@ -391,7 +391,7 @@ describe('a secured node', () => {
     follower = (cluster.server(1).node.group(1)?.leader ?? 0) === 2 ? 3 : 2;
   });
 
-  it.each([...VALID, ...INVALID])('decides every request of: %s', (name) => {
+  it.each([...VALID, ...INVALID])('allows or denies each request as specified for the credential: %s', (name) => {
     const denial = VALID.includes(name) ? 'forbidden' : 'unauthenticated';
     const expected = rows.map(([row, , allowed]) => [row, allowed.includes(name) ? 'allowed' : denial] as const);
     expect(decisions(new Caller(cluster, follower, credentialOf(name)))).toEqual(Object.fromEntries(expected));
@@ -489,7 +489,7 @@ describe('a token with prefixes, among the hidden keys', () => {
     ['the attachments of part of an id', attachment + ID.slice(0, -1), false],
     ['all owners', owner, false],
     ['a temporary key', `${temporary}app/`, false],
-  ])('uses %s', (_, name, isAllowed) => {
+  ])('gets the expected key and range access for %s', (_, name, isAllowed) => {
     const { start, end } = keysWith(mapKeyToBytes(name));
     expect([hasKey(prefixes, start, 0, start.length), hasRange(prefixes, start, end)]).toEqual([isAllowed, isAllowed]);
     expect(hasRange(prefixes, start, undefined)).toBe(false);

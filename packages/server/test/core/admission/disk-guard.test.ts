@@ -106,17 +106,17 @@ it.each([
   },
 );
 
-it('lets a writer wait while the majority that has space is still catching up', () => {
+it('answers a put with busy while the majority that has space is still catching up', () => {
   expect(rig([1], [], 3, [2]).outcome(put)).toBe('busy');
 });
 
-it.each([1, 2])('lets a writer wait while n%i is low and the third member is suspected only briefly', (low) => {
+it.each([1, 2])('answers a put with busy while n%i is low and the third member is briefly suspected', (low) => {
   const { group, outcome } = rig([low], [3]);
   group.downForMs = 500;
   expect(outcome(put)).toBe('busy');
 });
 
-it('delays a writer that would outrun the measurement, until its writes have completed', () => {
+it('stops proposing puts that could outrun the space measurement until earlier ones complete', () => {
   const { outcome, proposed, served } = rig([]);
   expect(Array.from({ length: 10 }, () => outcome(put)).lastIndexOf('proposed')).toBe(3);
   for (const waiter of proposed) waiter.reply({ type: 'results', results: [], served });
@@ -154,7 +154,7 @@ it('slows a mass expiry to one tick a second while its tombstones crowd the rese
   expect([100, 999, 1000].map(nextTickMs)).toEqual([25, 1, 0]);
 });
 
-it('leaves the history what the fullest member has to spare above 64 MiB', () => {
+it("limits the history to the fullest member's spare space above 64 MiB, unless space is ample", () => {
   const spareWith = (low: readonly number[], freeBytes: number): number | undefined => {
     const { guard, space } = rig(low);
     Object.assign(space, { freeBytes, reserveBytes: 0 });
@@ -184,7 +184,7 @@ it('counts an expiry that is not applied yet against the space for tombstones', 
   expect(guard.shouldPaceDeletes(1)).toBe(true);
 });
 
-it('refuses neither a repeated write, nor on a leader that was deposed', () => {
+it('with all disks low, still proposes a retried write, and answers not-leader if deposed', () => {
   const { group, outcome } = rig([1, 2, 3]);
   group.isRepeat = true;
   expect(outcome(put)).toBe('proposed');
@@ -195,7 +195,7 @@ it('refuses neither a repeated write, nor on a leader that was deposed', () => {
 it.each([
   [true, 'too-large'],
   [false, 'unavailable'],
-])('loads a cold result before it refuses a write; replica still hosted: %s', (isHosted, code) => {
+])('loads uncached state without blocking before it refuses a write; replica still hosted: %s', (isHosted, code) => {
   const { guard, replica, replicas, stateStorage } = rig([1, 2, 3]);
   const replies: GroupReply[] = [];
   stateStorage.evictAll();
@@ -206,7 +206,7 @@ it.each([
   expect(replies).toMatchObject([{ code }]);
 });
 
-it('reports to peers only at cluster version 3, and forgets reports that have stopped', () => {
+it('reports disk space to peers at cluster version 3 but not 2, and expires their old reports', () => {
   const [old, current] = [rig([2, 3], [], 2), rig([2, 3])];
   for (let round = 0; round < 11; round += 1) for (const { guard } of [old, current]) guard.onHeartbeatRound();
   expect([old.reports.length, current.reports.length, current.outcome(put)]).toEqual([0, 22, 'proposed']);
@@ -225,7 +225,7 @@ it.each<[Command, boolean]>([
 it.each<[string, Command, number]>([
   ['its session', put, 1],
   ['its idempotency key', { type: 'idempotent', key, idempotency, command: put }, 2],
-])('recognises a write by %s, while it is in the log and once it is applied', (_, command, retrySession) => {
+])('recognises a retried write by %s, while it is in the log and once it is applied', (_, command, retrySession) => {
   const [storage, metrics] = [new MemoryStateStorage(), new MetricsRegistry()];
   const machine = new CoordinationMachine(1, storage, { cache: new RecordCache(1000), metrics });
   const state = new GroupState(1, storage, machine, { settings: defaultSettings, metrics });

@@ -36,7 +36,7 @@ it('all replicas of an idle group evict sessions once they exceed the smallest b
   expect(sessionsAfter(1)).toEqual([7, 7, 7]);
 });
 
-it('refuses the leases that a follower cannot hold, and nothing else', () => {
+it("refuses lease growth beyond a follower's memory, but accepts puts, renewals and revocations", () => {
   const { cluster, small, memory, ask, open } = rig(1);
   const session = open();
   let sequence = 0;
@@ -61,7 +61,7 @@ it('refuses the leases that a follower cannot hold, and nothing else', () => {
 });
 
 it.each([4, 5])(
-  'limits kept replies below the fixed limit, and sessions from version 5 (version %d)',
+  'gives each group a share of a small budget for kept replies, and for sessions from version 5 (version %d)',
   (clusterVersion) => {
     const limits = { ...defaultLimits };
     const replicas = new Map(
@@ -87,7 +87,7 @@ it.each([4, 5])(
   },
 );
 
-it('refuses no lease by its estimated size while all hosts are up and have equal budgets', () => {
+it('marks a host as full by the estimated lease size only if it is down or has a smaller budget', () => {
   const replicas = new Map([[1, { group: 1, hosts: [1, 2], logState: { leaseBytes: 2 * MIB } }]]);
   let isUp = true;
   const host = {

@@ -50,7 +50,7 @@ test('while the disk is behind, large writes are refused first, and deletes and 
   expect(admitted()).toEqual([false, false, true, true]);
 });
 
-test('a follower waits for the disk, and is woken once', () => {
+test('a data group waits while too many bytes are unwritten, and is woken once when they drop', () => {
   const { host, guard } = rig();
   host.flusher.unwrittenBytes = 1001;
   expect([guard.shouldWait(0), guard.shouldWait(3)]).toEqual([false, true]);
@@ -62,7 +62,7 @@ test('a follower waits for the disk, and is woken once', () => {
   expect(host.loop.wake.mock.calls).toEqual([[3]]);
 });
 
-test('a waiting follower holds only its share of messages', () => {
+test('a waiting follower drops further messages once those it holds exceed its byte limit', () => {
   const held = new HeldMessages();
   const holdFive = (): number => {
     for (let n = 0; n < 5; n += 1) held.add({ type: 'message', from: 1, body: new Uint8Array(100) }, 150);
@@ -89,7 +89,7 @@ test('replicas take turns at applying while the disk is behind, unless it is ful
   expect(guard.mayApply(2)).toBe(true);
 });
 
-test('full memory refuses only the commands that add to what is large', () => {
+test('full memory refuses only commands that add to leases or kept replies that are already large', () => {
   const { host, admits } = rig();
   const admitted = (held: Parameters<typeof admits>[1]): boolean[] =>
     [grant(0), atomic(7), atomic(), put(10), remove].map((command) => admits(command, held));
@@ -100,7 +100,7 @@ test('full memory refuses only the commands that add to what is large', () => {
   expect(admitted({ keptReplyBytes: 2 ** 30 })).toEqual([true, true, false, true, true]);
 });
 
-test('full memory refuses the leases of a greedy token, and not those of a modest one', () => {
+test('full memory refuses a new lease to a token that holds 64, but not to one that holds fewer', () => {
   const [{ host, guard }, group] = [rig(), new Rig()];
   host.memory.isFull = true;
   for (let lease = 1; lease <= 64; lease += 1) group.run(grant(lease), 7);

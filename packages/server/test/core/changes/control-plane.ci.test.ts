@@ -46,7 +46,7 @@ describe('a change request', () => {
     expect(cluster.request(3, add(4))).toEqual({ type: 'layout', layout });
   });
 
-  it('is applied again to the layout that won the compare-and-swap', () => {
+  it('takes effect even if a concurrent change wins the compare-and-swap', () => {
     const cluster = MemoryCluster.form(5);
     const replies = [4, 5].map((port) => cluster.send(port, { type: 'change', change: drain(port), dryRun: false }));
     expect(replies.map((reply) => reply()?.type)).toEqual(['layout', 'layout']);
@@ -75,7 +75,7 @@ describe('a change request', () => {
     expect(cluster.request(1, { type: 'replication', factor: 3 })).toMatchObject({ type: 'layout' });
   });
 
-  it('outlasts a brief suspicion of a node that it needs, and is refused if the node stays down', () => {
+  it('succeeds if a node that it needs is down briefly, and is refused if the node stays down', () => {
     const cluster = MemoryCluster.form(4);
     cluster.kill(3);
     cluster.until(() => cluster.server(1).log.includes('n3 is down'));
@@ -107,7 +107,7 @@ describe('a change request', () => {
     expect(cluster.request(4, drain(1))).toMatchObject({ code: 'unavailable' });
   });
 
-  it('is answered when the metadata group has no quorum', () => {
+  it('fails with outcome-unknown when the metadata group has no quorum', () => {
     const cluster = MemoryCluster.form(3);
     cluster.kill(2, 3);
     expect(cluster.request(1, { type: 'cancel' })).toMatchObject({ code: 'outcome-unknown' });
@@ -169,7 +169,7 @@ describe('self-healing', () => {
     expect(cluster.ids).toEqual([2, 3, 4]);
   });
 
-  it('keeps a spare when the first seed, removed and erased, waits for a new cluster', () => {
+  it('keeps a spare in its cluster when the removed and erased first seed starts to form another', () => {
     const cluster = MemoryCluster.form(1, { join: undefined, seeds: [at(1)] });
     for (const port of [2, 3]) cluster.startSpare(port);
     cluster.change(1, add(2));
@@ -183,7 +183,7 @@ describe('self-healing', () => {
     expect(node.clusterId).toBe(cluster.layout.clusterId);
   });
 
-  it('counts a node whose disk was full towards quorums', () => {
+  it('replaces a dead node when the quorum needs a node whose disk was recently full', () => {
     const cluster = MemoryCluster.form(3);
     cluster.startSpare(4);
     cluster.server(2).isFull = true;
@@ -214,7 +214,7 @@ describe('self-healing', () => {
 });
 
 describe('a removed node', () => {
-  it('sends clients to the members, follows the layout and never volunteers', () => {
+  it('refuses group requests with wrong-group, follows the layout and is not listed as a spare', () => {
     const cluster = afterDrain();
     expect(cluster.server(3).log).toContain('n3 was removed from the cluster; this server can be stopped');
     const request = { type: 'open-session', group: 1 } as const;
@@ -308,7 +308,7 @@ describe('recover', () => {
     expect(reply()).toMatchObject({ message: expect.stringContaining('cannot give up n2: still answering') });
   });
 
-  it('needs no quorum of the metadata group, and two lost nodes that return together learn of it', () => {
+  it('works without a metadata quorum, and two lost nodes that return together become spares', () => {
     const cluster = MemoryCluster.form(3, { join: undefined, seeds: [1, 2, 3].map(at) });
     cluster.kill(1, 2);
     cluster.run(1000);
@@ -340,7 +340,7 @@ describe('--replace', () => {
 });
 
 describe('--zone', () => {
-  it('spreads the first layout, and a new label is recorded after a restart', () => {
+  it('spreads each group of the first layout over the zones, and records a new zone after a restart', () => {
     const zones = ['a', 'a', 'b', 'b', 'c', 'c'];
     const cluster = MemoryCluster.form(6, {}, zones);
     expect(cluster.layout).toMatchObject({ epoch: 1, nodes: zones.map((zone) => ({ zone })) });
@@ -363,7 +363,7 @@ it('a member reports once that another cluster keeps dialling it', () => {
   expect([reportsAfter(2), reportsAfter(10)]).toEqual([0, 1]);
 });
 
-it('a spare that has stopped checking in drops out within three intervals', () => {
+it('a spare that stops checking in leaves the list of spares within three intervals', () => {
   const cluster = MemoryCluster.form(1);
   cluster.startSpare(2);
   const spares = (): unknown => cluster.server(1).node.status()['spares'];

@@ -13,7 +13,7 @@ const fit = { state: 'spare', clusterId: 'cluster-a', clusterVersionMax: 2, inst
 const status = (fields: object): CallResult => ({ type: 'status', json: JSON.stringify({ ...fit, ...fields }) });
 
 describe('examineSpare', () => {
-  it('takes a spare under the address that it advertises', () => {
+  it('accepts a spare under the address that it advertises', () => {
     const spare = { instance: 'i4', address: { host: 'h', port: 4 }, zone: 'a' };
     expect(examineSpare(layout, member, address, status({}))).toEqual(spare);
   });
@@ -42,7 +42,7 @@ describe('examineSpare', () => {
     });
   });
 
-  it('takes an unreachable member only while a change is in progress', () => {
+  it('accepts an unreachable member only while a change is in progress', () => {
     const down = { type: 'failed', reason: 'refused' } as const;
     expect(examineSpare(layout, member, member, down)).toMatchObject({ type: 'refused' });
     expect(examineSpare({ ...layout, goal: { rebalance: true } }, member, member, down)).toEqual(layout.nodes[0]);

@@ -81,7 +81,7 @@ describe.each([
     expect(withBrokenLink().cluster.layout.epoch).toBe(1);
   });
 
-  it('is dead only after the others have missed it for as long', () => {
+  it('is declared dead only after the other nodes have also missed it for --dead-after', () => {
     const { cluster, victim } = withBrokenLink();
     cluster.kill(victim);
     cluster.run(DEAD_AFTER_MS - 500);
@@ -188,7 +188,7 @@ describe('after a zone outage', () => {
     expect([cluster.ids, zonesOf(cluster)]).toEqual([[1, 2, 3, 4, 5], new Set(['abc'])]);
   });
 
-  it('a spare that never was a member waits for an operator', () => {
+  it('a spare that never was a member is not added automatically', () => {
     const cluster = MemoryCluster.form(5, {}, [...'abcab']);
     healAway(cluster, 3);
     cluster.startSpare(6, { zone: 'c' });
@@ -197,7 +197,7 @@ describe('after a zone outage', () => {
   });
 });
 
-it('a recovery uses as many spares as keep the replication factor', () => {
+it('a recovery adds only as many spares as the replication factor needs', () => {
   const cluster = MemoryCluster.form(4);
   for (const port of [5, 6]) cluster.startSpare(port);
   recover(cluster, [3, 4]);

@@ -116,7 +116,7 @@ const names = Object.keys(actions) as (keyof typeof actions)[];
 const action = fc.oneof(fc.constantFrom(...names), fc.constantFrom('coordinate' as const, 'endMove' as const));
 const script = fc.array(fc.tuple(action, fc.nat(59)), { maxLength: 60, size: 'max' });
 
-it('keeps its invariants, and settles once all nodes are back', () => {
+it('the layout keeps its invariants under random changes and faults, and ends balanced', () => {
   const property = fc.property(fc.integer({ min: 1, max: 6 }), script, (size, steps) => {
     const model = new Model(cluster(size, size < 3 ? 1 : 3, 5));
     for (const [name, pick] of steps) actions[name](model, pick);

@@ -115,7 +115,7 @@ function withStuckIntent(): Rig {
 }
 
 describe('the status and the metrics', () => {
-  it('name the home of the oldest intent, whose age grows in an idle group', () => {
+  it('report the home group and the age of the oldest intent, which grows while the group is idle', () => {
     const rig = withStuckIntent();
     rig.cluster.run(2000);
     const before = rig.leader(PARTICIPANT);
@@ -171,7 +171,7 @@ describe('a recovery', () => {
   it.each([
     ['decision', HOME, [undefined, 'new']],
     ['intent', PARTICIPANT, ['new', undefined]],
-  ])('tears a transaction whose %s only the lost nodes had', (_, group, outcome) => {
+  ])('applies only part of a transaction whose %s only the lost nodes had', (_, group, outcome) => {
     const rig = new Rig();
     rig.cluster.isolate(rig.shared);
     rig.cluster.run(1000);
@@ -184,7 +184,7 @@ describe('a recovery', () => {
     expect(rig.outcome()).toEqual(outcome);
   });
 
-  it('finishes an intent without the key whose lease it has ended', () => {
+  it('commits a decided transaction, except for a key whose lease the recovery ended', () => {
     const rig = new Rig();
     const lease = drawLeaseId(countingRandom(1), PARTICIPANT);
     rig.send(PARTICIPANT, { type: 'lease-grant', key: NO_KEY, lease, ttlMs: 60_000, remainingMs: 60_000 })();
@@ -201,7 +201,7 @@ describe('a recovery', () => {
 describe('the fence of a restore or a recovery', () => {
   const fence = { type: 'fence', key: NO_KEY, after: 0, force: true } as const;
 
-  it('waits for an intent', () => {
+  it('waits until an open intent is resolved', () => {
     const rig = new Rig();
     rig.begin();
     rig.untilPrepared();

@@ -28,7 +28,7 @@ function rig() {
 const small = cluster(4, 12);
 const large = cluster(60, 256);
 
-it('plans a small cluster at once', () => {
+it('plans the placement of a small cluster synchronously', () => {
   const { results, run } = rig();
   run((plan) => plan(...small));
   expect(results).toEqual([planPlacement(...small)]);
@@ -44,7 +44,7 @@ it('spreads the plans of a large cluster over turns, in proportion to their work
   expect(results).toEqual([[large, small, large].map((input) => planPlacement(...input))]);
 });
 
-it('runs one job at a time, drops an unwanted one, and does not delay a rule without a plan', () => {
+it('runs planning jobs in order, skips a cancelled one, and runs a job that needs no plan at once', () => {
   const { results, run, countTurns } = rig();
   let isWanted = true;
   run((plan) => plan(...large) && 'first');

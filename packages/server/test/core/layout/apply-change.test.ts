@@ -44,12 +44,12 @@ it('stores the whole plan in one epoch, and moves nothing yet', () => {
   expect(layout.groups.some(hasStarted)).toBe(false);
 });
 
-it('never uses an id twice', () => {
+it('gives a new id to a node that is added again after its drain', () => {
   const shrunk = settle(changed(cluster(4), drain(4)));
   expect(idsOf(changed(shrunk, add(4)))).toEqual([1, 2, 3, 5]);
 });
 
-it('adds a spare once if it is named twice, and takes one that the failure detector does not know', () => {
+it('adds a spare once if it is named twice, even if the failure detector reports it down', () => {
   const layout = changed(cluster(3), add(4, 4), { down: [4] });
   expect(loadsOf(settle(layout))).toEqual([6, 6, 6, 6]);
 });
@@ -84,7 +84,7 @@ it('rebuilds every replica of a replaced node on its spare', () => {
   expect(idsOf(settle(layout, { down: [2] }))).toEqual([1, 3, 4, 5, 6, 7]);
 });
 
-it('cancels started moves, drops planned ones and keeps the node', () => {
+it('cancelling a drain cancels started moves, drops planned ones and keeps the node', () => {
   const running = step(changed(cluster(4), drain(4)));
   const layout = changed(running, { type: 'cancel' });
   expect(layout.groups.map(({ move }) => move?.state)).toEqual(
@@ -161,11 +161,11 @@ describe('recover', () => {
     expect([idsOf(after), sizesOf(after), after.goal]).toEqual([[3, 4, 5], [3], undefined]);
   });
 
-  it('aims at no more replicas than there are live nodes', () => {
+  it('lowers the replication factor to the number of live nodes', () => {
     expect(changed(withMembers(cluster(3), [1, 2, 3]), recover, { down }).goal?.replication).toBe(1);
   });
 
-  it('counts no learner in a majority', () => {
+  it('does not count a learner towards a live majority', () => {
     const groups = [{ group: 0, members: [3], learners: [2] }];
     const layout = changed(withMembers(cluster(3), [1, 2, 3]), { ...recover, lost: [1], groups }, { down: [1] });
     expect(layout.groups[0]).toMatchObject({ members: [3], recovery: { source: 3 } });

@@ -28,7 +28,7 @@ it('leaves a cluster alone while no node is dead, even an unbalanced one', () =>
 });
 
 describe('moves', () => {
-  it('start up to the limit of their target', () => {
+  it('start only up to the limit of concurrent moves per target node', () => {
     const layout = step(growing);
     expect(startedOf(layout)).toHaveLength(2);
     expect(coordinate(layout, viewOf())).toBeUndefined();
@@ -48,7 +48,7 @@ describe('moves', () => {
     expect(coordinate(growing, viewOf({ down: [4] }))).toBeUndefined();
   });
 
-  it('start with the fewest live members, then drains, and the metadata group last', () => {
+  it('start in order: groups with the fewest live members, drains, the rest, the metadata group', () => {
     const base = withMembers(cluster(6), [1, 2, 3], [1, 2, 3], [1, 2, 4], [1, 2, 5]);
     let layout: Layout = {
       ...base,
@@ -152,7 +152,7 @@ describe('a rollback', () => {
     expect([idsOf(layout), layout.goal]).toEqual([[1, 2, 3, 4], undefined]);
   });
 
-  it('shortens a reason that the layout could not hold', () => {
+  it('truncates a failure reason that is too long for the layout', () => {
     expect(encodeUtf8(rollBack(growing, '€'.repeat(2000))?.failure ?? '')).toHaveLength(1020);
   });
 });

@@ -64,7 +64,7 @@ describe('healing', () => {
     expect(step(layout, { dead })).toBe(layout);
   });
 
-  it('stops when the rest of the host fails too, and resumes when that returns', () => {
+  it("pauses when the other node of the dead node's host goes down, and resumes when it returns", () => {
     const waiting = settle(step(cluster('aabbcc'), { dead: [5] }), { dead: [5], down: [6] });
     expect(spreadOf(waiting)).toEqual(['abc']);
     const healed = settle(waiting, { dead: [5] });

@@ -16,8 +16,8 @@ function plan(
   return { close: [...close], open: open.map(({ id }) => id), peers: peers.map(({ id }) => id) };
 }
 
-describe('from what is hosted to what the layout says', () => {
-  it('nothing is closed or opened where both are the same', () => {
+describe('reconciling the hosted replicas with the layout', () => {
+  it('nothing is closed or opened if they already match', () => {
     const groups = [group(0, [1, 2, 3]), group(1, [2, 1])];
     expect(plan(groups, layoutWith(...groups))).toEqual({ close: [], open: [], peers: [2, 3, 4] });
   });
@@ -58,11 +58,11 @@ describe('from what is hosted to what the layout says', () => {
     expect([opened('planned'), opened('copying'), opened('cancelled')]).toEqual([[], [1], [1]]);
   });
 
-  it('members with many digits are told apart', () => {
+  it('the member lists [1, 12] and [11, 2, 1] count as different', () => {
     expect(plan([group(0, [1, 12])], layoutWith(group(0, [11, 2, 1])))).toMatchObject({ close: [0], open: [0] });
   });
 
-  it('the nodes to be in touch with are all others; its partners are in one of its groups', () => {
+  it('peers are all other nodes, and partners are those that share a group with this node', () => {
     const shared = layoutWith(group(0, [1, 2]), group(1, [2, 4]), group(2, [2, 1]));
     expect([1, 2, 3, 4].map((self) => reconcile([], shared, self).partners)).toEqual([[2], [1, 4], [], [2]]);
     const layout = layoutWith(group(0, [1]));

@@ -27,14 +27,14 @@ function rig() {
 it.each([
   ['starts a moment later', 1000, undefined],
   ['is at its connection limit', 60_000, 'busy'],
-] as const)('finds an original that %s', (_, ms, code) => {
+] as const)('reports a duplicate if the node at the old address %s', (_, ms, code) => {
   const { events, refuseFor, answer } = rig();
   refuseFor(ms, code);
   answer();
   expect(events).toEqual(['duplicate']);
 });
 
-it('has moved once the layout says so, until the layout names another address', () => {
+it('counts as moved once the layout has its address, and probes again if the layout names another', () => {
   const { claim, events, refuseFor, answer } = rig();
   refuseFor(defaultTimings.claimRefusedMsMax);
   expect([events, claim.hasMoved]).toEqual([['vacant'], false]);

@@ -76,7 +76,7 @@ describe('checking in', () => {
     expect(rig.dialled).toEqual([1]);
   });
 
-  it('comes again when the host says so, at one node after the other', () => {
+  it('repeats after the delay that its host returns, rotating through the nodes', () => {
     const rig = new Rig();
     rig.next = () => 50;
     rig.answer(forming);
@@ -110,7 +110,7 @@ describe('checking in', () => {
       (rig: Rig) => rig.dialer.last.handlers.onFrame(encodeReplies([{ id: 1, body: { type: 'status', json: '{}' } }])),
       'unexpected reply to the join request',
     ],
-  ])('goes on with the next node when one is %s', (_name, fail, trouble) => {
+  ])('logs a warning and tries the next node when a connection is %s', (_name, fail, trouble) => {
     const rig = new Rig();
     fail(rig);
     expect(rig.logger.lines).toEqual([`warn cannot join through h:1: ${trouble}; retrying`]);
@@ -120,7 +120,7 @@ describe('checking in', () => {
     expect(rig.answers).toEqual([['forming', 2]]);
   });
 
-  it('reports trouble that lasts seldom', () => {
+  it('logs only 3 lines for 60 consecutive failures', () => {
     const rig = new Rig();
     for (let attempt = 0; attempt < 60; attempt += 1) {
       rig.dialer.last.handlers.onClose('connection refused');
@@ -130,7 +130,7 @@ describe('checking in', () => {
     expect(rig.logger.lines).toHaveLength(3);
   });
 
-  it('names a server of another version as that, and goes on with the next node', () => {
+  it('logs a version mismatch with its remedy, and tries the next node', () => {
     const rig = new Rig();
     const speaks = 'this server speaks client protocol 9, you offered 6';
     rig.dialer.last.handlers.onClose(speaks, 'unsupported-version');
@@ -142,7 +142,7 @@ describe('checking in', () => {
     expect(rig.dialled).toEqual([1, 2]);
   });
 
-  it('goes where it is sent, and on from there when nobody answers', () => {
+  it('follows a redirect, and returns to its list if that address refuses the connection', () => {
     const rig = new Rig();
     rig.next = () => {
       rig.loop.ask(at(7));
@@ -156,7 +156,7 @@ describe('checking in', () => {
     expect(rig.dialled).toEqual([1, 7, 2]);
   });
 
-  it('asks at once when it had nobody to ask, and says whom', () => {
+  it('dials a new address at once if it had none, and exposes it as the target until it answers', () => {
     const rig = new Rig([]);
     expect([rig.dialled, rig.loop.target]).toEqual([[], undefined]);
     rig.loop.ask(at(7));
@@ -165,7 +165,7 @@ describe('checking in', () => {
     expect(rig.loop.target).toBeUndefined();
   });
 
-  it('is not disturbed by a second answer, nor by a connection that is over', () => {
+  it('ignores a duplicate answer and the late close of a finished connection', () => {
     const rig = new Rig();
     rig.next = () => 50;
     const { handlers } = rig.dialer.last;
@@ -177,14 +177,14 @@ describe('checking in', () => {
     expect(rig.logger.lines).toEqual([]);
   });
 
-  it('tells the host of one answer', () => {
+  it('passes only the first of two answers to its host', () => {
     const rig = new Rig();
     rig.answer(forming);
     rig.answer(forming);
     expect(rig.answers).toHaveLength(1);
   });
 
-  it('stops', () => {
+  it('closes its connection and dials no more once stopped', () => {
     const rig = new Rig();
     const { handlers, connection } = rig.dialer.last;
     rig.loop.stop();

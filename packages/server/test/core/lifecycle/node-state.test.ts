@@ -26,7 +26,7 @@ const fresh: NodeState = { type: 'new', clusterId: 'ours', formation, entering: 
 const member: NodeState = { type: 'member', groups: { layout } as HostedGroups };
 
 describe('a node that checks in', () => {
-  it('while the cluster is formed is told how far that is', () => {
+  it('while the cluster is forming is told how many nodes are present and wanted', () => {
     const state = { type: 'forming', present: 1, wanted: 3, protocol: 'sequence-paxos' };
     for (const asked of [fresh, { ...fresh, entering: true }]) {
       // It may have lost the data of that very cluster.
@@ -47,7 +47,7 @@ describe('a node that checks in', () => {
     expect(answerCheckIn(member, checkIn('i2', 'ours'))).toMatchObject({ node: 2, state: { type: 'member' } });
   });
 
-  it('as one more than the cluster has becomes a spare', () => {
+  it('as a newcomer to a complete cluster becomes a spare', () => {
     expect(answerCheckIn(member, checkIn('new'))).toMatchObject({ node: 0, state: { type: 'spare', layout } });
   });
 
@@ -55,7 +55,7 @@ describe('a node that checks in', () => {
     ['joins', { type: 'joining', bootstrap: at(7), entering: false }, ''],
     ['is about to be a member', { type: 'joining', bootstrap: at(7), entering: true }, ''],
     ['is a spare', { type: 'spare', bootstrap: at(7), layout, entering: false }, 'ours'],
-  ])('at a node that %s is sent on, whatever cluster it was in', (_what, state, known) => {
+  ])('at a node that %s is redirected to the bootstrap node, whatever its cluster id', (_what, state, known) => {
     for (const clusterId of [undefined, 'ours', 'theirs']) {
       const answer = answerCheckIn(state, checkIn('new', clusterId));
       expect(answer).toEqual({
@@ -67,7 +67,7 @@ describe('a node that checks in', () => {
     }
   });
 
-  it('at a node that stops is turned away', () => {
+  it('at a node that is shutting down is rejected', () => {
     expect(answerCheckIn({ type: 'stopping' }, checkIn('i2', 'ours'))).toMatchObject({
       clusterId: '',
       node: 0,

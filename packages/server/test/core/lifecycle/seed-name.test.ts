@@ -198,7 +198,7 @@ it('forms no cluster while a member that the name omits dials one of the nodes',
   expect(pods.clustersAfter(7000)).toHaveLength(1);
 });
 
-it('joins neither of two clusters', () => {
+it('reports a problem if the name resolves to members of two separate clusters', () => {
   const pods = started([A, B], { clusterSize: 1 });
   pods.answer = (host) => [host];
   expect(pods.clustersAfter(2000)).toHaveLength(2);
@@ -236,6 +236,6 @@ it.each([
   [['10.1.2.3'], ['172.17.0.2', '10.1.7.7', 'fd00::1'], '10.1.7.7'],
   [['fd00:1::5'], ['10.1.7.7', '2001:db8::1', 'fd00:1::9'], 'fd00:1::9'],
   [['fd00:1::5'], ['10.1.7.7'], undefined],
-])('of the addresses near %j, a node with %j advertises %s', (hosts, candidates, nearest) => {
+])('if the name resolves to %j, a node with the addresses %j advertises %s', (hosts, candidates, nearest) => {
   expect(nearestHost(hosts, candidates)).toBe(nearest);
 });

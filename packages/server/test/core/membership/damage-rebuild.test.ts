@@ -65,7 +65,7 @@ function setUp(size = 3) {
   return { cluster, server, scrubs, leads, expectObstacle, expectRebuild };
 }
 
-it('a damaged node gives up its groups, and rebuilds only after one fresh scrub of each peer', () => {
+it('a damaged node gives up leadership, and rebuilds only after one fresh scrub of each peer', () => {
   const { cluster, server, scrubs, leads, expectRebuild } = setUp();
   cluster.run(SEVERAL_REQUESTS_MS);
   expect([leads(), server.disposed]).toEqual([false, []]);
@@ -112,7 +112,7 @@ it('a damaged sole replica keeps leading, and says that it has no peer', () => {
   expect(leads()).toBe(true);
 });
 
-it('a damaged node waits for a member that is down', () => {
+it('a damaged node does not rebuild until a member that is down returns', () => {
   const { cluster, server, expectObstacle, expectRebuild } = setUp();
   const { id } = cluster.server(2).node;
   cluster.kill(2);
@@ -130,7 +130,7 @@ it("neither node rebuilds if a peer's scrub finds damage too, and both keep serv
   expect([cluster.server(2).disposed, server.node.healthy]).toEqual([[], true]);
 });
 
-it('a damaged node waits for space beside its old files', () => {
+it('a damaged node does not rebuild until the disk has space for a second copy', () => {
   const { server, expectObstacle, expectRebuild } = setUp();
   const space = { freeBytes: 1100, reserveBytes: 1000, totalBytes: 10_000, isLow: false, isBacklogged: false };
   Object.assign(server.logStorage, { space });

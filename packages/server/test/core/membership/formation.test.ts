@@ -9,7 +9,7 @@ import { encodeRoster, readRoster } from '../../../src/core/membership/identity.
 const at = (port: number): Address => ({ host: 'h', port });
 const options = { clusterSize: 3, partitions: 4, replication: 3 };
 describe('the roster', () => {
-  it('gives every data directory one id, for good, however often it checks in', () => {
+  it('gives each data directory one id, however often it checks in', () => {
     const formation = new Formation(options, []);
     expect(formation.add('a', at(1))).toBe(true);
     expect(formation.add('b', at(2))).toBe(true);
@@ -21,7 +21,7 @@ describe('the roster', () => {
     expect(formation.complete).toBe(false);
   });
 
-  it('notes where a node listens now', () => {
+  it('updates the address of a known node, and takes no new node when it is complete', () => {
     const formation = new Formation(options, []);
     for (const [place, instance] of ['a', 'b', 'c'].entries()) formation.add(instance, at(place + 1));
     expect(formation.add('b', at(20))).toBe(true);
@@ -33,7 +33,7 @@ describe('the roster', () => {
     expect(formation.roster.map(({ id }) => id).sort()).toEqual([1, 2, 3]);
   });
 
-  it('gives the number of a node that is none of them any more to another one', () => {
+  it('reuses the id of a removed node', () => {
     const formation = new Formation(options, []);
     for (const [place, instance] of ['a', 'b'].entries()) formation.add(instance, at(place + 1));
     expect([formation.remove('a'), formation.remove('a')]).toEqual([true, false]);
@@ -41,7 +41,7 @@ describe('the roster', () => {
     expect(formation.roster.map(({ id, instance }) => `${id}${instance}`)).toEqual(['2b', '1c', '3d']);
   });
 
-  it('goes on where it was after a restart, with the same layout', () => {
+  it('computes the same layout after it is stored and read back', () => {
     const before = new Formation(options, []);
     before.add('a', at(1));
     before.add('b', at(2));
@@ -64,7 +64,7 @@ describe('the roster of seeds', () => {
     return formation;
   };
 
-  it('has nodes of the list only, that wait for this very cluster', () => {
+  it("counts only listed seeds that check in with this cluster's id", () => {
     const formation = formed();
     const counts = (clusterId: string | undefined, port: number): boolean =>
       formation.counts(
@@ -75,7 +75,7 @@ describe('the roster of seeds', () => {
     expect([counts(undefined, 2), counts('theirs', 2), counts(own, 4)]).toEqual([false, false, false]);
   });
 
-  it('has them by their places, and names those that are missing', () => {
+  it('numbers the seeds by their position in the list, and reports the missing ones', () => {
     const formation = formed();
     formation.add('c', at(3));
     expect(formation.missing).toEqual([at(2)]);
@@ -84,14 +84,14 @@ describe('the roster of seeds', () => {
     expect([formation.complete, formation.missing]).toEqual([true, []]);
   });
 
-  it('has the data directory that a seed came with last', () => {
+  it("replaces a seed's entry when the seed checks in with another data directory", () => {
     const formation = formed();
     formation.add('c', at(3));
     expect(formation.add('d', at(3))).toBe(true);
     expect(formation.roster.map(({ id, instance }) => `${id}${instance}`)).toEqual(['1a', '3d']);
   });
 
-  it('has no node that is silent for too long, and this one always', () => {
+  it('drops a seed that is silent for too long, but never the local node', () => {
     const formation = formed();
     for (const [instance, port] of [['b', 2] as const, ['c', 3] as const]) {
       formation.hear(instance, 100 * port, 1000);
@@ -105,7 +105,7 @@ describe('the roster of seeds', () => {
 });
 
 describe('a layout', () => {
-  it('with a node that moved has the next epoch; nothing else changes', () => {
+  it("changes only its epoch and the node's address when a node moves", () => {
     const layout = layoutOf(4);
     const moved = moveNode(layout, 2, at(99));
     expect(moved).toEqual({
@@ -117,13 +117,13 @@ describe('a layout', () => {
     expect(moveNode(layout, 77, at(99))).toBeUndefined();
   });
 
-  it('whose epoch is the last that can be stays as it is', () => {
+  it('cannot record a new address at the maximum epoch', () => {
     const last = { ...layoutOf(4), epoch: EPOCH_MAX };
     expect(moveNode(last, 2, at(99))).toBeUndefined();
     expect(moveNode({ ...last, epoch: EPOCH_MAX - 1 }, 2, at(99))?.epoch).toBe(EPOCH_MAX);
   });
 
-  it('with a new node in the place of a lost one has the next epoch, and a number that no node had', () => {
+  it("gives a replacement node an unused id and the lost node's groups, in the next epoch", () => {
     const layout = { ...layoutOf(2), groups: [{ id: 0, members: [2, 1, 3], protocol: 'p' }] };
     const next = { instance: 'new', address: at(99) };
     const replaced = replaceNode(layout, 1, next);

@@ -39,23 +39,23 @@ describe.each([
     return read(records);
   };
 
-  it('is read as it was written; there is none at first', () => {
+  it('is undefined before it is written, and round-trips', () => {
     expect(read(new MemoryNodeRecords())).toBeUndefined();
     expect(reading(record)()).toEqual(value);
   });
 
-  it('is not taken when it is damaged', () => {
+  it('throws CorruptRecord if a bit is flipped', () => {
     expect(reading(withFlippedBit(record))).toThrow(CorruptRecord);
     expect(reading(withFlippedBit(record))).toThrow(`${what} is corrupt`);
   });
 
-  it('is not taken when it is of a newer format', () => {
+  it('throws UnknownFormat if its format is newer', () => {
     expect(reading(asNewerFormat(record))).toThrow(UnknownFormat);
     expect(reading(asNewerFormat(record))).toThrow(`${what} has format 2; this version of Kvorum reads format 1`);
   });
 });
 
-it('an identity with an incarnation that no node reaches is not written: it could not be read', () => {
+it('encoding an identity throws if its incarnation exceeds the maximum', () => {
   expect(() => encodeIdentity({ ...identity, incarnation: INCARNATION_MAX + 1 })).toThrow(RangeError);
 });
 

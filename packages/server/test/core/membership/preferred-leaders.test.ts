@@ -41,14 +41,14 @@ function create(reached = everybody) {
   return Object.assign(new PreferredLeaders(2, timings, (node) => peers[node]), { peers });
 }
 
-describe('a group goes to its first member', () => {
-  it('from any other one that leads it', () => {
+describe("leadership moves to a group's first member", () => {
+  it('when this node leads the group and is not that member', () => {
     expect(create().successorOf(replica(), 0)).toBe(1);
     expect(create().successorOf(replica({ members: [2, 1, 3] }), 0)).toBeUndefined();
     expect(create().successorOf(replica({ leader: 3, serves: false }), 0)).toBeUndefined();
   });
 
-  it('only if that one reaches a majority, even if the others of this majority do not answer here', () => {
+  it('only if that member reaches a majority, which may include nodes that this node cannot reach', () => {
     const five = replica({ members: [1, 2, 3, 4, 5] });
     expect(create({ 1: [2] }).successorOf(five, 0)).toBeUndefined();
     expect(create({ 1: [2, 4] }).successorOf(five, 0)).toBe(1);
@@ -65,12 +65,12 @@ describe('a group goes to its first member', () => {
     ['does not reach a member that this node reaches', { 1: [2], 3: [2] }, undefined],
     ['can write nothing, and so says that it reaches nobody', { 1: [], 3: [1, 2] }, undefined],
     ['reaches all that this node reaches', { 1: [2] }, 1],
-  ])('where that one %s: %#', (_what, reached, successor) => {
+  ])('depending on connectivity, when that member %s: %#', (_what, reached, successor) => {
     expect(create(reached).successorOf(replica(), 0)).toBe(successor);
   });
 });
 
-describe('a node that is to stop gives its groups', () => {
+describe('a node that is shutting down transfers leadership', () => {
   const successorWith = (reached: Reached): NodeId | undefined => {
     const leaders = create(reached);
     leaders.onTransferred(1, 0);
@@ -78,12 +78,12 @@ describe('a node that is to stop gives its groups', () => {
     return leaders.successorOf(replica({ members: [2, 1, 3] }), 0);
   };
 
-  it('to whoever is as well placed, however soon after they were moved', () => {
+  it('to an equally well connected member, even right after another transfer', () => {
     expect(successorWith(everybody)).toBe(1);
     expect(successorWith({ 1: [2], 3: [1, 2] })).toBe(3);
   });
 
-  it('to one after the other, since it may lack too much of the log', () => {
+  it('to each candidate in turn, since one may lack too much of the log', () => {
     const leaders = create();
     leaders.leave();
     const asked = [0, 1, 2].map(() => {
@@ -93,14 +93,14 @@ describe('a node that is to stop gives its groups', () => {
     expect(new Set(asked)).toEqual(new Set([1, 3]));
   });
 
-  it('and gets them back like any node that was away', () => {
+  it('and regains it only after the warm-up time', () => {
     const leaders = create();
     leaders.onAsked(replica(), 1, 500);
     expect(leaders.successorOf(replica(), 500 + WARM_UP_MS - 1)).toBeUndefined();
     expect(leaders.successorOf(replica(), 500 + WARM_UP_MS)).toBe(1);
   });
 
-  it('to a member on probation, but not to one that must step down', () => {
+  it('to a member on probation rather than to an erratic one', () => {
     const leaders = create();
     leaders.leave();
     leaders.peers[1].isErratic = true;
@@ -108,20 +108,20 @@ describe('a node that is to stop gives its groups', () => {
     expect(leaders.successorOf(replica(), 0)).toBe(3);
   });
 
-  it('to nobody where the others would leave somebody behind or do not answer', () => {
+  it('to nobody if the other members reach fewer nodes or do not answer', () => {
     expect(successorWith({ 1: [2], 3: [2] })).toBeUndefined();
     expect(successorWith({})).toBeUndefined();
   });
 });
 
-it('a node that comes back gets nothing before it has answered for a while', () => {
+it('a node that returns from an outage is given no leadership until the warm-up time has passed', () => {
   const leaders = create();
   leaders.peers[1].probation.onOutage(500);
   expect(leaders.successorOf(replica(), 500 + WARM_UP_MS - 1)).toBeUndefined();
   expect(leaders.successorOf(replica(), 500 + WARM_UP_MS)).toBe(1);
 });
 
-describe('the wait of a node that comes back', () => {
+describe('the probation of a node after an outage', () => {
   /** Node 1 is away for a second at each of these times. Returns the seconds until it gets group 1 after each. */
   function waits(seconds: readonly number[], lostGroups = [1, 2], replacedFirst = false): number[] {
     const leaders = create();
@@ -137,20 +137,20 @@ describe('the wait of a node that comes back', () => {
     });
   }
 
-  it.each([false, true])('grows with each outage that costs it groups, up to a bound: %#', (replacedFirst) => {
+  it.each([false, true])('grows with each outage that costs it leadership, up to a bound: %#', (replacedFirst) => {
     expect(waits([0, 20, 40, 100, 300], [1, 2], replacedFirst)).toEqual([2, 8, 32, 128, 128]);
   });
 
-  it('does not grow if it lost none, because this node may have been the one that was cut off', () => {
+  it('does not grow if it lost no leadership, because the observer may have been the one cut off', () => {
     expect(waits([0, 20, 40], [])).toEqual([2, 2, 2]);
   });
 
-  it('shrinks step by step', () => {
+  it('shrinks gradually as time passes without an outage', () => {
     expect(waits([0, 20, 40, 350, 1300])).toEqual([2, 8, 32, 32, 2]);
   });
 });
 
-it('replies that wait behind bulk data restart only the shortest wait of a node that failed repeatedly', () => {
+it("replies delayed by bulk data restart only the warm-up time, not a node's longer probation", () => {
   const leaders = create();
   for (const atMs of [0, 10_000, 20_000]) {
     leaders.peers[1].probation.onOutage(atMs);
@@ -172,7 +172,7 @@ it('a node on probation is no part of a majority that could replace a leader', (
   expect(leaders.shouldReplace(1, [1, 2, 3], WARM_UP_MS)).toBe(true);
 });
 
-describe('a group is not moved again for a while', () => {
+describe('leadership transfers of a group pause', () => {
   const after = (note: (leaders: PreferredLeaders) => void, ms: number): NodeId | undefined => {
     const leaders = create();
     note(leaders);
@@ -196,7 +196,7 @@ describe('a group is not moved again for a while', () => {
     expect(after(note, PAUSE_MS)).toBe(1);
   });
 
-  it('but at once where this node took over from a leader that it knew, and in a group that is new', () => {
+  it('except in a new group, or after this node succeeded a leader that it knew', () => {
     const succeed = (leaders: PreferredLeaders): void =>
       leaders.onLeaderChanged(1, { number: 5, node: 2 }, { number: 4, node: 1 }, 1000);
     expect(after(succeed, 0)).toBe(1);

@@ -38,7 +38,7 @@ it.for([
   { size: 3, full: [2, 3], rebuilt: [] },
   { size: 5, full: [3, 4, 5], rebuilt: [] },
   { size: 5, full: [4, 5], rebuilt: [4, 5] },
-])('a majority keeps its data: %j', ({ size, full, rebuilt }) => {
+])('nodes with full disks rebuild only if a majority keeps its data: %j', ({ size, full, rebuilt }) => {
   const { cluster, erased } = withFullDisks(size, full);
   cluster.run(SEVERAL_REQUESTS_MS);
   expect(erased()).toEqual(rebuilt);
@@ -90,7 +90,7 @@ it('a rebuild ends the exports of the node with a retryable refusal', () => {
   expect(caller.connection.sent.flatMap(decodeReplies)).toMatchObject([{ body: { code: 'unavailable' } }]);
 });
 
-it('a brief shortage erases nothing', () => {
+it('a disk that is full for only 2 s causes no rebuild', () => {
   const { cluster, erased } = withFullDisks(3, [3]);
   cluster.run(2000);
   cluster.server(3).isFull = false;
@@ -98,7 +98,7 @@ it('a brief shortage erases nothing', () => {
   expect(erased()).toEqual([]);
 });
 
-it('a node does not answer a request from before its own disk filled', () => {
+it("no node rebuilds if a peer's disk fills while that peer handles the rebuild request", () => {
   const { cluster, erased } = withFullDisks(3, [3]);
   const { rebuildStorage } = cluster.server(2);
   const { estimateSizes } = rebuildStorage;

@@ -23,7 +23,7 @@ function setUp(clusterVersion = 4) {
   return { clock, logger, sent, watch, measure };
 }
 
-it('logs an offset once, and its end', () => {
+it("warns once of a peer's clock offset, and logs when the clocks agree again", () => {
   const { logger, measure } = setUp();
   expect([5000, 5000, 900, 0, -3000].map((offsetMs) => measure(offsetMs))).toEqual([4999, 4999, 899, 0, -2999]);
   expect(logger.lines.map((line) => line.split(';')[0])).toEqual([
@@ -33,7 +33,7 @@ it('logs an offset once, and its end', () => {
   ]);
 });
 
-it('takes no delay or pause for an offset, in either direction', () => {
+it('does not mistake a delay in either direction for a clock offset', () => {
   const { logger, measure } = setUp();
   expect([measure(0, 60_000, 0), measure(0, 0, 60_000), measure(0, 3000, 3000)]).toEqual([0, 0, 0]);
   expect(logger.lines).toEqual([]);

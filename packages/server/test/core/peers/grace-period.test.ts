@@ -25,7 +25,7 @@ function rig() {
   return { cluster, leader, survivesSilence, announce };
 }
 
-it('lets a leader pause during a large request, and not after it', () => {
+it('keeps a leader that is silent for 700 ms during a grace period, but not after it', () => {
   const { cluster, survivesSilence, announce } = rig();
   announce();
   expect(survivesSilence(700)).toBe(true);
@@ -33,13 +33,13 @@ it('lets a leader pause during a large request, and not after it', () => {
   expect(survivesSilence(700)).toBe(false);
 });
 
-it('replaces a leader that stays silent', () => {
+it('replaces a leader that is silent for 1.5 s despite a grace period', () => {
   const { survivesSilence, announce } = rig();
   announce();
   expect(survivesSilence(1500)).toBe(false);
 });
 
-it('starts with a transaction that has no gateway', () => {
+it('starts a grace period when a part of a large transaction is sent straight to the leader', () => {
   const { cluster, leader, survivesSilence } = rig();
   const ask = (request) => cluster.ask(leader, { type: 'group', forward: true, request });
   const { session } = ask({ type: 'open-session', group: 1 });

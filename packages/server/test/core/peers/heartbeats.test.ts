@@ -57,8 +57,8 @@ class Rig {
 
 const beat = (group: number, number: number) => ({ group, body: b(`${number}`) });
 
-describe('rounds', () => {
-  it('ask every peer once, and hand over the answers that came in time', () => {
+describe('heartbeat rounds', () => {
+  it('ask every peer once, deliver the timely replies and suspect a silent peer', () => {
     const rig = new Rig();
     expect(rig.asked.map(({ to }) => to)).toEqual([2, 3]);
     rig.answer(2, { groups: [beat(1, 5)] });
@@ -69,7 +69,7 @@ describe('rounds', () => {
     expect(rig.logger.lines).toEqual(['warn node n3 is suspected: no heartbeat for 124 ms']);
   });
 
-  it('are not waited for when a peer has ended: what the others said last is looked at now, and once more soon', () => {
+  it("deliver the latest replies at once, and only once, when a peer's address refuses connections", () => {
     const rig = new Rig();
     rig.answer(2);
     rig.answer(3);
@@ -83,7 +83,7 @@ describe('rounds', () => {
     expect(rig.rounds).toHaveLength(1);
   });
 
-  it('do not have to end before an election, when somebody is there for the first time, or again', () => {
+  it('deliver replies early when a peer answers for the first time or after a silence', () => {
     const rig = new Rig();
     rig.beats.onLinked(3);
     expect(rig.asked.at(-1)).toEqual({ to: 3, round: 1 });
@@ -98,7 +98,7 @@ describe('rounds', () => {
     expect([...(rig.rounds[rounds]?.keys() ?? [])]).toEqual([3]);
   });
 
-  it('restore a peer that answers again', () => {
+  it('stop suspecting a peer that answers again', () => {
     const rig = new Rig();
     rig.clock.advance(ROUND_MS);
     expect(rig.beats.suspects.size).toBe(2);
@@ -107,7 +107,7 @@ describe('rounds', () => {
     expect(rig.logger.lines.at(-1)).toBe('info node n2 is back');
   });
 
-  it('take news as part of the answer of this round, not as an answer', () => {
+  it("merge an unsolicited heartbeat into the peer's reply, but do not count it as a reply", () => {
     const rig = new Rig();
     rig.answer(2, { groups: [beat(1, 5), beat(2, 6)] });
     rig.answer(2, { round: 0, groups: [beat(2, 9)] });
@@ -119,7 +119,7 @@ describe('rounds', () => {
   });
 
   // aimed-3, seed 113: a copy from before an election, a second late, made a member give up a leader that was well.
-  it('take neither news nor a repeated answer that is older than what came before', () => {
+  it('ignore a heartbeat with a lower number or incarnation than one already received', () => {
     const rig = new Rig();
     rig.answer(2, { number: 8, groups: [beat(1, 5)] });
     rig.answer(2, { number: 7, round: 0, groups: [beat(1, 3)] });
@@ -132,7 +132,7 @@ describe('rounds', () => {
     expect(rig.rounds[0]?.get(3)?.groups).toEqual([beat(1, 6)]);
   });
 
-  it('end after the answers that arrived while the node was busy have been taken in', () => {
+  it('count the replies that arrived while the node was busy', () => {
     const rig = new Rig();
     rig.clock.standStill(2 * ROUND_MS, () => {
       rig.answer(2);
@@ -143,7 +143,7 @@ describe('rounds', () => {
     expect(rig.beats.suspects.size).toBe(0);
   });
 
-  it('remember how often a peer was started', () => {
+  it('keep the highest incarnation that a peer has reported', () => {
     const rig = new Rig();
     expect(rig.beats.incarnationOf(2)).toBe(0);
     rig.answer(2, { incarnation: 4 });
@@ -152,8 +152,8 @@ describe('rounds', () => {
   });
 });
 
-describe('a node that stood still', () => {
-  it('judges nobody, and asks anew', () => {
+describe('a node whose process was paused', () => {
+  it('for more than three rounds suspects nobody and starts a new round', () => {
     const rig = new Rig();
     rig.clock.standStill(3 * ROUND_MS + 100);
     expect(rig.rounds).toEqual([]);
@@ -164,7 +164,7 @@ describe('a node that stood still', () => {
     expect([...rig.beats.suspects]).toEqual([3]);
   });
 
-  it('for less than a few rounds judges as ever', () => {
+  it('for only two rounds still suspects its silent peers', () => {
     const rig = new Rig();
     rig.clock.standStill(2 * ROUND_MS);
     expect(rig.beats.suspects.size).toBe(2);
@@ -172,7 +172,7 @@ describe('a node that stood still', () => {
 });
 
 describe('the peers', () => {
-  it('can be others from the next round on; who is gone is neither asked nor suspected, nor its answer handed over', () => {
+  it('can change, and a removed peer is then not asked or suspected, and its reply is dropped', () => {
     const rig = new Rig();
     rig.answer(2, { groups: [beat(1, 5)] });
     rig.beats.setPeers([3, 4]);
@@ -185,7 +185,7 @@ describe('the peers', () => {
     expect(rig.beats.suspects.size).toBe(0);
   });
 
-  it('are suspected after the election timeout, however many rounds that has', () => {
+  it('are suspected only after the election timeout when that spans several rounds', () => {
     const rig = new Rig({ electionTimeoutMs: 5 * ROUND_MS });
     const answerAndWait = (): void => {
       rig.answer(3);
@@ -201,7 +201,7 @@ describe('the peers', () => {
   });
 });
 
-it('a stopped node asks no more', () => {
+it('a stopped node sends no more heartbeat requests', () => {
   const rig = new Rig();
   rig.beats.stop();
   rig.clock.advance(10 * ROUND_MS);
@@ -209,7 +209,7 @@ it('a stopped node asks no more', () => {
   expect(rig.rounds).toEqual([]);
 });
 
-it('answers are told apart by group', () => {
+it('answersByGroup indexes heartbeat bodies by group and then by peer', () => {
   const answers = new Map([
     [
       2,

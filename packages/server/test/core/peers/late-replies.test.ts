@@ -59,7 +59,7 @@ it.each<[string, (nowMs: number) => boolean, number[]]>([
   ['flows', () => true, []],
   ['comes in regular bursts', (ms) => ms % 500 === 0, []],
   ['keeps stalling', (ms) => ms % 1000 < 500, [1]],
-])('judges a link by its bulk data, which %s', (_what, hasProgress, erratic) => {
+])('finds a busy link erratic only if its bulk data stalls: the data %s', (_what, hasProgress, erratic) => {
   const behindBulk: Link = (ms) => ms - (ms % 1000) + 1000;
   expect(verdictOf([behindBulk, prompt], hasProgress).erratic).toEqual(erratic);
 });

@@ -33,7 +33,7 @@ it.each([
   ['after', [1], 'too-large not-applied', '- -'],
   ['before', [1, 2], undefined, 'v v'],
   ['after', [1, 2], 'too-large not-applied', '- -'],
-])('reports the true outcome if that attempt arrives %s the refusal, in groups %j', (when, groups, outcome, values) => {
+])('reports the true outcome if a write arrives %s its refused retry (groups %j)', (when, groups, outcome, values) => {
   const rig = new SnapshotRig();
   const deliver = refuseRetry(when, ({ operations }) => operations.length > 0);
   const puts = groups.map((group) => putIn(rig, group));
@@ -47,17 +47,20 @@ it.each([
   ['before', 1, undefined, 'v -'],
   ['before', 2, undefined, '- v'],
   ['after', 2, 'too-large not-applied', '- -'],
-])('does so if the end of a large transaction arrives %s the refusal, in group %i', (when, group, outcome, values) => {
-  const rig = new SnapshotRig();
-  rig.submit({ type: 'get', key: rig.key(1) }).wait();
-  const deliver = refuseRetry(when, ({ count }) => count > 0);
-  const ports = { clock: rig.cluster.clock, random: countingRandom() };
-  const transaction = new LargeTransaction(ports, rig.core, { requestMs: 5000 });
-  transaction.add({ key: rig.key(group), operation: putIn(rig, group) });
-  const error = errorOf(
-    rig.start((leftMs, done) => new Requests(ports, rig.core).run(transaction.commit(), leftMs, done)),
-  );
-  deliver();
-  rig.cluster.run(500);
-  expect([error && `${error.code} ${error.outcome}`, rig.values(rig.open().wait())]).toEqual([outcome, values]);
-});
+])(
+  'reports the true outcome if a large commit arrives %s its refused retry (group %i)',
+  (when, group, outcome, values) => {
+    const rig = new SnapshotRig();
+    rig.submit({ type: 'get', key: rig.key(1) }).wait();
+    const deliver = refuseRetry(when, ({ count }) => count > 0);
+    const ports = { clock: rig.cluster.clock, random: countingRandom() };
+    const transaction = new LargeTransaction(ports, rig.core, { requestMs: 5000 });
+    transaction.add({ key: rig.key(group), operation: putIn(rig, group) });
+    const error = errorOf(
+      rig.start((leftMs, done) => new Requests(ports, rig.core).run(transaction.commit(), leftMs, done)),
+    );
+    deliver();
+    rig.cluster.run(500);
+    expect([error && `${error.code} ${error.outcome}`, rig.values(rig.open().wait())]).toEqual([outcome, values]);
+  },
+);

@@ -4,7 +4,7 @@ import { Surveyor } from '../../../src/core/quotas/surveyor.ts';
 it.each([
   ['whose flushes do not end in time', [0, 1], 'wait-for-exact'],
   ['that also lacks a group', [0, 1, 2], 'blocked'],
-])('admits and refuses by an exact survey %s', (_, ids, nearLimit) => {
+])('refuses a write over a quota and admits one far below it after an exact survey %s', (_, ids, nearLimit) => {
   const quotas = [10, 12, 100].map((keysMax) => ({ prefix: `${keysMax}/`, keysMax }));
   const use = { isCounted: true, stored: { keys: 10, bytes: 0 }, pending: { keys: 5, bytes: 0 } };
   const answer = { type: 'quota-use', uses: quotas.map(({ prefix }) => ({ prefix, ...use })), served: { ballot: 1 } };
@@ -21,7 +21,7 @@ it.each([
   expect(verdicts).toMatchObject([{ code: 'too-large' }, nearLimit, 'admit']);
 });
 
-it('lets the exact queries of clients share a flush after a rest, and a survey pass them', () => {
+it("batches clients' exact queries into one delayed flush, but flushes at once for a survey", () => {
   const timers: (() => void)[] = [];
   let [flushes, replies] = [0, 0];
   const replica = { group: 1, applied: { hasUnflushed: true }, submit: (request, waiter) => waiter.reply(request) };

@@ -53,7 +53,7 @@ it('a busy group hands the storage its history, and the last value of each key o
   expect(bytes / puts - PREVIOUS_BYTES).toBeLessThan(150);
 });
 
-it('a put takes few steps of the three replicas', () => {
+it('a put takes fewer than 4.3 steps across the three replicas on average', () => {
   const { replicas, write } = start();
   const turns = replicas.map((replica) => vi.spyOn(replica, 'turn'));
   for (let puts = 0; puts < 100; puts += 1) write(1);

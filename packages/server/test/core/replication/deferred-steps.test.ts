@@ -99,7 +99,7 @@ it('decides a write in two steps of the leader and one of each follower', () => 
   expect(takeSteps()).toEqual([2, 1, 1]);
 });
 
-it('lets only the decision of a write wait for the next frame', () => {
+it('marks only the decide message of a write as able to wait for the next frame', () => {
   sent.clear();
   write();
   expect([...sent]).toEqual([
@@ -123,7 +123,7 @@ it('keeps a follower within a few entries of a busy leader', () => {
   }
 });
 
-it('applies at once where a watch follows the state', () => {
+it('applies a write at once on a follower that has a watch', () => {
   at(2).isObserved = true;
   write();
   expect([at(2).applied, at(3).applied]).toEqual([1, 0]);
@@ -193,7 +193,7 @@ it.each([0, 3, 7])('replaces a leader that falls silent after %i skipped rounds 
   expect(write([2, 3].find((node) => at(node).replica.serves))).toMatchObject({ type: 'session' });
 });
 
-it('does not skip the round that would show a new leader to be gone', () => {
+it('elects another leader within three rounds if the new one fails right after a transfer', () => {
   at(1).replica.input({ type: 'transfer-leader', to: 2 });
   settle();
   expect(at(2).replica.serves).toBe(true);

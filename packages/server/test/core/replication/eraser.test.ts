@@ -93,7 +93,7 @@ it('erases again after it has deleted a replica that awaited deletion, also acro
   expect(node.eraser.status?.hasFormerReplicas).toBe(false);
 });
 
-it('reports a drained node until it has erased, which it does soon during a change too', () => {
+it('reports former replicas on a drained node until it has erased them, even during a change', () => {
   const node = new Node();
   Object.assign(node, { isChanging: true, isSlow: true, setAside: ['removed-1'] });
   expect(node.run(MINUTE)).toBe(1);
@@ -116,7 +116,7 @@ it.each([
   expect(node.run(rounds)).toBe(1);
 });
 
-it('rewrites nothing for moves long after a purge, while it has a replica that would tell of a new one', () => {
+it('skips the rewrite for moves long after a purge, until the last of its original replicas leaves', () => {
   const node = new Node(1, 2);
   node.run(2 * MINUTE);
   node.restart();
@@ -162,7 +162,7 @@ it('reports a rewrite that waits for a reader', () => {
   expect(node.eraser.status).toMatchObject({ isBlocked: true });
 });
 
-it('lets purges that follow a rewrite share the next one', () => {
+it('batches the purges that closely follow a rewrite into one later rewrite', () => {
   const node = new Node(1);
   node.isSlow = true;
   expect(node.run(10 * SECOND)).toBe(1);

@@ -3,7 +3,7 @@ import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Eraser } from '../../../src/core/replication/flush/eraser.ts';
 
-it('names the reader that blocks a rewrite', async () => {
+it('purgeHistory reports through onProgress that a snapshot blocks the rewrite', async () => {
   const cluster = await startTestCluster({ nodes: 1, partitions: 1 });
   onTestFinished(() => cluster.close());
   const { client } = cluster;

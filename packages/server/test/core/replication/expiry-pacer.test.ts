@@ -43,7 +43,7 @@ describe('the limit on expired keys', () => {
     expect([rig().keysMax(Infinity, 0), rig({ limitsExpiry: false }).keysMax(0, 0)]).toEqual([undefined, undefined]);
   });
 
-  it('is earned sooner while the node has no requests', () => {
+  it('refills faster while the node has no requests', () => {
     expect([false, true].map((isIdle) => rig({ costMs: 1.5, isIdle }).pacer.intervalMs())).toEqual([12, 2]);
   });
 
@@ -52,7 +52,7 @@ describe('the limit on expired keys', () => {
     expect([rig().keysMax(0, 4), rig().keysMax(0, 4, commands)]).toEqual([64, 64 + 101]);
   });
 
-  it('is earned with time, so that writes do not hasten a backlog', () => {
+  it('refills with elapsed time, and more slowly when many groups are overdue', () => {
     const many = rig({ overdueGroups: 12 });
     const intervals = [rig(), many, rig({ overdueGroups: 12, limitsExpiry: false })].map(({ pacer }) =>
       pacer.intervalMs(),
@@ -61,19 +61,19 @@ describe('the limit on expired keys', () => {
     expect([0, 12, 48, 96].map((elapsedMs) => many.keysMax(0, elapsedMs))).toEqual([0, 16, 64, 64]);
   });
 
-  it('is smaller, and earned more slowly, where keys are slow to apply', () => {
+  it('is smaller and refills more slowly if keys are slow to apply', () => {
     const slow = rig({ costMs: 6 });
     expect([slow.keysMax(60, 0), slow.pacer.intervalMs(), slow.keysMax(0, 12)]).toEqual([16, 12, 16]);
   });
 
-  it('grows with a long round trip, unless the node has enough to do, or the group was only idle', () => {
+  it('grows after a long round trip, unless many groups are overdue or no key is due yet', () => {
     const limits = [rig().keysMax(0, 128), rig({ overdueGroups: 12 }).keysMax(0, 128), rig().keysMax(60, 128)];
     expect(limits).toEqual([256, 64, 64]);
   });
 });
 
 describe('the limit on tombstones', () => {
-  it('goes in full to one entry at a time, and only to one that has a use for it', () => {
+  it('is granted in full to one unapplied entry at a time, and only if keys are due', () => {
     const { group, append } = rig();
     expect([append(0, 60), append(1), append(2)].flat()).toEqual([0, 50_000, 0]);
     group.applied.index = 6;

@@ -73,7 +73,7 @@ class Rig {
   }
 }
 
-describe('what was applied', () => {
+describe('applied state', () => {
   it('is written once nothing was applied for an interval, all such groups in one transaction', () => {
     const rig = new Rig();
     rig.apply(1, 'a');
@@ -91,7 +91,7 @@ describe('what was applied', () => {
     expect([rig.stored(1), rig.durable(1)]).toEqual(['a c', 2]);
   });
 
-  it('is written at a certain age in a group that is never idle', () => {
+  it('is written after flushAgeMsMax in a group that is never idle', () => {
     const rig = new Rig({ flushBytes: 1000 });
     const trickle = (ms: number): void => {
       for (let passedMs = 0; passedMs < ms; passedMs += INTERVAL_MS) {
@@ -123,7 +123,7 @@ describe('what was applied', () => {
     expect([1, 2, 3].flatMap(firstFlushesMs)).toEqual([8000, 8200, 6000, 6200, 10_000, 10_200]);
   });
 
-  it('lets the replica’s log be trimmed, but for what a transfer needs', () => {
+  it('is reported to its replica as flushed, with the log index that transfers still need', () => {
     const rig = new Rig();
     rig.apply(2, 'b');
     rig.clock.advance(2 * INTERVAL_MS);
@@ -133,7 +133,7 @@ describe('what was applied', () => {
     expect(rig.groups.get(2)?.script.steps).toEqual([[{ type: 'flushed', retainFrom: 102 }]]);
   });
 
-  it('while a transaction is under way is written with the next one, not before', () => {
+  it('that arrives during a flush is written by the next flush', () => {
     const rig = new Rig();
     rig.apply(1, 'a');
     rig.clock.advance(2 * INTERVAL_MS);
@@ -149,7 +149,7 @@ describe('what was applied', () => {
     expect(rig.storage.commits.waiting).toHaveLength(0);
   });
 
-  it('is written at once when a group has much of it, without the others', () => {
+  it('is written at once for a group that exceeds flushBytes, without the other groups', () => {
     const rig = new Rig();
     rig.apply(2, 'x');
     for (const value of ['a', 'b', 'c']) rig.apply(1, value);
@@ -168,7 +168,7 @@ describe('what was applied', () => {
     expect(rig.storage.commits.waiting).toHaveLength(0);
   });
 
-  it('and waits for its interval is written at once when the node wants that', () => {
+  it('that is waiting for its interval is written at once by flushAll, and not again', () => {
     const rig = new Rig();
     rig.apply(1, 'a');
     let told = 0;
@@ -180,7 +180,7 @@ describe('what was applied', () => {
     expect(rig.storage.commits.waiting).toHaveLength(0);
   });
 
-  it('is written at once when the node wants that, and it is told when', () => {
+  it('is on disk when flushAll calls back, which it does at once if nothing is unflushed', () => {
     const rig = new Rig();
     let told = 0;
     rig.flusher.flushAll(() => (told += 1));
@@ -193,7 +193,7 @@ describe('what was applied', () => {
     expect([told, rig.stored(1)]).toEqual([2, 'a']);
   });
 
-  it('is not taken for quiet after the node stood still', () => {
+  it('is not written early because a pause of the process made its group look idle', () => {
     const rig = new Rig();
     rig.apply(1, 'a');
     rig.clock.advance(INTERVAL_MS);
@@ -203,7 +203,7 @@ describe('what was applied', () => {
     expect(rig.storage.commits.waiting).toHaveLength(1);
   });
 
-  it('meanwhile is written before who waits is told', () => {
+  it('that arrives during a flush is also written before flushAll calls back', () => {
     const rig = new Rig();
     rig.apply(1, 'a');
     rig.clock.advance(2 * INTERVAL_MS);
@@ -217,7 +217,7 @@ describe('what was applied', () => {
     expect(stored).toBe('a b');
   });
 
-  it('after the node has stopped is not written', () => {
+  it('is not written after the flusher has stopped', () => {
     const rig = new Rig();
     rig.apply(1, 'a');
     rig.flusher.stop();
@@ -225,7 +225,7 @@ describe('what was applied', () => {
     expect(rig.storage.commits.waiting).toHaveLength(0);
   });
 
-  it('and is being written when the node stops lets nobody write more', () => {
+  it('whose flush completes after a stop is stored, but runs no callback', () => {
     const rig = new Rig();
     rig.apply(1, 'a');
     let told = false;
@@ -238,7 +238,7 @@ describe('what was applied', () => {
   });
 });
 
-it('of groups that have much together the one that has most is written', () => {
+it('flushes only the group with the most unflushed bytes when the node exceeds its total limit', () => {
   const rig = new Rig({ flushBytes: 4, flushBytesPerNode: 4 });
   rig.storage.commits.immediate = true;
   for (const value of ['a', 'b', 'c']) rig.apply(2, value);

@@ -33,7 +33,7 @@ function rig() {
 }
 
 describe('a turn', () => {
-  it('is one step with all that came in, in order; each request has a ticket of its own', () => {
+  it('passes all queued inputs to one step in order, with a distinct ticket for each request', () => {
     const { replica, script, submit, woken } = rig();
     expect(woken).toEqual([1]);
     submit('a', read);
@@ -52,7 +52,7 @@ describe('a turn', () => {
     expect(script.steps[1]).toEqual([]);
   });
 
-  it('counts each command that its node was asked for', () => {
+  it('counts a read and each command of a batch as one operation', () => {
     const { replica, submit } = rig();
     submit('a', read);
     submit('b', {
@@ -63,7 +63,7 @@ describe('a turn', () => {
     expect(replica.takeOperations()).toBe(0);
   });
 
-  it('answers who waits for the ticket, once, in this step or a later one', () => {
+  it('replies once to each ticket, in whichever step its outcome appears', () => {
     const { replica, script, submit, replies } = rig();
     for (const who of ['a', 'b', 'c']) submit(who, read);
     script.answers.push(
@@ -83,7 +83,7 @@ describe('a turn', () => {
     expect(replies.map(([who]) => who)).toEqual(['b', 'c', 'a']);
   });
 
-  it('tells its events after its answers, and is woken again when there is more to do', () => {
+  it('delivers replies and events, and wakes the replica again only if the step asks for it', () => {
     const { replica, script, submit, replies, events, woken } = rig();
     submit('a', read);
     const event: ReplicaEvent = { type: 'applied' };
@@ -95,7 +95,7 @@ describe('a turn', () => {
     expect(woken).toEqual([1]);
   });
 
-  it('takes what its own answers bring in with the next one', () => {
+  it('leaves a request that a reply callback submits to the next turn', () => {
     const { replica, script, replies } = rig();
     replica.submit(read, {
       reply: (reply) => {
@@ -130,7 +130,7 @@ describe('a request that nobody waits for any more', () => {
 });
 
 describe('a replica that is closed', () => {
-  it('answers everybody: a read was not served, of a write nobody knows', () => {
+  it('fails pending reads with unavailable and pending writes with outcome-unknown, once each', () => {
     const { replica, script, submit, replies } = rig();
     submit('read', read);
     replica.turn(0);
@@ -151,7 +151,7 @@ describe('a replica that is closed', () => {
   });
 });
 
-it('shows what its protocol says', () => {
+it("exposes the leader, term, health and heartbeat of its protocol's replica", () => {
   const { replica, script } = rig();
   Object.assign(script, {
     serves: true,

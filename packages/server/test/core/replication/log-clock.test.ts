@@ -40,7 +40,7 @@ class Member {
 }
 
 describe('the time between two entries', () => {
-  it('is what has passed since the last one that was taken', () => {
+  it('is the time elapsed since the previous take()', () => {
     const member = new Member().turn(true).pass(300, true);
     expect(member.take()).toEqual([300, 0]);
     expect(member.take()).toEqual([0, 0]);
@@ -48,7 +48,7 @@ describe('the time between two entries', () => {
     expect(member.take()).toEqual([70, 0]);
   });
 
-  it('is counted from the start of the replica on: what was before it nobody knows', () => {
+  it('counts from the start of the replica for the first entry', () => {
     expect(new Member(5_000_000).turn(true).pass(100, true).take()).toEqual([100, 0]);
   });
 
@@ -65,7 +65,7 @@ describe('the time between two entries', () => {
     expect(sum).toBe(700);
   });
 
-  it('begins anew when entries of another proposer come in', () => {
+  it("restarts from zero when another proposer's entries arrive", () => {
     const member = new Member().turn(true).pass(400, true);
     member.clock.onReceived(member.nowMs);
     expect(member.take()).toEqual([0, 0]);
@@ -73,7 +73,7 @@ describe('the time between two entries', () => {
     expect(member.take()).toEqual([30, 0]);
   });
 
-  it('never goes back, even if the clock does', () => {
+  it('is zero rather than negative if the clock goes back', () => {
     const member = new Member().turn(true).pass(100, true);
     member.nowMs -= 500;
     expect(member.take()).toEqual([100 - 100, 0]);
@@ -88,7 +88,7 @@ describe('an outage', () => {
     expect(member.take()).toEqual([800, 500]);
   });
 
-  it('is over once it was told: the next entry has none of it', () => {
+  it('is reported in one entry, and not again in the next', () => {
     const member = new Member().turn(false).pass(500, false);
     expect(member.take()).toEqual([500, 500]);
     member.turn(true).pass(100, true);
@@ -99,26 +99,26 @@ describe('an outage', () => {
     expect(new Member().pass(300, false).turn(true).pass(100, true).take()).toEqual([400, 300]);
   });
 
-  it('is also the time in which a leader was not scheduled, as a whole', () => {
+  it('includes the whole of a process pause that exceeds the threshold', () => {
     const member = new Member().turn(true);
     member.nowMs += STOOD_STILL_MS + 1;
     expect(member.take()).toEqual([STOOD_STILL_MS + 1, STOOD_STILL_MS + 1]);
   });
 
-  it('is not a pause such as heartbeat rounds have', () => {
+  it('excludes a process pause up to the threshold', () => {
     const member = new Member().turn(true);
     member.nowMs += STOOD_STILL_MS;
     expect(member.take()).toEqual([STOOD_STILL_MS, 0]);
   });
 
-  it('before entries of another proposer came in is theirs to tell', () => {
+  it("is discarded when another proposer's entries arrive", () => {
     const member = new Member().pass(500, false);
     member.clock.onReceived(member.nowMs);
     member.turn(true).pass(100, true);
     expect(member.take()).toEqual([100, 0]);
   });
 
-  it('is never more than the time itself', () => {
+  it('never exceeds the elapsed time of its entry', () => {
     const noise = new Noise(23);
     const member = new Member(0);
     for (let step = 0; step < 5000; step += 1) {
@@ -130,7 +130,7 @@ describe('an outage', () => {
   });
 });
 
-it('the sum of all entries never runs ahead of real time, whoever proposes, and whatever clocks the members have', () => {
+it('log time never runs ahead of real time, whatever the proposers and their clock offsets', () => {
   for (let seed = 1; seed <= 30; seed += 1) {
     const noise = new Noise(seed);
     const offsets = [0, 1_000_000, 77.5];

@@ -201,7 +201,7 @@ describe('writes', () => {
     expect(rig.replica.applied.query({ type: 'get', key: b('k') })).toMatchObject({ found: { value: b('b') } });
   });
 
-  it('are timed while they are applied', () => {
+  it('record the duration of their apply stage as a metric', () => {
     const rig = new Rig().lead();
     rig.decide();
     rig.lookMs = 4;
@@ -209,7 +209,7 @@ describe('writes', () => {
     expect(rig.metrics.quantile('stage_duration_seconds', 1, { stage: 'apply' })).toBeCloseTo(0.004, 3);
   });
 
-  it('are spread over as many entries as their limits ask for; the first has all the time that passed', () => {
+  it('are split into entries at the command limit, and the first entry carries all elapsed time', () => {
     const rig = new Rig({ entryCommandsMax: 2 }).lead();
     rig.step();
     rig.nowMs = 150;
@@ -224,7 +224,7 @@ describe('writes', () => {
     ]);
   });
 
-  it('tell an outage as such', () => {
+  it('record the time without a quorum as outageMs in their entry', () => {
     const rig = new Rig().lead();
     rig.log.hasQuorum = false;
     rig.step();
@@ -237,7 +237,7 @@ describe('writes', () => {
     expect(rig.log.log.map(({ payload }) => decodeBatch(payload))).toMatchObject([{ elapsedMs: 500, outageMs: 400 }]);
   });
 
-  it('measure from an installed snapshot on, which holds the time before it', () => {
+  it('count their elapsed time from the installation of a snapshot', () => {
     const rig = new Rig();
     rig.nowMs = 400;
     rig.step({ type: 'snapshot-installed' });
@@ -247,7 +247,7 @@ describe('writes', () => {
     expect(rig.log.log.map(({ payload }) => decodeBatch(payload).elapsedMs)).toEqual([30]);
   });
 
-  it('tell no time in the step that makes the replica leader, which may adopt entries that have told it', () => {
+  it('carry no elapsed time until the replica leads, because adopted entries may already include it', () => {
     const rig = new Rig();
     rig.nowMs = 400;
     rig.decide();
@@ -266,7 +266,7 @@ describe('writes', () => {
     expect(rig.replica.describe()).toMatchObject({ decidedIndex: 1, appliedIndex: 0 });
   });
 
-  it('count against the budget of a turn with the work that they cause', () => {
+  it("charge their expiry work to the turn's apply budget", () => {
     const rig = new Rig({ applyBytesPerTurnMax: 1000 });
     const payload = encodeBatch({ elapsedMs: 1, outageMs: 0, commands: [] });
     const expire = vi.fn((context: ApplyContext) => (context.workBytes += 600));
@@ -283,7 +283,7 @@ describe('writes', () => {
     expect(expire).toHaveBeenCalledTimes(2);
   });
 
-  it('measure from the entries of another proposer on', () => {
+  it("count their elapsed time from the arrival of another proposer's entries", () => {
     const rig = new Rig();
     rig.nowMs = 400;
     const entry: Entry = { kind: 'command', payload: encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [] }) };
@@ -301,7 +301,7 @@ describe('writes', () => {
     ['not-leader', 'not-leader'],
     ['no-quorum', 'unavailable'],
     ['stopped', 'unavailable'],
-  ] as const)('that the log refuses as %s are refused', (refusal, code) => {
+  ] as const)('that the log refuses as %s fail with the matching error code', (refusal, code) => {
     const rig = new Rig();
     rig.log.answers.push((inputs) => ({
       proposals: inputs.flatMap((input) => (input.type === 'propose' ? [{ ticket: input.ticket, refusal }] : [])),
@@ -312,28 +312,25 @@ describe('writes', () => {
     ]);
   });
 
-  it.each(['stepped-down', 'quorum-lost'] as const)(
-    'that are under way have an unknown outcome when it is %s',
-    (type) => {
-      const rig = new Rig().lead();
-      rig.log.answers.push((inputs) => ({
-        proposals: inputs.flatMap((input) => (input.type === 'propose' ? [{ ticket: input.ticket, index: 0 }] : [])),
-      }));
-      expect(replies(rig.step(rig.put('a')))).toEqual([]);
-      const event = { type, term: { number: 5, node: 1 } } as const;
-      // What stands there now was decided in the same step, and is another one's.
-      rig.log.log = [{ kind: 'command', payload: encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [] }) }];
-      rig.log.answers.push(() => {
-        rig.log.decidedIndex = 1;
-        rig.log.applicableIndex = 1;
-        return { events: [event] };
-      });
-      const effects = rig.step();
-      expect(replies(effects)).toEqual([[1, 'outcome-unknown']]);
-      expect(effects.events).toEqual([event, { type: 'applied' }]);
-      expect(replies(rig.step())).toEqual([]);
-    },
-  );
+  it.each(['stepped-down', 'quorum-lost'] as const)('in flight fail with outcome-unknown after a %s event', (type) => {
+    const rig = new Rig().lead();
+    rig.log.answers.push((inputs) => ({
+      proposals: inputs.flatMap((input) => (input.type === 'propose' ? [{ ticket: input.ticket, index: 0 }] : [])),
+    }));
+    expect(replies(rig.step(rig.put('a')))).toEqual([]);
+    const event = { type, term: { number: 5, node: 1 } } as const;
+    // What stands there now was decided in the same step, and is another one's.
+    rig.log.log = [{ kind: 'command', payload: encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [] }) }];
+    rig.log.answers.push(() => {
+      rig.log.decidedIndex = 1;
+      rig.log.applicableIndex = 1;
+      return { events: [event] };
+    });
+    const effects = rig.step();
+    expect(replies(effects)).toEqual([[1, 'outcome-unknown']]);
+    expect(effects.events).toEqual([event, { type: 'applied' }]);
+    expect(replies(rig.step())).toEqual([]);
+  });
 
   it('above a limit are refused as busy, until others are answered', () => {
     const rig = new Rig({ pendingCommandsPerGroupMax: 2 }).lead();
@@ -353,7 +350,7 @@ describe('writes', () => {
     expect(replies(rig.step(rig.put('e')))).toEqual([[5, 'results']]);
   });
 
-  it('that are many are applied in parts, between which others have their turn', () => {
+  it("beyond the turn's apply budget are applied over several steps", () => {
     const rig = new Rig({ applyBytesPerTurnMax: 1 }).lead();
     const entry = { kind: 'command', payload: encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [] }) } as const;
     rig.log.log = [entry, entry, entry];
@@ -370,7 +367,7 @@ describe('writes', () => {
     ]);
   });
 
-  it('that are many are applied in smaller parts where other groups have work, too', () => {
+  it('are applied in smaller batches when the group has a smaller share of the turn', () => {
     const entry = { kind: 'command', payload: encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [] }) } as const;
     const appliedAtOnce = (share: number): unknown => {
       const rig = new Rig({ applyBytesPerTurnMax: 10 * entryBytes(entry) }).lead();
@@ -382,7 +379,7 @@ describe('writes', () => {
     expect([1, 1 / 2, 1 / 5, 1 / 100].map(appliedAtOnce)).toEqual([11, 6, 3, 1]);
   });
 
-  it('above what is not flushed yet are refused as busy', () => {
+  it('are refused as busy while the unflushed bytes exceed their limit', () => {
     const rig = new Rig({ unflushedBytesMax: 1 }).lead();
     rig.decide();
     rig.step(rig.put('a'));
@@ -392,7 +389,7 @@ describe('writes', () => {
     expect(replies(rig.step(rig.put('c')))).toEqual([[3, 'results']]);
   });
 
-  it('count as what can be flushed: not while a fetched state takes the place of what would be written', () => {
+  it('count as unflushed bytes until a snapshot begins to replace the state', () => {
     const rig = new Rig({ unflushedBytesMax: 1 }).lead();
     expect(rig.replica.applied.unflushedBytes).toBe(0);
     rig.decide();
@@ -412,7 +409,7 @@ describe('reads', () => {
     }));
   };
 
-  it('are served once what is before them is applied', () => {
+  it('are served once the log is applied up to their read index', () => {
     const rig = new Rig().lead();
     confirm(rig, 1);
     expect(replies(rig.step(rig.read()))).toEqual([]);
@@ -443,7 +440,7 @@ describe('reads', () => {
     expect([third.outcomes.length, third.again]).toEqual([1, false]);
   });
 
-  it('are charged to their budget; without one they are refused, and hold up no other read', () => {
+  it('are charged to their budget, and refused once it is spent without delaying other reads', () => {
     const rig = new Rig({ readBytesPerTurnMax: 150 }).lead();
     rig.decide();
     rig.step(rig.put('x'.repeat(100)));
@@ -464,7 +461,7 @@ describe('reads', () => {
   const gets = (rig: Rig, ...keys: string[]): ReplicaInput =>
     rig.request({ type: 'read', group: 1, query: encodeGets(keys.map(b)) });
 
-  it('of a block have one reply, which ends with the value that fills it', () => {
+  it('in a batch share one reply, which ends with the value that reaches the byte limit', () => {
     const rig = new Rig({ readBytesPerReplyMax: 6 }).lead();
     rig.decide();
     rig.step(rig.put('abc'));
@@ -476,7 +473,7 @@ describe('reads', () => {
     ]);
   });
 
-  it('of a block count each against the limit, until they are answered or abandoned', () => {
+  it('in a batch each count against the pending limit until they are answered or abandoned', () => {
     const rig = new Rig({ pendingReadsPerGroupMax: 4 }).lead();
     for (const first of [1, 4]) {
       confirm(rig, 0);
@@ -493,22 +490,22 @@ describe('reads', () => {
     expect(replies(rig.step(rig.read(), rig.read()))).toEqual([[2, 'busy']]);
   });
 
-  it('that the log refuses are refused', () => {
+  it('fail with unavailable if the log has no quorum', () => {
     const rig = new Rig();
     rig.log.answers.push(() => ({ reads: [{ ticket: 1, refusal: 'no-quorum' }] }));
     expect(replies(rig.step(rig.read()))).toEqual([[1, 'unavailable']]);
   });
 });
 
-describe('what comes from members', () => {
-  it('and would be an entry that nobody can ever apply is dropped and told', () => {
+describe('input from other members', () => {
+  it('with an entry that cannot be applied is dropped and reported as a bad message', () => {
     const rig = new Rig();
     const { events } = rig.step({ type: 'message', from: 3, body: new Writer().text('entry').finish() });
     expect(events).toMatchObject([{ type: 'bad-message', from: 3 }]);
     expect(rig.log.steps).toEqual([[]]);
   });
 
-  it('is decoded, and what does not decode is dropped and told', () => {
+  it('is decoded for the log, or dropped and reported if it is malformed', () => {
     const rig = new Rig();
     const good = Uint8Array.of(1, 0x61);
     const { events } = rig.step(
@@ -536,7 +533,7 @@ describe('what comes from members', () => {
   });
 });
 
-describe('what is on disk', () => {
+describe('the stored log', () => {
   /** What the replica wants to be written, written. */
   function persist(rig: Rig, part: Partial<NonNullable<LogEffects['persist']>>): void {
     const whole = { hardState: undefined, compactedIndex: undefined, append: undefined, receipt: 1, ...part };
@@ -548,7 +545,7 @@ describe('what is on disk', () => {
 
   const batch = (): Entry => ({ kind: 'command', payload: encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [] }) });
 
-  it('is what the next start of the log is given', () => {
+  it('is recovered with its hard state and entries when the replica reopens', () => {
     const rig = new Rig();
     expect(rig.recovered).toBeUndefined();
     persist(rig, { hardState: 'promised', append: { from: 0, entries: [batch()] } });
@@ -573,7 +570,7 @@ describe('what is on disk', () => {
       { format: 2 },
       'the log of group 1 has format texts 3; this version of Kvorum reads format texts 2',
     ],
-  ])('of %s is refused, with both named', (_what, change, message) => {
+  ])('of %s is refused with an error that names both formats', (_what, change, message) => {
     const rig = new Rig();
     persist(rig, { hardState: 'promised' });
     const protocol = { ...rig.protocol, ...change };
@@ -581,7 +578,7 @@ describe('what is on disk', () => {
     expect(() => rig.open(protocol)).toThrow(message);
   });
 
-  it('without a promise, or with one that does not decode, is corrupt', () => {
+  it('is corrupt if its hard state is missing or does not decode', () => {
     const rig = new Rig();
     persist(rig, { append: { from: 0, entries: [batch()] } });
     expect(() => rig.open()).toThrow('the log of group 1 has entries but no hard state');
@@ -594,7 +591,7 @@ describe('what is on disk', () => {
     expect(() => rig.open(protocol)).toThrow('the log of group 1 is corrupt: that is none');
   });
 
-  it('of a state that is ahead of its log is corrupt', () => {
+  it('is refused if the stored state has applied more entries than the log holds', () => {
     const rig = new Rig().lead();
     rig.decide();
     rig.step(rig.put('a'));
@@ -605,7 +602,7 @@ describe('what is on disk', () => {
 });
 
 describe('a flush', () => {
-  it('lets the log forget what is durably applied, but for its tail and what a transfer needs', () => {
+  it('compacts durably applied entries, except for the retained tail and those that a transfer needs', () => {
     const limits = { retainedEntriesMax: 2, retainedBytesMax: 1000, retainedForSnapshotBytesMax: 1000 };
     const rig = new Rig(limits).lead();
     for (let n = 0; n < 10; n += 1) {
@@ -626,7 +623,7 @@ describe('a flush', () => {
     expect(rig.step({ type: 'flushed', retainFrom: 3 }).events).toEqual([{ type: 'retention-exceeded' }]);
   });
 
-  it('forgets nothing when a transfer asks for what is forgotten already', () => {
+  it('compacts nothing if a transfer needs entries that are already compacted', () => {
     const rig = new Rig({ retainedBytesMax: 10 }).lead();
     Object.assign(rig.log, { compactedIndex: 5, logBytes: 1000 });
     rig.step({ type: 'flushed', retainFrom: 4 });
@@ -634,7 +631,7 @@ describe('a flush', () => {
   });
 });
 
-it('shows what the log says, to the node and to checks from outside', () => {
+it('exposes the leader, term, indexes, heartbeat and snapshot proof of its log', () => {
   const rig = new Rig().lead();
   rig.decide();
   rig.step(rig.put('a'));
@@ -653,7 +650,7 @@ it('shows what the log says, to the node and to checks from outside', () => {
 
 const roundEnds: ReplicaInput = { type: 'heartbeat-round', answers: new Map(), stalled: false };
 
-describe('a leader that asked another member to take its place', () => {
+describe('a leader that is transferring leadership', () => {
   const term = { number: 5, node: 1 };
   const successor = { number: 6, node: 3 };
 
@@ -679,7 +676,7 @@ describe('a leader that asked another member to take its place', () => {
     return rig.step();
   }
 
-  it('names that one until the round ends, and goes on if it still leads then', () => {
+  it('names its successor as leader until the round ends, and serves again if it still leads', () => {
     const { replica, ...rig } = transferring();
     expect([replica.serves, replica.leader]).toEqual([false, 3]);
     rig.log.answers.push(() => ({}));
@@ -687,14 +684,14 @@ describe('a leader that asked another member to take its place', () => {
     expect([replica.serves, replica.leader]).toEqual([true, 1]);
   });
 
-  it('answers what it had proposed, once that is decided', () => {
+  it('answers its earlier proposal once that is decided, even after stepping down', () => {
     const rig = transferring();
     expect(stepDown(rig).outcomes).toEqual([]);
     Object.assign(rig.log, { decidedIndex: 1, applicableIndex: 1 });
     expect(replies(rig.step())).toEqual([[1, 'results']]);
   });
 
-  it('knows nothing of what became of it where another entry stands in its place, or the round ends', () => {
+  it('fails a proposal that another entry replaced with outcome-unknown when the round ends', () => {
     const rig = transferring();
     stepDown(rig);
     rig.log.log = rig.log.log.map(({ kind, payload }) => ({ kind, payload: new Uint8Array(payload) }));
@@ -704,7 +701,7 @@ describe('a leader that asked another member to take its place', () => {
   });
 });
 
-describe('what is asked of a replica that has set out to lead', () => {
+describe('a request to a candidate', () => {
   const term = { number: 6, node: 1 };
 
   function standing(): Rig {
@@ -717,7 +714,7 @@ describe('what is asked of a replica that has set out to lead', () => {
     return rig;
   }
 
-  it('waits until it leads', () => {
+  it('waits until the candidate leads', () => {
     const rig = standing();
     rig.lead().log.answers.push(() => ({ events: [{ type: 'leading', term }] }));
     expect(rig.step().again).toBe(true);
@@ -726,7 +723,7 @@ describe('what is asked of a replica that has set out to lead', () => {
     expect(rig.log.steps.at(-1)?.map(({ type }) => type)).toEqual(['read', 'propose']);
   });
 
-  it('is refused when a whole round has passed and it does not', () => {
+  it('fails with not-leader if the candidate does not lead after a whole round', () => {
     const rig = standing();
     expect(rig.step(roundEnds).outcomes).toEqual([]);
     rig.log.answers.push(() => ({
@@ -740,7 +737,7 @@ describe('what is asked of a replica that has set out to lead', () => {
   });
 });
 
-it('a state that is ahead of its log ends the process: rule 7', () => {
+it('throws InvariantViolation if the applied state is ahead of the decided log: rule 7', () => {
   const rig = new Rig().lead();
   rig.decide();
   rig.step(rig.put('a'));
@@ -748,7 +745,7 @@ it('a state that is ahead of its log ends the process: rule 7', () => {
   expect(() => rig.step()).toThrow(InvariantViolation);
 });
 
-it('takes the group as far as another one has come, when that is asked', () => {
+it("a revision request with atLeast appends an entry only if the group's revision is lower", () => {
   const rig = new Rig().lead();
   rig.decide();
   const ask = (atLeast: number): ReplicaInput => rig.request({ type: 'revision', group: 1, atLeast });
@@ -777,7 +774,7 @@ describe('a read that needs no leader', () => {
     ]);
   });
 
-  it('waits for what it must see, and not for long', () => {
+  it('waits for its minimum revision, and fails with behind after localReadRoundsMax rounds', () => {
     const rig = new Rig().lead();
     expect(replies(rig.step(local(rig, 1), local(rig, 2)))).toEqual([]);
     rig.decide();
@@ -789,13 +786,13 @@ describe('a read that needs no leader', () => {
     expect(rounds.flat()).toEqual([[2, 'behind']]);
   });
 
-  it('sees nothing while another state takes the place of this one', () => {
+  it('is not answered while a snapshot replaces the state', () => {
     const rig = new Rig();
     expect(rig.replica.applied.beginReplacement(5, Uint8Array.of(1, 0x78))).toBe(true);
     expect(replies(rig.step(local(rig)))).toEqual([]);
   });
 
-  it('counts among the reads that wait', () => {
+  it('is refused as busy beyond the limit of pending reads', () => {
     const rig = new Rig({ pendingReadsPerGroupMax: 1 });
     expect(replies(rig.step(local(rig, 9), local(rig, 9)))).toEqual([[2, 'busy']]);
   });
@@ -851,14 +848,14 @@ describe('on a slow disk', () => {
     expect(commands.map((logged) => text(decodeCommands(logged.commands)[0].command.key)).join('')).toBe('abcd');
   });
 
-  it('cold writes are bounded, and count as repeats', () => {
+  it('cold writes count against the pending limit, and their retries are recognised', () => {
     const rig = coldRig({ pendingCommandsPerGroupMax: 2 }).lead();
     const writes = [1, 2, 3].map((session) => execute(session, add('a', 1n)));
     expect(replies(rig.step(...writes.map((write) => rig.request(write))))).toEqual([[3, 'busy']]);
     expect(writes.map((write) => rig.replica.applied.isRepeat(write))).toEqual([true, true, false]);
   });
 
-  it('a replica that does not lead holds no write', () => {
+  it('a replica that has stepped down passes its cold writes on to the log in order', () => {
     const rig = coldRig().lead();
     rig.log.answers.push(() => ((rig.log.leading = false), { events: [{ type: 'stepped-down' }] }));
     expect(rig.step(rig.request(execute(1, add('a', 1n)))).again).toBe(true);
@@ -868,7 +865,7 @@ describe('on a slow disk', () => {
     expect(proposedSessions(rig)).toEqual([1, 2]);
   });
 
-  it('entries wait in order and without further steps, while their loads overlap', () => {
+  it('the loads of several entries run concurrently, and the entries are applied in order', () => {
     const rig = follower('a', 'b', 'c');
     expect([rig.step().again, rig.stateStorage.loading]).toEqual([false, ['a', 'b', 'c']]);
     rig.stateStorage.load('b', 'c');
@@ -898,7 +895,7 @@ describe('on a slow disk', () => {
     expect(received()).toEqual(['early', 'other', ...late.slice(0, 256), 'new']);
   });
 
-  it('so does a follower whose flush lags, until that completes', () => {
+  it("a follower whose flush lags delays its leader's messages until the flush completes", () => {
     const rig = new Rig({ unflushedBytesMax: 1, flushBytesPerNode: 1 }).lead();
     rig.decide();
     rig.step(rig.put('a'));

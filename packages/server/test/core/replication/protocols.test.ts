@@ -6,10 +6,10 @@ it.each([...protocols])('clients know whether %s has a leader', (name, { traits 
   expect(hasLeader(name)).toBe(traits.leader !== 'none');
 });
 
-it('a name that can be asked for is that of a protocol', () => {
+it('every selectable protocol name has an implementation', () => {
   expect(protocolNames.filter((name) => !protocols.has(name))).toEqual([]);
 });
 
-it('keys are in order only where there is a log', () => {
+it('a protocol supports scans if and only if it has a log', () => {
   for (const [, { traits }] of protocols) expect(traits.operations.has('scan')).toBe(traits.order === 'log');
 });

@@ -63,11 +63,11 @@ it('gives reads as much time as the other work took, up to a turn', () => {
   expect([6, 50].map((ms) => ((rig.nowMs += ms), rig.slices().length))).toEqual([6, 10]);
 });
 
-it.each(['u/h/n/c', 't/i/n/c', 't/h/o/c', 't/h/n/d'])('lets %s pass the backlog of t/h/n/c', (who) => {
+it.each(['u/h/n/c', 't/i/n/c', 't/h/o/c', 't/h/n/d'])('serves client %s ahead of the backlog of t/h/n/c', (who) => {
   expect(new Rig().read('t/h/n/c', 100).read(who).slices()).toContain(who);
 });
 
-it("lets a get pass its own connection's scans", () => {
+it("serves gets ahead of their own connection's queued scans", () => {
   const rig = new Rig().read('a', 100).read('a', 5, { ms: 0, isRange: false });
   expect(rig.slices()).toHaveLength(7);
 });
@@ -137,7 +137,7 @@ it('refuses the ranges that wait for a hung disk', () => {
   expect(rig.refused).toEqual(['b']);
 });
 
-it('lets ranges take turns at a slow disk, and gets pass them', () => {
+it("shares a slow disk between clients' range reads, and loads gets without queueing", () => {
   const rig = new Rig();
   rig.storage.evictAll();
   rig.read('a', 100, { ms: 0 }).read('b').read('c', 1, { isRange: false }).slices(5);
@@ -147,7 +147,7 @@ it('lets ranges take turns at a slow disk, and gets pass them', () => {
   expect([1, 2, 3, 4].flatMap(() => (rig.storage.load(), rig.slices(5)))).toHaveLength(101);
 });
 
-it('admits the cold gets of a modest token, and loads a few of them first', () => {
+it('prioritises up to 64 cold gets of a lightly loaded token, and lets it exceed the limit', () => {
   const rig = new Rig();
   rig.storage.evictAll();
   const prefetch = vi.spyOn(rig.storage, 'prefetch');

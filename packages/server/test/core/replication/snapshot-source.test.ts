@@ -4,7 +4,7 @@ import { b } from '@kvorum/test-support/core/values';
 import { spansOf } from '../../../src/core/index.ts';
 import { SnapshotSource } from '../../../src/core/replication/transfer/snapshot-source.ts';
 
-it('follows no flush after it has missed a write ahead of one', () => {
+it('refuses all further changes once one batch of changes has exceeded its byte limit', () => {
   const storage = new MemoryStateStorage();
   storage.write(1, [{ key: b('z'), value: b('stored') }]);
   const applied = { storedIndex: () => 5, snapshotProof: () => new Uint8Array(), isBeingReplaced: false };

@@ -140,7 +140,7 @@ class Pair {
 }
 
 describe('a transfer', () => {
-  it('pulls part after part and puts the whole state, with its installed record, in place of the old one', () => {
+  it("fetches all parts and replaces the old state with the sender's, plus an installed record", () => {
     const pair = new Pair();
     pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange();
@@ -175,7 +175,7 @@ describe('a transfer', () => {
     expect([sender.sent, sender.storage.openViews]).toEqual([[], 0]);
   });
 
-  it('leaves room for others: one group at a time, and so much a second', () => {
+  it('fetches one group at a time, and paces its requests by the rate limit', () => {
     const pair = new Pair();
     const { receiver, sender } = pair;
     expect(receiver.receiving.fetch(GROUP, 2, 10)).toBe(true);
@@ -195,7 +195,7 @@ describe('a transfer', () => {
     expect(receiver.receiving.fetch(GROUP + 1, 2, 10)).toBe(true);
   });
 
-  it('never passes a damaged record on: the sender stops instead', () => {
+  it('throws CorruptRecord at the sender instead of sending a damaged record', () => {
     const pair = new Pair();
     const damaged = sealed(b('value')).fill(0x55, 5, 6);
     pair.sender.storage.write(GROUP, [{ key: b('k3'), value: damaged }]);
@@ -215,7 +215,7 @@ describe('a transfer', () => {
     expect(pair.received).toEqual(old);
   });
 
-  it('is of one moment, whatever the sender writes meanwhile', () => {
+  it('copies the state as of its start, although the sender writes meanwhile', () => {
     const pair = new Pair();
     const before = stateOf(pair.sender);
     let written = false;
@@ -232,7 +232,7 @@ describe('a transfer', () => {
     expect(installedRecordsOf(pair.receiver)).toEqual([installedRecord(b('proof 4'))]);
   });
 
-  it('leaves the sender’s own installed record behind', () => {
+  it("does not copy the sender's own installed record", () => {
     const pair = new Pair(1);
     pair.sender.storage.write(GROUP, [installedRecord(b('proof 1'))]);
     pair.receiver.receiving.fetch(GROUP, 2, 10);
@@ -240,7 +240,7 @@ describe('a transfer', () => {
     expect(installedRecordsOf(pair.receiver)).toEqual([installedRecord(b('proof 4'))]);
   });
 
-  it('writes one part after the other, and nothing is in force before the last', () => {
+  it('writes one part at a time, and keeps the old state until the last commit', () => {
     const pair = new Pair();
     pair.receiver.storage.commits.immediate = false;
     pair.receiver.receiving.fetch(GROUP, 2, 10);
@@ -256,7 +256,7 @@ describe('a transfer', () => {
   });
 });
 
-describe('a part that was lost', () => {
+describe('a lost or repeated part', () => {
   it.each(['snapshot-request', 'snapshot-part'] as const)('(%s) is asked for again', (type) => {
     for (const lost of [0, 1, 2, 3]) {
       const pair = new Pair();
@@ -287,7 +287,7 @@ describe('a part that was lost', () => {
     expect(pair.receiver.storage.aborted).toBe(0);
   });
 
-  it('and comes twice, or from another transfer, is taken once', () => {
+  it('is written only once, despite duplicates and parts with a wrong sender, transfer or number', () => {
     const pair = new Pair();
     pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange((message) => {
@@ -321,7 +321,7 @@ describe('a transfer that is interrupted', () => {
     expect(pair.receiver.storage.aborted).toBe(0);
   }
 
-  it('goes on behind the last key when the sender was started again', () => {
+  it('resumes after the last received key when the sender restarts', () => {
     const pair = interrupted([2]);
     pair.sender.sending.close();
     pair.receiver.incarnation = 2;
@@ -329,7 +329,7 @@ describe('a transfer that is interrupted', () => {
     expectResumed(pair);
   });
 
-  it.each(['first', 'second'])('mixes no previous values if the %s sender has written some ahead', (ahead) => {
+  it.each(['first', 'second'])("ends with exactly the second sender's keys if the %s wrote history ahead", (ahead) => {
     const pair = new Pair(0);
     const value = sealed(new Uint8Array(defaultLimits.snapshotChunkBytes / 2));
     const partsOf = (segment: number) => [0, 1, HEAD].map((part) => ({ key: partKey(segment, part), value }));
@@ -348,14 +348,14 @@ describe('a transfer that is interrupted', () => {
   });
 
   // chaos-5, seed 5340: the disk of the receiver hung for longer than the sender keeps a transfer.
-  it('goes on when the sender no longer knows it', () => {
+  it('resumes after the sender has expired it', () => {
     const pair = interrupted([2]);
     pair.sender.rounds(51);
     pair.receiver.rounds(5);
     expectResumed(pair);
   });
 
-  it('goes on from the same view after the receiver was cut off, though the sender has written since', () => {
+  it('resumes from the same view after the receiver was cut off, though the sender has advanced', () => {
     const pair = interrupted([2, 3]);
     pair.receiver.suspects = [2, 3];
     pair.receiver.rounds(20);
@@ -366,7 +366,7 @@ describe('a transfer that is interrupted', () => {
     expectResumed(pair);
   });
 
-  it('goes on at another member that has the same position', () => {
+  it('resumes at another member that has the same log position', () => {
     const pair = interrupted([2, 3]);
     pair.receiver.suspects = [3];
     pair.receiver.rounds(2);
@@ -374,7 +374,7 @@ describe('a transfer that is interrupted', () => {
     expectResumed(pair);
   });
 
-  it('begins anew at one that has another position: nothing of the first one stays', () => {
+  it('discards its parts and restarts at a member that has a different log position', () => {
     const pair = interrupted([2, 3]);
     pair.sender.durableIndex += 1;
     pair.sender.storage.write(GROUP, [{ key: b('k0'), value: undefined }]);
@@ -385,7 +385,7 @@ describe('a transfer that is interrupted', () => {
     expect(pair.receiver.storage.aborted).toBe(1);
   });
 
-  it('is not begun again for a new leader', () => {
+  it('resumes instead of restarting when the leader changes', () => {
     const pair = interrupted([2, 3]);
     expect(pair.receiver.receiving.fetch(GROUP, 3, 20)).toBe(false);
     pair.receiver.rounds(5);
@@ -400,7 +400,7 @@ describe('a transfer that is interrupted', () => {
     expect(receiver.receiving.fetch(GROUP + 1, 4, 10)).toBe(true);
   });
 
-  it('is given up when no part comes any more', () => {
+  it('is abandoned, keeping the old state, if no more parts arrive', () => {
     expectMark('snapshot-given-up');
     const pair = interrupted([2]);
     pair.receiver.rounds(2 * 51);
@@ -424,8 +424,8 @@ describe('the sender', () => {
   });
 });
 
-describe('a transfer that comes to nothing', () => {
-  it.each(['key', 'value'])('replaces nothing when a %s was changed on the way', (field) => {
+describe('a transfer, from start to cleanup,', () => {
+  it.each(['key', 'value'])('replaces nothing if a %s was corrupted in transit', (field) => {
     const pair = new Pair();
     pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange((message) => {
@@ -440,7 +440,7 @@ describe('a transfer that comes to nothing', () => {
     expect(pair.receiver.receiving.isFetching).toBe(false);
   });
 
-  it('closes the sender’s view when nobody asks any more', () => {
+  it("closes the sender's view when the receiver stops requesting parts", () => {
     const pair = new Pair();
     pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange((message) => message.type === 'snapshot-part');
@@ -460,14 +460,14 @@ describe('a transfer that comes to nothing', () => {
     expect(pair.receiver.storage.aborted).toBe(1);
   });
 
-  it('is wanted from where the log ended on', () => {
+  it('passes the requested log index to the replica when the replacement begins', () => {
     const pair = new Pair();
     pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange();
     expect(pair.receiver.replacing).toEqual([10]);
   });
 
-  it('ends with the replica, on both sides, and leaves nothing open', () => {
+  it('releases its storage on both sides when the replicas close', () => {
     const pair = new Pair();
     pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange((message) => message.type === 'snapshot-part' && message.part === 1);
@@ -482,7 +482,7 @@ describe('a transfer that comes to nothing', () => {
     expect(pair.receiver.receiving.fetch(GROUP, 2, 10)).toBe(true);
   });
 
-  it('has all members keep their logs, until they hear of it no more', () => {
+  it('asks all members to retain their logs, and the retention expires unless renewed', () => {
     const pair = new Pair();
     const { receiver, sender } = pair;
     receiver.others = [2, 3];
@@ -498,7 +498,7 @@ describe('a transfer that comes to nothing', () => {
   });
 
   // aimed-5, seed 42: a replica that had applied 584 entries fell back to 543, and its log no longer had those between.
-  it('is not installed when it has less than what was asked for', () => {
+  it("is not installed if the sender's index is below the requested one", () => {
     const pair = new Pair();
     pair.sender.durableIndex = 9;
     pair.receiver.receiving.fetch(GROUP, 2, 10);
@@ -509,14 +509,14 @@ describe('a transfer that comes to nothing', () => {
     expect(pair.receiver.installed).toBe(1);
   });
 
-  it('is one at a time for each group', () => {
+  it('is not started while another one of the same group runs', () => {
     const pair = new Pair();
     pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.receiver.receiving.fetch(GROUP, 3, 10);
     expect(pair.receiver.sent).toHaveLength(1);
   });
 
-  it('does not begin in the middle, nor of a group that the node is no member of', () => {
+  it('gets snapshot-lost if it starts at a later part, or if the sender is not a member', () => {
     const sender = new Side();
     sender.sending.onRequest(1, { ...asked, transfer: 5, part: 2 });
     const lost = { type: 'snapshot-lost', group: GROUP, transfer: 5 };
@@ -527,7 +527,7 @@ describe('a transfer that comes to nothing', () => {
     expect(sender.storage.openViews).toBe(0);
   });
 
-  it('does not begin while another state takes the place of the one that is asked for: what is known may be of either', () => {
+  it("gets snapshot-lost while a snapshot replaces the sender's own state", () => {
     const sender = new Side();
     const request = { ...asked, transfer: 5, part: 0 } as const;
     sender.isBeingReplaced = true;
@@ -538,7 +538,7 @@ describe('a transfer that comes to nothing', () => {
     expect(sender.sent).toMatchObject([{ message: { type: 'snapshot-part' } }]);
   });
 
-  it('leaves nothing open when the node stops, nor when the receiver begins anew', () => {
+  it('releases its storage when the node stops or the receiver starts over', () => {
     const pair = new Pair();
     for (const transfer of [5, 6, 7]) {
       pair.sender.sending.onRequest(1, { ...asked, transfer, part: 0 });
@@ -552,7 +552,7 @@ describe('a transfer that comes to nothing', () => {
   });
 });
 
-it('names a transfer while it reads the storage', () => {
+it('the sender lists a transfer by name only while the transfer reads the storage', () => {
   const { sending } = new Pair().sender;
   sending.onRequest(1, { ...asked, transfer: 7, part: 0 });
   expect(sending.names).toEqual(['transfer 7 of group 3 to n1']);

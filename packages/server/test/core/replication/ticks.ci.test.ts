@@ -186,7 +186,7 @@ it('a lease outlives the loss of the majority, and a TTL does not, even if write
   expect(rig.run(renew(1))).toMatchObject([{ leases: [{ parts: [] }] }]);
 });
 
-it('a restart of all nodes loses the time since the last tick, and no deadline', () => {
+it('after a restart of all nodes, TTLs and leases resume from the last tick and still expire', () => {
   const rig = new Rig();
   rig.run(lock('l', 1, { ttlMs: 5000 }), putWith('a', ttl(5000)));
   rig.cluster.run(3900);

@@ -117,13 +117,13 @@ describe('a replica snapshot', () => {
     expect(copy({ mib: 5, linkRate: 0.25 }).partBytesMax).toBeLessThan(65 * KIB);
   });
 
-  it('queues little on a link that it fills', () => {
+  it('queues less than 40 ms of data on a link that it saturates', () => {
     const { rate, queuedMsMax } = copy({ linkRate: 20 });
     expect(rate).toBeGreaterThan(17);
     expect(queuedMsMax).toBeLessThan(40);
   });
 
-  it('names no size to an older sender, and still exceeds 8 MiB/s', () => {
+  it('requests no part size from an older sender, and still exceeds 20 MiB/s', () => {
     const { rate, sizedRequests } = copy({ canSizeParts: false });
     expect(sizedRequests).toBe(0);
     expect(rate).toBeGreaterThan(20);

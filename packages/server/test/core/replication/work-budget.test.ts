@@ -10,7 +10,7 @@ import { WorkBudget } from '../../../src/core/replication/work-budget.ts';
 import { encodeBatch } from '../../../src/core/state/batch.ts';
 import { KEY_WORK_BYTES } from '../../../src/core/state/state-machine.ts';
 
-it('postponed groups apply in their order, after a rest, and at once if they fall behind', () => {
+it('postponed groups apply in order after a pause, or at once if they fall too far behind', () => {
   const woken: number[] = [];
   const clock = new ManualClock();
   const budget = new WorkBudget(clock, defaultLimits, (group) => woken.push(group));
@@ -29,7 +29,7 @@ it('postponed groups apply in their order, after a rest, and at once if they fal
   expect(woken).toEqual([3, 2, 1]);
 });
 
-it('a node rests only while it has requests', () => {
+it('a node pauses between batches of work only if it has had recent requests', () => {
   const clock = new ManualClock();
   const budget = new WorkBudget(clock, defaultLimits, () => undefined);
   const restsAfter = (ms) => {

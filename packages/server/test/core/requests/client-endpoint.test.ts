@@ -118,14 +118,14 @@ describe('a client frame', () => {
     expect(rig.endpoint.connections).toBe(0);
   });
 
-  it('with too many requests is a bad one', () => {
+  it('with too many requests closes the connection', () => {
     const rig = new Rig();
     const { connection, link } = rig.open();
     rig.ask(link, REQUESTS_PER_FRAME_MAX + 1);
     expect(connection.closedWith).toContain(`more than ${REQUESTS_PER_FRAME_MAX} requests`);
   });
 
-  it('that repeats a request has it served once, and closes the connection', () => {
+  it('with a request id that does not increase is served up to that request, and closes the connection', () => {
     for (const repeated of [5, 4]) {
       const rig = new Rig();
       const { connection, link } = rig.open();
@@ -142,7 +142,7 @@ describe('a client frame', () => {
     }
   });
 
-  it('tells the one who serves it when the client has gone', () => {
+  it('has its requests marked as abandoned when the connection closes', () => {
     const rig = new Rig();
     const { link } = rig.open();
     rig.ask(link);
@@ -236,7 +236,7 @@ class StreamRig extends Rig {
 const event = (json: string): ReplyBody => ({ type: 'status', json });
 
 describe('a stream', () => {
-  it('is pushed until its one last reply, and each push costs credit', () => {
+  it('charges credit for each push, and sends nothing after its final reply', () => {
     const rig = new StreamRig();
     const stream = rig.stream(1, 100);
     expect(stream.credit).toBe(100);
@@ -255,7 +255,7 @@ describe('a stream', () => {
     ]);
   });
 
-  it('has the bytes on the wire counted', () => {
+  it('is charged exactly the bytes that it sends', () => {
     const rig = new StreamRig();
     const stream = rig.stream(1, 10_000);
     for (let n = 0; n < 5; n += 1) stream.push(event('x'.repeat(n * 100)));
@@ -264,7 +264,7 @@ describe('a stream', () => {
     expect(10_000 - stream.credit).toBe(sent);
   });
 
-  it('without credit is told when it got some, once, and has what it overdrew taken off', () => {
+  it('that overdrew its credit is notified once, when new credit exceeds the overdraft', () => {
     const rig = new StreamRig();
     const stream = rig.stream(1, 10);
     let calls = 0;
@@ -281,14 +281,14 @@ describe('a stream', () => {
     expect(calls).toBe(1);
   });
 
-  it('cannot be granted more than the most, however often it is tried', () => {
+  it('never accumulates more credit than CREDIT_BYTES_MAX', () => {
     const rig = new StreamRig();
     const stream = rig.stream(1, CREDIT_BYTES_MAX);
     for (const id of [2, 3]) rig.request({ id, body: { type: 'credit', of: 1, bytes: CREDIT_BYTES_MAX } });
     expect(stream.credit).toBe(CREDIT_BYTES_MAX);
   });
 
-  it('that is cancelled wakes whoever waits for credit, and takes nothing more', () => {
+  it('that is cancelled runs its credit callback and sends nothing more', () => {
     const rig = new StreamRig();
     const stream = rig.stream(1, 1);
     const woken: boolean[] = [];
@@ -302,7 +302,7 @@ describe('a stream', () => {
     expect(rig.end.link.unanswered).toBe(0);
   });
 
-  it('that there is no more, or never was, is granted and cancelled in vain', () => {
+  it('that has ended or never existed ignores credit and cancel requests', () => {
     const rig = new StreamRig();
     rig.stream(1, 10).reply(event('end'));
     for (const [id, of] of [
@@ -337,7 +337,7 @@ describe('a stream', () => {
     expect(rig.asked).toHaveLength(4);
   });
 
-  it('that is not read costs neither the connection nor others, as long as it is within its credit', () => {
+  it('may leave unread bytes up to its credit without the connection being closed', () => {
     const limits = settingsWith({ limits: { clientBacklogBytesMax: 1000 } }).limits;
     const rig = new StreamRig(limits);
     const stream = rig.stream(1, 5000);
@@ -363,7 +363,7 @@ describe('a stream', () => {
     expect(connection.closedWith).toBe('replies are not being read');
   });
 
-  it('of which credit is granted again and again though nothing is read is closed in the end', () => {
+  it('loses its connection if the client keeps granting credit but reads nothing', () => {
     const limits = settingsWith({ limits: { clientBacklogBytesMax: 1000 } }).limits;
     const rig = new StreamRig(limits);
     const stream = rig.stream(1, CREDIT_BYTES_MAX);
@@ -390,7 +390,7 @@ describe('a stream', () => {
     expect(rig.replies).toEqual([]);
   });
 
-  it('is not what a request without credit gets: its first push is its reply', () => {
+  it('requested without credit sends its first push as the final reply', () => {
     const rig = new StreamRig();
     const once = rig.request({ id: 1, body: { type: 'status' } });
     expect(once?.credit).toBe(0);
@@ -401,7 +401,7 @@ describe('a stream', () => {
 });
 
 describe('a connection that is gone', () => {
-  it('takes no answers any more', () => {
+  it('is sent no replies, even those already queued', () => {
     const rig = new Rig();
     const { connection, link } = rig.open();
     rig.ask(link, 2);
@@ -417,7 +417,7 @@ describe('a connection that is gone', () => {
 describe('unanswered commands', () => {
   const limits = { ...defaultLimits, pendingBytesPerConnectionMax: 1000, pendingBytesPerNodeMax: 2500 };
 
-  it('are bounded in bytes for a connection, which is told how long the others take; reads and other connections go on', () => {
+  it("beyond a connection's byte limit get busy with a retry delay, unlike reads and other connections", () => {
     const rig = new Rig(limits);
     const { connection, link } = rig.open();
     rig.put(link, 1000);
@@ -435,7 +435,7 @@ describe('unanswered commands', () => {
     });
   });
 
-  it('of a token below its share get into a full node, up to a bound', () => {
+  it('of a token below its share are admitted by a full node, up to a bound', () => {
     const rig = new Rig({ ...limits, pendingBytesPerNodeMax: 2000 });
     const refused: string[] = [];
     const put = (token: string, bytes: number): void => {
@@ -472,7 +472,7 @@ describe('unanswered commands', () => {
     expect([admits(200, 'a', 'last'), admits(200, 'b', 'first')]).toEqual([false, true]);
   });
 
-  it('of a larger holder leave room in a group for one that the group has refused, for a while', () => {
+  it('of a heavier token are limited for a second after the group refused another token as busy', () => {
     const rig = new Rig({ ...defaultLimits, pendingBytesPerGroupMax: 4000 });
     const admits = (token: string): boolean => {
       const before = rig.asked.length;
@@ -503,7 +503,7 @@ describe('unanswered commands', () => {
   );
 });
 
-it('a request that comes later in a turn than its first reply took no less than no time: the hint is one that can be sent', () => {
+it('the retry delay stays positive when a request arrives after the first reply of its turn', () => {
   const rig = new Rig({ ...defaultLimits, pendingBytesPerConnectionMax: 1 });
   const { connection, link } = rig.open();
   for (let n = 0; n < 2; n += 1) {

@@ -50,7 +50,7 @@ describe('an export from a slow disk', () => {
   });
 });
 
-it('admits the export of a token below its share when another token has all places', () => {
+it('admits the export of a token below its share when another token holds all export slots', () => {
   const { exports, responder } = coldExport();
   const refused: string[] = [];
   for (const token of [...'a'.repeat(defaultSettings.limits.exportsMax), 'b', 'a']) {

@@ -164,7 +164,7 @@ describe('the reads of a connection', () => {
     expect([restarted, client.replies]).toEqual([[4, 1, 1], []]);
   });
 
-  it('are refused as busy before the client would send them again', () => {
+  it('are refused as busy with a retry delay after waiting for readWaitMsMax', () => {
     const rig = new Rig();
     const client = rig.client().get(3);
     rig.turns();
@@ -254,7 +254,7 @@ describe('a node', () => {
     expect(rig.metrics.value('reads_dropped_total', { reason: 'queue-full' })).toBe(12);
   });
 
-  it('defers the reads of a token below its share when another token has all places', () => {
+  it('defers the reads of a token below its share even when another token fills the queue', () => {
     const rig = new Rig({ deferredReadsPerNodeMax: 16 });
     const refused = new Set<string>();
     for (const [token, count] of Object.entries({ greedy: 30, modest: 5 })) {
@@ -297,7 +297,7 @@ it('a peer has a read budget for each turn, and none while its link is congested
   expect(budgets.of(1).hasRoom()).toBe(true);
 });
 
-it('serves another token while the unread replies of one fill the node, and names the first', () => {
+it("serves a second token while one token's unread replies fill the node, and reports only that one", () => {
   const rig = new Rig();
   const refused = new Set<string>();
   const client = (token: string) =>

@@ -124,7 +124,7 @@ class Rig {
   }
 }
 
-describe('checks', () => {
+describe('request checks', () => {
   it.each([
     [
       'a key over the limit',
@@ -195,7 +195,7 @@ describe('checks', () => {
     expect(rig.forwarded().request).toEqual(marking(marker));
   });
 
-  it('name the layout’s epoch with a wrong group', () => {
+  it("include the layout's epoch in a wrong-group refusal", () => {
     const rig = new Rig();
     rig.layout = { ...whole, epoch: 9 };
     expect(rig.submit(read(2))).toMatchObject({ code: 'wrong-group', epoch: 9 });
@@ -218,7 +218,7 @@ describe('checks', () => {
     expect(rig.replies).toHaveLength(2);
   });
 
-  it('refuse what is for a group whose protocol this node does not know', () => {
+  it('refuse a request for a group whose protocol this node does not know', () => {
     const rig = new Rig();
     const groups = whole.groups.map((group) => (group.id === 1 ? { ...group, protocol: 'later' } : group));
     rig.layout = { ...whole, groups };
@@ -229,7 +229,7 @@ describe('checks', () => {
     expect(rig.sent).toEqual([]);
   });
 
-  it('take keys and values at their limits', () => {
+  it('accept keys and values at their size limits', () => {
     const rig = new Rig().follow(1);
     const at = Array.from({ length: 100 }, (_, i) => new Uint8Array(defaultLimits.keyBytesMax).fill(i));
     for (const name of at) rig.submit(read(1, name));
@@ -267,8 +267,8 @@ describe('a named key', () => {
   });
 });
 
-describe('without passing on', () => {
-  it('a node that leads serves', () => {
+describe('without forwarding', () => {
+  it('a leader passes the request to its replica', () => {
     const rig = new Rig().follow(1);
     rig.submit(read());
     rig.replicas.get(1)?.replica.turn(0);
@@ -293,11 +293,11 @@ describe('without passing on', () => {
     [2, 2],
     [3, 3],
     [0, 0],
-  ])('a node that follows %i says so and names it', (leader, hint) => {
+  ])('a node whose leader is %i refuses with not-leader and that hint', (leader, hint) => {
     expect(new Rig().follow(leader).submit(read())).toMatchObject({ code: 'not-leader', leader: hint });
   });
 
-  it('a node that is about to lead takes what it will serve', () => {
+  it('a node that is about to lead passes the request to its replica', () => {
     const rig = new Rig().follow(1);
     Object.assign(rig.replicas.get(1)?.script ?? {}, { serves: false });
     expect(rig.submit(read())).toBeUndefined();
@@ -305,7 +305,7 @@ describe('without passing on', () => {
     expect(rig.replicas.get(1)?.script.steps).toHaveLength(1);
   });
 
-  it('a node that is no member names one', () => {
+  it('a node outside the group refuses with not-leader and a live member as the hint', () => {
     const rig = new Rig();
     rig.layout = layoutOf(4, [4, 5, 6]);
     rig.dead.add(4);
@@ -313,8 +313,8 @@ describe('without passing on', () => {
   });
 });
 
-describe('passing on', () => {
-  it('goes to the leader, and the leader’s answer to the client', () => {
+describe('forwarding', () => {
+  it("sends the request to the leader, and relays only that node's reply, once", () => {
     const rig = new Rig().follow(2);
     rig.submit(read(), true);
     const { id } = rig.forwarded();
@@ -341,7 +341,7 @@ describe('passing on', () => {
   it.each<[what: string, request: GroupRequest, reply: object]>([
     ['a read of the metadata group', { ...read(), group: METADATA_GROUP }, { code: 'bad-request' }],
     ['a group that does not exist', { ...read(), group: 9 }, { code: 'wrong-group' }],
-  ])('is refused to a node that passes on %s', (_what, request, reply) => {
+  ])('is refused by the receiver for %s', (_what, request, reply) => {
     const rig = new Rig().follow(1);
     rig.router.onForward(3, { type: 'forward', id: 8, incarnation: 3, hops: 1, request });
     expect(rig.sent).toMatchObject([{ to: 3, message: { type: 'forwarded', id: 8, reply } }]);
@@ -379,7 +379,7 @@ describe('passing on', () => {
     }
   });
 
-  it('to an earlier start of this node is not served: what that one did with a first copy is not known', () => {
+  it('to an earlier incarnation fails reads with unavailable and writes with outcome-unknown', () => {
     const rig = new Rig().follow(2);
     const message = { type: 'forward', id: 9, incarnation: 2, hops: 0 } as const;
     rig.router.onForward(3, { ...message, request: read() });
@@ -388,7 +388,7 @@ describe('passing on', () => {
     expect(codes).toMatchObject([{ code: 'unavailable' }, { code: 'outcome-unknown' }]);
   });
 
-  it('of a repetition does nothing', () => {
+  it('ignores a duplicate write from the same peer', () => {
     const rig = new Rig().follow(2);
     const message = {
       type: 'forward',
@@ -404,14 +404,14 @@ describe('passing on', () => {
     expect(rig.sent).toHaveLength(2);
   });
 
-  it('of a repeated read is served again, so that nothing need be remembered of reads', () => {
+  it('answers a duplicate read again', () => {
     const rig = new Rig().follow(2);
     const message = { type: 'forward', id: 8, incarnation: 3, hops: defaultLimits.forwardHopsMax } as const;
     for (let copy = 0; copy < 2; copy += 1) rig.router.onForward(3, { ...message, request: read() });
     expect(rig.sent).toHaveLength(2);
   });
 
-  it('recognises a repetition for at least a hundred rounds', () => {
+  it('recognises a duplicate write for at least a hundred rounds', () => {
     for (const before of [0, 50, 99, 150]) {
       const rig = new Rig().follow(2);
       const message = {
@@ -449,7 +449,7 @@ describe('a request whose answer was lost', () => {
     expect(rig.replies).toHaveLength(1);
   });
 
-  it('is given up at once when the failure detector suspects the node', () => {
+  it('fails with outcome-unknown in the next round if the target node is suspected', () => {
     const rig = new Rig().follow(2);
     rig.submit(put(b('v')), true);
     rig.dead.add(2);
@@ -457,7 +457,7 @@ describe('a request whose answer was lost', () => {
     expect(rig.replies).toMatchObject([{ code: 'outcome-unknown' }]);
   });
 
-  it('is given up at once when the node was started again since', () => {
+  it('fails with outcome-unknown in the next round if the target node has restarted', () => {
     const rig = new Rig().follow(2);
     rig.submit(put(b('v')), true);
     rig.router.onHeartbeatRound();
@@ -506,14 +506,14 @@ describe('a read from any member', () => {
     expect(rig.sent).toMatchObject([{ to: 2, message: { type: 'forward', request: local() } }]);
   });
 
-  it('is served here, though this node does not lead, and nobody is asked', () => {
+  it('is served by a follower without any message to a peer', () => {
     const { rig, asked } = follower();
     rig.submit(local({ floor: 7 }));
     expect(asked()).toEqual([local({ floor: 7 })]);
     expect(rig.sent).toEqual([]);
   });
 
-  it('that may not be old waits for what the leader says, and so do those that came meanwhile', () => {
+  it('with a maximum age of 0 asks the leader for its revision each time, and waits for it', () => {
     const { rig, asked } = follower();
     rig.submit(local({ floor: 7, ageMsMax: 0 }));
     expect(asked()).toEqual([]);
@@ -523,7 +523,7 @@ describe('a read from any member', () => {
     expect(rig.sent).toHaveLength(2);
   });
 
-  it('may be as old as it says: the age counts from when the leader was asked', () => {
+  it("reuses the leader's revision within its maximum age, counted from when the leader was asked", () => {
     const { rig, asked } = follower();
     rig.submit(local({ ageMsMax: 100 }));
     rig.nowMs += 60;
@@ -539,7 +539,7 @@ describe('a read from any member', () => {
     expect(rig.sent).toHaveLength(2);
   });
 
-  it('waits with others for one answer, if the leader was asked late enough for it', () => {
+  it('shares a pending revision request if that is recent enough for its maximum age', () => {
     const { rig, asked } = follower();
     rig.submit(local({ ageMsMax: 100 }));
     rig.nowMs += 50;
@@ -554,7 +554,7 @@ describe('a read from any member', () => {
     expect(rig.sent).toHaveLength(3);
   });
 
-  it('does not wait for an answer that nobody waited for any more: it may never come', () => {
+  it('sends a new revision request if all waiters have abandoned the pending one', () => {
     const { rig } = follower();
     let isGone = false;
     rig.router.submit(local({ ageMsMax: 100 }), false, { reply: () => undefined, isAbandoned: () => isGone });
@@ -563,7 +563,7 @@ describe('a read from any member', () => {
     expect(rig.sent).toHaveLength(2);
   });
 
-  it('that comes after what its client has seen of other groups is served here, or asks how far it must be', () => {
+  it('asks the leader only if the client has seen a higher revision than this member has applied', () => {
     const { rig, asked } = follower();
     rig.submit(local({ floor: 3, after: { revision: 5, inOneOrder: true } }));
     expect(asked()).toEqual([local({ floor: 5 })]);
@@ -578,7 +578,7 @@ describe('a read from any member', () => {
     expect(asked()).toEqual([local({ floor: 7 })]);
   });
 
-  it('of a client that claims to have seen more than there can be takes no group further than time', () => {
+  it('has an implausibly high client revision capped by a bound based on the wall clock', () => {
     const { rig } = follower();
     const most = Number.MAX_SAFE_INTEGER;
     rig.submit(put(b('v'), { after: most }), true);
@@ -588,7 +588,7 @@ describe('a read from any member', () => {
     expect(rig.forwarded().request).toMatchObject({ atLeast: (rig.nowMs + rig.sleptMs) * 1000 });
   });
 
-  it('is not older than it may be by a clock that shows 19 seconds of 20', () => {
+  it('allows for a clock that runs 5% slow when it checks its maximum age', () => {
     const { rig, asked } = follower();
     rig.submit(local({ ageMsMax: 20_000 }));
     revisionIs(rig, 9);
@@ -598,7 +598,7 @@ describe('a read from any member', () => {
     expect(asked()).toEqual([]);
   });
 
-  it('is not served from what this node knew before its machine slept', () => {
+  it('asks the leader again after the machine was suspended', () => {
     const { rig, asked } = follower();
     rig.submit(local({ ageMsMax: 100 }));
     revisionIs(rig, 9);
@@ -609,7 +609,7 @@ describe('a read from any member', () => {
     expect(rig.sent).toHaveLength(2);
   });
 
-  it('is refused with what the protocol offers instead, unless it is eventual, which every protocol is', () => {
+  it('is refused with alternatives if the protocol lacks its level, but accepted as eventual', () => {
     const rig = new Rig().follow(1);
     const groups = whole.groups.map((group) => (group.id === 1 ? { ...group, protocol: 'ordering' } : group));
     rig.layout = { ...whole, groups };

@@ -96,7 +96,7 @@ it('a backup succeeds beside writers and a lease when every disk syncs in 600 ms
   expect(lease.signal.reason).toBeUndefined();
 });
 
-it('a scan gets no long pause, and fails where it would need one', async () => {
+it('with round trips of 800 ms under writes, a snapshot count fails with conflict but a backup succeeds', async () => {
   const rig = await BackupRig.start();
   apart(800)(rig);
   await rig.wait(rig.sleep(20_000));

@@ -96,7 +96,7 @@ describe('a snapshot scan', () => {
     return { rig, rest: () => rig.wait(countRest()) };
   }
 
-  it('keeps its instant when its connection is reset', async () => {
+  it('keeps reading the same snapshot after its connection is reset', async () => {
     const { rig, rest } = await begun();
     rig.resetConnections();
     await rig.wait(rig.client.deletePrefix('key/'));

@@ -56,7 +56,7 @@ function attempt(rig: SnapshotRig, port = rig.bystander): () => string {
 }
 
 describe('a snapshot', () => {
-  it('keeps its instant through writes and flushes, and needs no flush itself', () => {
+  it('includes unflushed writes without a flush, and is unchanged by later writes and flushes', () => {
     const rig = filled();
     rig.cluster.run(2000);
     rig.put(2, 'unflushed').wait();
@@ -88,7 +88,7 @@ describe('a snapshot', () => {
     expect([rig.values(rig.open().wait()), writes]).toEqual(['old old', []]);
   });
 
-  it('is read one slice a turn', () => {
+  it('lets other work run between two of its reads', () => {
     const clock = new ManualClock();
     let nowMs = 0;
     const readScheduler = new ReadScheduler(
@@ -127,7 +127,7 @@ describe('a snapshot', () => {
     expect(rig.values(rig.open().wait())).toBe('old new');
   });
 
-  it('is open to a reader with prefixes, within them, and on its own connection', () => {
+  it("is readable only within the token's prefixes and on the connection that opened it", () => {
     const cluster = formSecured();
     manage(cluster, 1, create('app', 'reader', { prefixes: [b('app/')] }), create('watcher', 'monitor'));
     const caller = new Caller(cluster, 1, token('app'));
@@ -141,7 +141,7 @@ describe('a snapshot', () => {
 });
 
 describe('the barrier', () => {
-  it('does not wait for a pending write, and acknowledges it after the instant', () => {
+  it('leaves a pending write out of the snapshot, and the write completes afterwards', () => {
     const rig = filled();
     const leader = rig.leaderOf(2);
     rig.hold = (message) => isStep(message, 'pause');
@@ -281,7 +281,7 @@ describe('the barrier', () => {
     expect(expected.map(stall)).toEqual(expected.map((ms) => expect.closeTo(ms, -2)));
   });
 
-  it('rests after a pause, whichever node asks', () => {
+  it('is refused as busy right after a pause, even from another coordinator', () => {
     const rig = filled();
     rig.hold = (message) => isStep(message, 'confirm');
     attempt(rig);
@@ -362,7 +362,7 @@ describe('a renewal during a pause', () => {
     expect(renewal()).toMatchObject({ type: 'renewed' });
   });
 
-  it('holds at the next leader if the one that answered dies', () => {
+  it('stays in effect under the next leader if the one that answered dies', () => {
     const { rig, send } = paused(400);
     const deadlineAt = (node: number) =>
       rig.cluster.server(node).node.group(1)!.logState!.coordination!.leases.get(leaseId(1))!.deadlineMs;
@@ -386,7 +386,7 @@ describe('a renewal during a pause', () => {
 });
 
 describe('an intent', () => {
-  it('counts as committed if home has its commit record', () => {
+  it('counts as committed if its home group has the commit record', () => {
     const rig = filled();
     rig.hold = isOutcome;
     rig
@@ -403,7 +403,7 @@ describe('an intent', () => {
     expect([text(entry?.value ?? b('')), Math.round((entry?.expiresInMs ?? 0) / 10_000)]).toEqual(['old', 6]);
   });
 
-  it('counts as aborted without one, and does not delay the barrier', () => {
+  it('counts as aborted without a commit record, and does not delay the barrier', () => {
     const rig = filled();
     rig.hold = (message) => message.type === 'forwarded' && message.reply.type === 'results';
     const transaction = rig.transact(putStep(rig, 1), putStep(rig, 2));
@@ -428,7 +428,7 @@ describe('an intent', () => {
   });
 });
 
-describe('the end of a snapshot', () => {
+describe('an open snapshot', () => {
   const settings = settingsWith({
     timings: { exportIdleRoundsMax: 20, snapshotLifetimeMsMax: 30_000 },
     limits: { clusterSnapshotsMax: 2 },
@@ -436,7 +436,7 @@ describe('the end of a snapshot', () => {
   const readError = (rig: SnapshotRig, snapshot: Parameters<SnapshotRig['values']>[0]) =>
     errorOf(rig.start(snapshot.get(rig.key(2))));
 
-  it('comes with its release, or with the end of the connection', () => {
+  it('ends when it is released or its connection closes', () => {
     const rig = filled();
     const other = rig.connect();
     rig.open(other).wait();
@@ -448,7 +448,7 @@ describe('the end of a snapshot', () => {
     expect(rig.openViews).toBe(0);
   });
 
-  it('comes when the client stops reading', () => {
+  it('expires when the client stops reading', () => {
     const rig = filled(3, { settings });
     const snapshot = rig.open().wait();
     rig.cluster.run(2500);
@@ -457,7 +457,7 @@ describe('the end of a snapshot', () => {
     expect(readError(rig, snapshot)?.message).toMatch(/stopped reading; start the read again/);
   });
 
-  it('is put off by a client that is alive, but not beyond the lifetime', () => {
+  it('is extended by keepAlive, but not beyond its maximum lifetime', () => {
     const rig = filled(3, { settings });
     const snapshot = rig.open().wait();
     const idle = (seconds: number): void => {
@@ -472,7 +472,7 @@ describe('the end of a snapshot', () => {
     expect(readError(rig, snapshot)?.message).toMatch(/maximum lifetime/);
   });
 
-  it.each([1, 2])('comes with a restart of the leader of group %i', (group) => {
+  it.each([1, 2])('expires when the leader of group %i restarts', (group) => {
     const rig = filled();
     const port = rig.leaderOf(group);
     const snapshot = rig.open().wait();
@@ -482,7 +482,7 @@ describe('the end of a snapshot', () => {
     expect(rig.values(rig.open().wait())).toBe('old old');
   });
 
-  it('comes at once when a node with a pin has stopped', () => {
+  it('expires when a node with one of its pins has stopped', () => {
     const rig = filled();
     const snapshot = rig.open().wait();
     rig.cluster.kill(rig.leaderOf(2));
@@ -493,7 +493,7 @@ describe('the end of a snapshot', () => {
     ['the coordinator', 1],
     ['a node with a pin', 2],
   ])('when %s falls silent', (_, group) => {
-    it('comes before the default timeout of a read', () => {
+    it('expires before a read reaches its default timeout', () => {
       const rig = filled();
       const snapshot = rig.open().wait();
       rig.unplug(rig.leaderOf(group));
@@ -501,7 +501,7 @@ describe('the end of a snapshot', () => {
       expect(rig.values(rig.open().wait())).toBe('old old');
     });
 
-    it('does not come within two seconds', () => {
+    it('survives two seconds of silence', () => {
       const rig = filled();
       const node = rig.leaderOf(group);
       const snapshot = rig.open().wait();
@@ -514,7 +514,7 @@ describe('the end of a snapshot', () => {
     });
   });
 
-  it('comes at the other nodes with a restart of the coordinator', () => {
+  it('is released at the other nodes when its coordinator restarts', () => {
     const rig = filled();
     const coordinator = rig.leaderOf(1);
     const { stateStorage } = rig.cluster.server(rig.leaderOf(2));
@@ -526,7 +526,7 @@ describe('the end of a snapshot', () => {
     expect(stateStorage.openViews).toBe(0);
   });
 
-  it('makes room for another one', () => {
+  it('counts against the limit of snapshots until it is released', () => {
     const rig = filled(3, { settings });
     const [first] = [rig.open().wait(), rig.open().wait()];
     expect(errorOf(rig.open(rig.core, 700))).toMatchObject({ code: 'busy', outcome: 'not-applied' });
@@ -573,20 +573,20 @@ describe('a resumable snapshot', () => {
   });
 });
 
-describe('no instant can be had', () => {
-  it('under a lab protocol', () => {
+describe('opening a snapshot fails', () => {
+  it('with unsupported under a lab protocol', () => {
     const error = errorOf(new SnapshotRig(3, { protocol: 'raft' }).open());
     expect([error?.code, hasNoInstant(error)]).toEqual(['unsupported', true]);
   });
 
-  it('before the cluster is finalized', () => {
+  it('with unsupported-version before the cluster is finalized', () => {
     const rig = new SnapshotRig();
     for (const port of [1, 2, 3]) Object.assign(rig.cluster.server(port).node.layout ?? {}, { clusterVersion: 2 });
     const error = errorOf(rig.open());
     expect([error?.code, hasNoInstant(error)]).toEqual(['unsupported-version', true]);
   });
 
-  it('over very slow links', () => {
+  it('with conflict if the pause requests do not arrive in time', () => {
     const rig = filled();
     rig.hold = (message) => isStep(message, 'pause');
     const error = errorOf(rig.open());

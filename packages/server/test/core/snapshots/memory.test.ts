@@ -6,7 +6,7 @@ import { errorOf, isStep, SnapshotRig } from './snapshot-rig.ts';
 const rigWith = (unwrittenBytesPerNodeMax: number): SnapshotRig =>
   new SnapshotRig(3, { settings: settingsWith({ limits: { unwrittenBytesPerNodeMax } }) });
 
-it('applies no further entry until a flush has ended', () => {
+it('delays a write until a flush completes when unflushed data exceeds the memory limit', () => {
   const rig = rigWith(10_000);
   const { stateStorage } = rig.cluster.server(rig.leaderOf(1));
   const commit = vi.spyOn(stateStorage, 'commit').mockImplementation(() => undefined);
@@ -54,7 +54,7 @@ it('counts the memory that a storage keeps for snapshots, once for all that shar
   expect(errorOf(rig.open())).toBeUndefined();
 });
 
-it('counts the whole log entry of a short value', () => {
+it('charges a snapshot for the whole log entry that a short value keeps in memory', () => {
   const rig = rigWith(1_000_000);
   const refusals: unknown[] = [];
   rig.hold = (message) => (isStep(message, 'refused') && refusals.push(message), false);
@@ -68,7 +68,7 @@ it('counts the whole log entry of a short value', () => {
   expect(refusals).not.toEqual([]);
 });
 
-it('bounds the snapshots that share their pins', () => {
+it('limits the open snapshots of a node even if they share their pins', () => {
   const rig = new SnapshotRig(3, { settings: settingsWith({ limits: { watchesPerNodeMax: 2 } }) });
   const opening = Array.from({ length: 7 }, () => rig.open(rig.core, 1000));
   expect(opening.map((each) => errorOf(each)?.message)).toContainEqual(expect.stringContaining('has 2 open snapshots'));
@@ -88,7 +88,7 @@ it('flushes for large entries that change nothing, so that the log can be trimme
 });
 
 it.each(['clusterSnapshotsMax', 'watchesPerNodeMax'])(
-  'takes the newest snapshot of the largest holder at %s',
+  'evicts the newest snapshot of the largest holder for another client at %s',
   (limit) => {
     const rig = new SnapshotRig(3, { settings: settingsWith({ limits: { [limit]: 3 } }) });
     const [oldest, , newest] = Array.from({ length: 3 }, () => rig.open().wait());

@@ -31,7 +31,7 @@ function filled(): GroupLog {
   return log;
 }
 
-it('needs the segments that have its entries or its head', () => {
+it('oldestSegment is the oldest segment that holds a live entry or the head of the log', () => {
   const log = filled();
   expect(log.oldestSegment).toBe(1);
   log.apply(record(6, '', { compactedIndex: 3 }), 5);
@@ -40,7 +40,7 @@ it('needs the segments that have its entries or its head', () => {
   expect([show(log), log.oldestSegment]).toEqual(['3: ', 5]);
 });
 
-it('needs a segment no more once its copy stands elsewhere', () => {
+it('a log no longer needs a segment once its entries are copied to a newer one', () => {
   const log = filled();
   const copy = log.copyOf(1, 1000) as LogRecord;
   expect(copy).toEqual(record(0, 'a b', { kind: 'copy' }));
@@ -48,7 +48,7 @@ it('needs a segment no more once its copy stands elsewhere', () => {
   expect([show(log), log.oldestSegment, log.copyOf(1, 1000)]).toEqual(['0: a b c d e f', 2, undefined]);
 });
 
-it('is copied in parts, each of which is as good as the whole', () => {
+it('copying a segment one entry at a time yields the same log', () => {
   const log = filled();
   const later = new GroupLog(3);
   for (const each of [record(2, 'c d'), record(4, 'e f')]) later.apply(each, each.from);
@@ -60,7 +60,7 @@ it('is copied in parts, each of which is as good as the whole', () => {
   for (const each of [log, later]) expect([show(each), each.oldestSegment]).toEqual(['0: a b c d e f', 2]);
 });
 
-it('is the same without the segment that was copied', () => {
+it('a log that lacks a segment is corrupt until the copy of that segment is applied', () => {
   const log = new GroupLog(3);
   log.apply(record(2, 'c d'), 2);
   log.apply(record(4, 'e f'), 4);
@@ -69,7 +69,7 @@ it('is the same without the segment that was copied', () => {
   expect([show(log), log.oldestSegment]).toEqual(['0: a b c d e f', 2]);
 });
 
-it('has its head copied when it has no entries there', () => {
+it('copyOf returns only the head for a segment that holds the head and no live entries', () => {
   const log = new GroupLog(3);
   log.apply(record(0, 'a'), 1);
   log.apply(record(1, '', { compactedIndex: 1 }), 2);
@@ -77,7 +77,7 @@ it('has its head copied when it has no entries there', () => {
   expect(log.copyOf(2, 1000)).toEqual(record(1, '', { compactedIndex: 1 }));
 });
 
-it('has records that are read as they were written, and nothing but DecodeError for anything else', () => {
+it('log records round-trip, and mutated ones throw nothing but DecodeError', () => {
   const noise = new Noise(3);
   for (const each of [record(0, 'a b'), record(2 ** 50, '', { hardState: undefined, kind: 'copy' })]) {
     const writer = new Writer();

@@ -19,7 +19,7 @@ const names = (list: readonly { readonly payload: Uint8Array }[]): string =>
 describe('log records', () => {
   const head = { compactedIndex: 12, hardState: b('promised 7') };
 
-  it('keep the head of a log', () => {
+  it('round-trip the head of a log', () => {
     for (const each of [
       head,
       { compactedIndex: 2 ** 50, hardState: b('') },
@@ -29,13 +29,13 @@ describe('log records', () => {
     }
   });
 
-  it('keep entries', () => {
+  it('round-trip entries', () => {
     const list = [...entries('a b'), { kind: 'stop-sign' as const, payload: b('next') }];
     expect(decodeEntries(encodeEntries(list), 'it')).toEqual(list);
     expect(decodeEntries(encodeEntries([]), 'it')).toEqual([]);
   });
 
-  it('do not keep a buffer that a database hands out', () => {
+  it('decode to copies that do not share the input buffer', () => {
     const record = encodeLogHead(head);
     const decoded = decodeLogHead(record, 'it');
     const list = encodeEntries(entries('one'));
@@ -45,7 +45,7 @@ describe('log records', () => {
     expect(first && text(first.payload)).toBe('one');
   });
 
-  it('with any bit flipped, cut or longer are corrupt', () => {
+  it('are corrupt if any bit is flipped, or if they are truncated or extended', () => {
     const records = [
       { record: encodeEntries(entries('one two three')), read: (r: Uint8Array): unknown => decodeEntries(r, 'it') },
       { record: encodeLogHead(head), read: (r: Uint8Array): unknown => decodeLogHead(r, 'it') },
@@ -64,7 +64,7 @@ describe('log records', () => {
     }
   });
 
-  it('of the format before are read', () => {
+  it('of the previous format are still read', () => {
     const list = entries('a');
     expect(
       decodeEntries(
@@ -79,7 +79,7 @@ describe('log records', () => {
     expect(() => decodeLogHead(asNewerFormat(encodeLogHead(head)), 'the log')).toThrow(UnknownFormat);
   });
 
-  it('whose checksum is right and whose body is not are corrupt too', () => {
+  it('with a valid checksum and a malformed body throw only CorruptRecord', () => {
     const noise = new Noise(5);
     for (let round = 0; round < 20_000; round += 1) {
       const record = seal(1, (writer) => writer.raw(noise.bytes(noise.below(20))));
@@ -207,7 +207,7 @@ describe('joined segments', () => {
       ],
       'C',
     ],
-  ] as const)('%s', (_name, compactedIndex, segments, log) => {
+  ] as const)('give the expected log: %s', (_name, compactedIndex, segments, log) => {
     expect(join(compactedIndex, segments)).toBe(log);
   });
 
@@ -233,7 +233,7 @@ describe('joined segments', () => {
     expect(() => join(compactedIndex, segments)).toThrow(CorruptRecord);
   });
 
-  it('names the gap', () => {
+  it('with a gap throw an error that names the missing entries', () => {
     expect(() =>
       join(0, [
         [0, 'a'],
@@ -242,12 +242,12 @@ describe('joined segments', () => {
     ).toThrow('the log is missing entries 1 to 4');
   });
 
-  it('may be longer than a call takes arguments', () => {
+  it('can hold 200,000 entries, more than a function call takes as arguments', () => {
     const long = Array.from({ length: 200_000 }, () => entries('x')[0] as ReturnType<typeof entries>[number]);
     expect(joinAppends(0, [{ from: 0, entries: long }], 'the log')).toHaveLength(200_000);
   });
 
-  it('equal the log that the same appends make of a list', () => {
+  it('match an array model under random appends, truncations and compaction', () => {
     const noise = new Noise(11);
     for (let round = 0; round < 500; round += 1) {
       const stored = new Map<number, string[]>();

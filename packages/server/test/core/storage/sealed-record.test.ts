@@ -7,13 +7,13 @@ import { checkSeal, CorruptRecord, readSealed, seal, UnknownFormat, unseal } fro
 const sealed = (body: string, format = 1): Uint8Array => seal(format, (writer) => writer.raw(b(body)));
 
 describe('sealed records', () => {
-  it('give back their body', () => {
+  it('round-trip their body', () => {
     for (const body of ['', 'a', 'x'.repeat(1000)]) {
       for (const format of [1, 2, 255]) expect(text(unseal(sealed(body, format), 'it', format))).toBe(body);
     }
   });
 
-  it('with any bit flipped, cut or longer are corrupt, their format included', () => {
+  it('are corrupt if any bit is flipped, or if they are truncated or extended', () => {
     const record = sealed('a value');
     const broken: Uint8Array[] = [Uint8Array.of(...record, 0)];
     for (let length = 0; length < record.length; length += 1) broken.push(record.subarray(0, length));
@@ -28,11 +28,11 @@ describe('sealed records', () => {
     }
   });
 
-  it('say what is damaged', () => {
+  it('are named in the error if they are corrupt', () => {
     expect(() => unseal(Uint8Array.of(1, 2, 3, 4, 5), 'the layout record', 1)).toThrow('the layout record is corrupt');
   });
 
-  it('of a newer or an older format are refused, with both named', () => {
+  it('of a newer or older format are refused with an error that names both formats', () => {
     for (const found of [0, 2, 255]) {
       expect(() => unseal(sealed('a', found), 'the layout record', 1)).toThrow(UnknownFormat);
       expect(() => unseal(sealed('a', found), 'the layout record', 1)).toThrow(
@@ -42,23 +42,23 @@ describe('sealed records', () => {
     expect(() => readSealed(asNewerFormat(sealed('a')), 'it', 1, (reader) => reader.u8())).toThrow(UnknownFormat);
   });
 
-  it('with a layout of a newer format in them are refused the same way, and not as damaged', () => {
+  it('that hold a layout of a newer format throw UnknownFormat', () => {
     const record = seal(1, (writer) => writer.u8(77));
     expect(() => readSealed(record, 'the layout record', 1, readLayout)).toThrow(UnknownFormat);
     expect(() => readSealed(record, 'the layout record', 1, readLayout)).toThrow('has format 77; this version');
   });
 
-  it('are whole whatever their format, as long as nobody reads them', () => {
+  it('of an unknown format still pass checkSeal', () => {
     expect(() => checkSeal(sealed('a', 77), 'it')).not.toThrow();
   });
 
-  it('whose checksum is right and whose body is not are corrupt', () => {
+  it('with a valid checksum are corrupt if the body is too long or too short', () => {
     expect(() => readSealed(sealed('ab'), 'it', 1, (reader) => reader.u8())).toThrow(CorruptRecord);
     expect(() => readSealed(sealed('ab'), 'it', 1, (reader) => reader.u8())).toThrow('it is corrupt: 1 bytes after');
     expect(() => readSealed(sealed(''), 'it', 1, (reader) => reader.u8())).toThrow('it is corrupt: unexpected end');
   });
 
-  it('made of noise are corrupt', () => {
+  it('made of random bytes are corrupt', () => {
     const noise = new Noise(5);
     for (let round = 0; round < 5000; round += 1) {
       expect(() => unseal(noise.bytes(noise.below(30)), 'it', 1)).toThrow(CorruptRecord);

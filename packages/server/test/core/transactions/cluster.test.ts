@@ -88,13 +88,13 @@ describe('the protocol', () => {
     cluster.until(() => client.leftovers === 0);
   });
 
-  it('abd refuses them', () => {
+  it('abd refuses a transaction across partitions as unsupported', () => {
     const cluster = MemoryCluster.form(3, { protocol: 'abd' });
     expect(new Client(cluster).write(increment(...TAGS))).toBe('unsupported');
   });
 });
 
-it('a client may send neither the commands of nodes, nor a transaction across partitions in a batch', () => {
+it("a client's two-phase commit commands and batched cross-partition transactions get bad-request", () => {
   const client = new Client(MemoryCluster.form(1));
   const intent = { group: 2, revision: 1 };
   const digests = { key: new Uint8Array(16), fingerprint: new Uint8Array(16) };
@@ -135,7 +135,7 @@ describe('without a quorum', () => {
     expect([client.get(keyIn(lost)), client.leftovers]).toEqual([undefined, 0]);
   });
 
-  it('at home, only the locked keys wait, the participant stays idle, and all resolves when home returns', () => {
+  it('in the home group, only locked keys wait, the participant logs nothing, and all resolves later', () => {
     const { cluster, client, lost, one, other, victims } = formWithWeakGroup();
     const [locked, free] = [keyIn(one, 'locked'), keyIn(one, 'free')];
     client.write(putWith(locked, ttl(1000), '5'));
@@ -218,7 +218,7 @@ describe('the largest transactions', () => {
     cluster.until(() => client.leftovers === 0);
   });
 
-  it.each([1, 2])('write all that they may in group %i, and read as much in another', (written) => {
+  it.each([1, 2])('write over 1 MiB in group %i and read 1 MiB in another', (written) => {
     const cluster = MemoryCluster.form(3);
     const client = new Client(cluster);
     const value = 'v'.repeat(2 ** 20);

@@ -38,7 +38,7 @@ describe('the first attempt (rule 1)', () => {
     expect(groups.replica(2).applied?.revision).toBeGreaterThan(versionOf(home));
   });
 
-  it('prepares in the name of the client, who owns the lease', () => {
+  it("prepares with the client's principal, so that only a lease's owner can use the lease", () => {
     const groups = new LoneGroups();
     const writeAs = (principal: number, group: number, command: Command): string | undefined => {
       const { answer } = groups.submit({ type: 'open-session', group, principal });
@@ -50,7 +50,7 @@ describe('the first attempt (rule 1)', () => {
     expect([writeAs(8, 1, command), writeAs(7, 1, command)]).toEqual(['forbidden', 'committed']);
   });
 
-  it('stores a failed check in the session, and writes nothing', () => {
+  it('writes nothing if a check fails, and gives a retry the same rejection', () => {
     const groups = new LoneGroups();
     const request = groups.request(distributed(increment(A, B).operations, [exists(C)]));
     expect(groups.submit(request).state).toBe('rejected');
@@ -217,7 +217,7 @@ describe('a refusal (rule 5)', () => {
     expect([pending.state, groups.values(A, B, C), groups.intents]).toEqual([told, UNCHANGED, NO_INTENTS]);
   });
 
-  it.each([[[]], [[{ group: 3, revision: 1 }]]])('follows a vote that names the intents %j', (intents) => {
+  it.each([[[]], [[{ group: 3, revision: 1 }]]])('is unavailable if a vote has the wrong intents %j', (intents) => {
     const groups = new LoneGroups();
     groups.hold('prepare 2');
     const pending = groups.write(increment(A, B));
@@ -226,7 +226,7 @@ describe('a refusal (rule 5)', () => {
     expect([pending.state, groups.values(A, B, C)]).toEqual(['unavailable', UNCHANGED]);
   });
 
-  it('gives way to the result in the session, or under the idempotency key', () => {
+  it('is replaced by the stored result if the session or the idempotency key has one', () => {
     const groups = new LoneGroups();
     const request = groups.request(increment(A, B));
     const first = [groups.submit(request), groups.write(once(increment(A, B)))];
@@ -269,7 +269,7 @@ describe('the coordinator', () => {
     expect([retry.state, groups.values(A, B), groups.intents]).toEqual(['committed', ['1', '1'], NO_INTENTS]);
   });
 
-  it('answers its transactions and sends nothing more after it has stopped', () => {
+  it('fails its running transactions with unavailable once stopped, and sends nothing more', () => {
     const groups = new LoneGroups();
     groups.hold('prepare 2');
     const pending = groups.write(increment(A, B));

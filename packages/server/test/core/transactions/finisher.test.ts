@@ -8,7 +8,7 @@ import { A, B, LoneGroups } from './lone-groups.ts';
 const writeBoth = (name = '') => distributed([step.put(A + name, 'v'), step.put(B + name, 'v')]);
 const count = ({ names }: LoneGroups, name: string): number => names.filter((each) => each === name).length;
 
-it('sends the fates of one turn in one finish, and forgets them in one command (rules 1 and 2)', () => {
+it('batches the outcomes of one turn into one finish and one forget command (rules 1 and 2)', () => {
   const groups = new LoneGroups();
   for (const name of 'xyz') groups.enqueue(groups.request(writeBoth(name)));
   groups.settle();

@@ -53,7 +53,7 @@ describe('a blocked request runs after the finish (rule 1)', () => {
   });
 });
 
-describe('no intent blocks', () => {
+describe('an intent does not block', () => {
   it('an eventual read', () => {
     expect(withIntent()[0].submit(localGet(undefined)).answer).toMatchObject({ type: 'value', found: undefined });
   });
@@ -123,7 +123,7 @@ describe('overlapping transactions (rule 2)', () => {
 });
 
 describe('behind a stale intent (rule 3)', () => {
-  it('a scan reserves nothing', () => {
+  it('a waiting scan does not block the prepare of another key', () => {
     const [groups] = withIntent();
     groups.rounds(3);
     expect(groups.read(scan(), 2).state).toBe('waiting');

@@ -35,8 +35,8 @@ class Groups extends LoneGroups {
   }
 }
 
-describe('a turn', () => {
-  it('goes to the first that still asks', () => {
+describe('the turn to run a large transaction', () => {
+  it('goes to the earliest waiter that has neither timed out nor withdrawn', () => {
     const groups = new Groups().open(B);
     expect([2, 3, 4, 5].map((id) => groups.ask(TURN, id))).toEqual(Array(4).fill('waiting'));
     groups.rounds(8);
@@ -47,7 +47,7 @@ describe('a turn', () => {
     expect([5, 4].map((id) => groups.ask(TURN, id))).toEqual(['waiting', 'granted']);
   });
 
-  it('ends with the last finish, each of which takes one part', () => {
+  it('passes to the next waiter only after every part is finished', () => {
     const groups = new Groups().open(B, `${B}2`);
     groups.hold('finish 2', 'finish 2');
     expect(groups.ask(end(2))).toBe('committed');
@@ -58,7 +58,7 @@ describe('a turn', () => {
     expect([groups.values(B, `${B}2`), groups.ask(TURN, 2)]).toEqual([['v', 'v'], 'granted']);
   });
 
-  it('is closed to other tokens', () => {
+  it('cannot be used or ended by another token', () => {
     const groups = new Groups().open(B);
     expect([part(2, C), end(1), end(0)].map((command) => groups.ask(command, 1, 7))).not.toContain('committed');
     expect([groups.intents, groups.ask(end(1))]).toEqual([[0, 1, 0], 'committed']);
@@ -86,7 +86,7 @@ describe('a turn', () => {
     expect([groups.ask(end(count)), groups.intents]).toEqual([outcome, [0, 0, 0]]);
   });
 
-  it('frees the parts of the last one, even at a leader that had not applied their base', () => {
+  it("releases the previous turn's parts, even at a leader that had not applied their base revision", () => {
     const groups = new Groups().open(B);
     groups.replaceCoordinator();
     const lag = vi.spyOn(groups.replica(1), 'applied', 'get').mockReturnValue(undefined);
@@ -127,7 +127,7 @@ describe('a part', () => {
     ['exceeds the memory', part(2, B, 'v'.repeat(65_400)), 'too-large'],
     ['is out of order', part(3, B), 'ended'],
     ['is missing', end(2), 'ended'],
-  ])('that %s drops the others', (_, command, state) => {
+  ])('that %s aborts the earlier parts', (_, command, state) => {
     const groups = new Groups().open(A);
     expect([groups.ask(command), groups.intents, groups.values(A)]).toEqual([state, [0, 0, 0], [undefined]]);
   });
@@ -135,7 +135,7 @@ describe('a part', () => {
   it.each([
     [['attachment'], 'forbidden'],
     [['attachment', 'owner'], 'committed'],
-  ] as const)('for each of %j is %s', (kinds, state) => {
+  ] as const)('with an attachment needs one with its owner: a transaction of %j is %s', (kinds, state) => {
     const groups = new Groups().open();
     kinds.forEach((kind, at) => {
       const key = keyOfId(kind, '{id}'.padEnd(ATTACHMENT_ID_BYTES));
@@ -152,7 +152,7 @@ describe('the decision', () => {
     expect(groups.ask(end(1))).toBe('committed');
   });
 
-  it.each(['resolved', 'ended'])('is too late once another leader has %s the transaction', (how) => {
+  it.each(['resolved', 'ended'])('commits nothing once another leader has %s the transaction', (how) => {
     const groups = new Groups().open(B);
     const request = groups.of(end(1));
     groups.hold('decide-parts 1');
@@ -165,7 +165,7 @@ describe('the decision', () => {
     expect([stateOf(first), groups.intents, groups.values(B)]).toEqual(['ended', [0, 0, 0], [undefined]]);
   });
 
-  it('holds if its reply is lost', () => {
+  it('stays committed if its reply is lost, and a retry reports that', () => {
     const groups = new Groups().open(A, B);
     const request = groups.of(end(2));
     groups.hold('decide-parts 1');

@@ -54,7 +54,7 @@ it.each([prepare([], [], { home: 0 }), decide([], [{ group: 0, revision: 1 }])])
   },
 );
 
-it('a prepare is no repeat of another one, so a full disk refuses it', () => {
+it('an identical prepare in the log does not make a prepare count as a retry', () => {
   const request = nodeRequest(1, prepare([step.put('k', 'v')]));
   const payload = encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [request] });
   expect(isRepeat(request, new Rig().state, [{ kind: 'command', payload }])).toBe(false);

@@ -29,7 +29,7 @@ class Groups extends LoneGroups {
 }
 
 describe('a reservation', () => {
-  it('holds back the writes of its keys until its commit, and no read and no other write', () => {
+  it('delays writes to its keys until it commits, but not reads or writes to other keys', () => {
     const groups = new Groups();
     expect(stateOf(groups.reserve(1, A))).toBe('granted');
     const writes = [
@@ -60,7 +60,7 @@ describe('a reservation', () => {
     expect(seen).toEqual(['earlier']);
   });
 
-  it('keeps its request during a slow commit, and then lasts its full time', () => {
+  it('that waited for an intent lasts its full time from the grant', () => {
     const groups = new Groups();
     groups.down.add(1);
     const intent = groups.plant(2, prepare([step.put(B, 'v')]));
@@ -96,7 +96,7 @@ describe('a reservation', () => {
     expect([write, second, third].map(stateOf)).toEqual(['written', 'granted', 'no answer']);
   });
 
-  it('shares the keys that it only reads', () => {
+  it('shares its read-only keys with other readers, but not with a writer', () => {
     const groups = new Groups();
     const readers = [1, 2].map((id) => groups.within(id, reserving([`${A}${id}`], [A])));
     expect([...readers, groups.reserve(3, A)].map(stateOf)).toEqual(['granted', 'granted', 'no answer']);
@@ -117,7 +117,7 @@ describe('a reservation', () => {
     expect(groups.write(reserving([A])).outcome).toMatchObject({ code: 'bad-request' });
   });
 
-  it('is declined when its session has too many, and not that of another session', () => {
+  it('is declined if its session has reserved too many keys, while another session is not affected', () => {
     const groups = new Groups();
     const keys = (id: number) => Array.from({ length: 2000 }, (_, place) => `${A}${id}/${place}`);
     expect([1, 2].map((id) => stateOf(groups.reserve(id, ...keys(id))))).toEqual(['granted', 'ended']);
@@ -190,7 +190,7 @@ describe('a transaction across groups', () => {
     expect([A, B, C].map((key) => stateOf(groups.read({ type: 'get', key: b(key) })))).toEqual(Array(3).fill('value'));
   });
 
-  it('that yields is rejected instead, permanently, and delays no reservation', () => {
+  it('with yields set is rejected at a reserved key, also on retry, and delays no reservation', () => {
     const groups = new Groups();
     groups.reserve(1, C);
     const request = groups.request({ ...putting(A, B, C), yields: true });
@@ -201,7 +201,7 @@ describe('a transaction across groups', () => {
     expect(groups.write({ ...putting(A, B, C), yields: true }).state).toBe('committed');
   });
 
-  it('gets a gap in every group, and locks nothing while it waits', () => {
+  it('commits ahead of later reservations, and locks nothing while it waits', () => {
     const groups = new Groups();
     [A, C].forEach((key, id) => groups.reserve(id, key));
     const transaction = groups.write(putting(B, A, C));
@@ -220,7 +220,7 @@ describe('a transaction across groups', () => {
   });
 });
 
-it('leaves a gap for a session that keeps losing conditional writes', () => {
+it('delays the next reservation so that a session that lost two conditional writes can succeed', () => {
   const groups = new Groups();
   const swap = () => groups.write(casVersion(A, groups.tables(1).keys.get(b(A))?.version ?? 0, 'mine'));
   const holders = [1, 2, 3].map((id) => groups.reserve(id, A));
@@ -272,7 +272,7 @@ describe('a prolonged reservation', () => {
     expect(seconds).toBe(120);
   });
 
-  it('takes further keys at once, tells a coordinator not to wait, and frees them with its end', () => {
+  it('makes a prepare of its keys fail with busy at once, and frees the keys when it ends', () => {
     const groups = new Groups();
     groups.within(1, { ...reserving([A]), prolongs: true } as Command);
     expect(groups.send(1, prepare([step.put(A, 'v')])).state).toBe('busy');
@@ -280,7 +280,7 @@ describe('a prolonged reservation', () => {
     expect(stateOf(groups.write(put(A, 'v')))).toBe('written');
   });
 
-  it('holds back no part', () => {
+  it('does not block a part of a large transaction', () => {
     const groups = new Groups();
     groups.reserve(1, A);
     groups.within(1, prolonging);

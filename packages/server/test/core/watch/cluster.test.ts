@@ -62,7 +62,7 @@ describe('a watch', () => {
     expect(stream.of().ageMs).toBeLessThan(1000);
   });
 
-  it.each(['leader', 'follower'] as const)('ages at an isolated %s, and resumes at another member', (role) => {
+  it.each(['leader', 'follower'] as const)('grows stale at an isolated %s, and resumes elsewhere', (role) => {
     const { cluster, [role]: isolated } = form();
     const other = (isolated % 3) + 1;
     const stream = watch(cluster, isolated);
@@ -125,7 +125,7 @@ describe('a watch', () => {
   });
 
   it.each([{ purges: true }, { isEnabled: false }, { ageMs: 1000 }])(
-    'cannot resume from before %j, and is not disturbed by it',
+    'cannot resume from before the history change %j, but continues through it if already running',
     (change) => {
       const { cluster, leader, follower } = form();
       const live = watch(cluster, follower);
@@ -248,7 +248,7 @@ describe('an intent', () => {
 
   const commit = (revision: Version): Command => ({ type: 'finish', key: NO_KEY, commit: [revision], abort: [] });
 
-  it('has the events of a transaction in one group, at its own revision, and at any member', () => {
+  it('emits its net changes once committed, at its own revision, on both leader and follower', () => {
     const { cluster, leader, follower } = form();
     write(cluster, leader, atomic(['deleted', 'touched'].map((name) => step.put(name, ''))));
     const first = watch(cluster, leader);
@@ -266,7 +266,7 @@ describe('an intent', () => {
     }
   });
 
-  it.each(['restart', 'snapshot'])('delays a start at a member that has it from a %s', (source) => {
+  it.each(['restart', 'snapshot'])('delays the start of a watch at a member that loaded it from a %s', (source) => {
     const { cluster, leader, follower } = form({ retainedEntriesMax: 0 });
     if (source === 'snapshot') cluster.isolate(follower);
     const revision = submit(cluster, leader, prepare(step.put('a', '')));

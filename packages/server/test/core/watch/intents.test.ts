@@ -40,7 +40,7 @@ describe('a pending change', () => {
     }
   });
 
-  it('keeps its place when a later intent finishes first', () => {
+  it('is delivered in revision order even if a later intent finishes first', () => {
     const rig = new HubRig();
     const stream = rig.connect().watch(prefix(''), { 1: 0 });
     const [first, second, third] = ['a', 'b', 'c'].map((name) => rig.prepare(puts(name)));
@@ -52,7 +52,7 @@ describe('a pending change', () => {
     expect(seen).toEqual(['', 'ab', 'abc']);
   });
 
-  it('causes no turns while it holds a watch', () => {
+  it('does not make the hub spin while it blocks a watch', () => {
     const rig = new HubRig();
     rig.connect().watch(prefix(''), { 1: 0 });
     rig.prepare(puts('a'));
@@ -61,7 +61,7 @@ describe('a pending change', () => {
     rig.clock.advance(WATCH_PROGRESS_MS);
   });
 
-  it('ends the watches that it holds when the ring drops it', () => {
+  it('ends the watches that it blocks as compacted when the ring drops it', () => {
     const rig = new HubRig({ watchHistoryBytesPerGroupMax: 100_000 });
     const stream = rig.connect().watch(key('a'), { 1: 0 });
     const finish = rig.prepare(puts('a'));
@@ -107,7 +107,7 @@ describe('a large commit', () => {
   it.each([
     [undefined, []],
     [1, ['b']],
-  ])('is entered halfway only from a cursor (%s)', (from, keys) => {
+  ])('is skipped whole by a new watch, but resumed halfway from a cursor (%s)', (from, keys) => {
     const rig = new HubRig();
     const first = rig.prepare(puts('a'));
     const stream = rig.connect().watch(prefix(''), { 1: from });
@@ -121,7 +121,7 @@ describe('a large commit', () => {
     expect([stream.of().start, stream.keys]).toEqual([from ?? 2, keys]);
   });
 
-  it('is reported as complete at once, even without a further change', () => {
+  it('advances the cursor past its end at once, even without a further change', () => {
     const rig = new HubRig();
     const stream = rig.connect().watch(prefix('a'), { 1: 0 });
     const [first, between] = ['a1', 'a2', 'b'].map((name) => rig.prepare(puts(name)));

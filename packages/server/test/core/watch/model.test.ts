@@ -217,7 +217,7 @@ class Run {
 }
 
 describe('a watch hub', () => {
-  it('delivers exactly the changes between the cursors, and reaches the head unless it says why not', () => {
+  it('delivers exactly the changes between the cursors, and reaches the head or ends with a reason', () => {
     const seen = { changes: 0, compacted: 0, atHead: 0 };
     for (const seed of SEEDS) {
       const run = new Run(seed);

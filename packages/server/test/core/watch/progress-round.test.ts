@@ -22,7 +22,7 @@ function crowded(protocolVersion?: number) {
   return { rig, streams, lone, reached };
 }
 
-it('idle watches of a crowded connection take turns, and every round covers every group', () => {
+it('idle watches on a crowded connection get progress reports in turn, all within four rounds', () => {
   const { streams, lone, reached } = crowded();
   const counts = [1, 2, 3, 4].map(() => reached(streams, 1));
   expect(Math.min(...counts)).toBeGreaterThan(0);
@@ -31,14 +31,14 @@ it('idle watches of a crowded connection take turns, and every round covers ever
   expect([1, 2, 3, 4].map(() => reached([lone], 1))).toEqual([1, 1, 1, 1]);
 });
 
-it('every watch gets every report while its member cannot prove its freshness', () => {
+it('every watch gets every progress report while its member cannot reach the leader', () => {
   const { rig, streams, reached } = crowded();
   rig.replica().leader = 'unreachable';
   rig.clock.advance(3 * WATCH_PROGRESS_MS);
   expect([1, 2].map(() => reached(streams, 1))).toEqual([COUNT, COUNT]);
 });
 
-it('a client of protocol 11 gets every report', () => {
+it('a client of protocol 11 gets every progress report, even on a crowded connection', () => {
   const { streams, reached } = crowded(11);
   expect([1, 2].map(() => reached(streams, 1))).toEqual([COUNT, COUNT]);
 });

@@ -37,7 +37,7 @@ describe('the start of a watch', () => {
     expect(stream.of().end).toEqual({ type: 'future', revision: 7 });
   });
 
-  it('is not judged by a query that was sent before the request arrived', () => {
+  it('does not check its cursor against a revision query sent before the request arrived', () => {
     const rig = new HubRig();
     const client = rig.connect();
     client.watch(prefix(''), { 1: undefined });
@@ -50,7 +50,7 @@ describe('the start of a watch', () => {
     expect(stream.of()).toMatchObject({ start: 1, end: undefined });
   });
 
-  it.each([9, 'unreachable'] as const)('times out while the leader is at %s and the member is not', (leader) => {
+  it.each([9, 'unreachable'] as const)('times out if the member lags behind the cursor (leader: %s)', (leader) => {
     const rig = new HubRig();
     rig.replica().leader = leader;
     const stream = rig.connect().watch(prefix(''), { 1: 5 });
@@ -121,7 +121,7 @@ describe('a running watch', () => {
     expect([stream.of(2).end, stream.keys]).toEqual([{ type: 'moved', epoch: 2 }, ['a']]);
   });
 
-  it('wakes only the claim that it names', () => {
+  it("of a lock claim gets only that claim's events, and one of a key gets no lock events", () => {
     const rig = new HubRig();
     const client = rig.connect();
     const streams = [1, 2, undefined].map((token) => client.watch({ type: 'lock', name: b('l'), token }, { 1: 0 }));
@@ -151,7 +151,7 @@ describe('a slow watcher', () => {
     expect([fast.keys.length, quiet.keys]).toEqual([100, ['last']]);
   });
 
-  it('gets a whole revision for any credit, and then nothing', () => {
+  it('with one byte of credit gets one whole revision, and then nothing', () => {
     const rig = new HubRig();
     const stream = rig.connect().watch(prefix(''), { 1: 0 }, 1);
     for (const name of ['a', 'b'])
@@ -193,7 +193,7 @@ describe('the cost of watches', () => {
     expect(Math.max(...served.map((count, turn) => count - (served[turn - 1] ?? 0)))).toBeLessThan(10);
   });
 
-  it('ends with the last watch', () => {
+  it('ends with the last watch, which leaves no timer and frees its slot', () => {
     const rig = new HubRig({ watchesPerNodeMax: 2 });
     const [first, second] = [rig.connect(), rig.connect()];
     const stream = first.watch(prefix(''), { 1: 0 });
@@ -207,7 +207,7 @@ describe('the cost of watches', () => {
     expect(again.map((each) => each.of().start)).toEqual([0, 0]);
   });
 
-  it('in history is taken from the busiest group', () => {
+  it('is bounded per node by trimming the history of the busiest group', () => {
     const rig = new HubRig({ watchHistoryBytesPerNodeMax: 50_000 }, 2);
     rig.put('rare', 100, 1);
     times(100, () => rig.put('frequent', 1000, 2));
