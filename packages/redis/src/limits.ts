@@ -1,4 +1,7 @@
-/** The gateway's limits. docs/guide/redis.md lists those that users meet. Those that follow the memory budget are in the settings. */
+/**
+ * The gateway's limits. docs/reference/redis.md lists those that users meet. Those that follow the memory budget are in
+ * the settings.
+ */
 import { defaultLimits, TRANSACTION_OPERATIONS_MAX } from '@kvorum/common';
 import { EXTENDED_TRANSACTION_STEPS_MAX } from '@kvorum/common/internal';
 
