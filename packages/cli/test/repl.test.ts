@@ -67,7 +67,7 @@ test('a paste of many lines runs all of them in order', async () => {
   await terminal.see('OK version 2\nOK version 3\n2\n');
   await terminal.see('OK version 4\n');
   expect(calls).toEqual(['put a', 'put a', 'get a', 'get b', 'put c']);
-  // In the middle of a paste nobody is asked for what was left out.
+  // The REPL does not prompt for missing arguments during a paste.
   expect(terminal.err).toContain('put needs VALUE');
 });
 
@@ -252,7 +252,7 @@ test('a value without a line end is not overwritten by the prompt', async () => 
   terminal.type('put a 1\rget a --raw\r');
   await terminal.see('OK version 2\n');
   await terminal.see(PROMPT);
-  // The prompt is drawn from the first column of its line on.
+  // The output must end with a newline, because the prompt is drawn from the first column.
   expect(terminal.screen).toContain('\n1\n');
 });
 

@@ -1,4 +1,6 @@
-/** The server's entry point. It parses the flags before it loads the rest, so that --help and errors in flags are fast. */
+/**
+ * The server's entry point. It parses the flags before it loads the rest, so that --help and errors in flags are fast.
+ */
 import { startStorageThreadEarly } from './adapters/process/storage-thread.ts';
 import { catchSignals } from './signals.ts';
 

@@ -1,6 +1,7 @@
 /**
- * Connects a node whose only seed is a name to DNS, and chooses the address that it advertises there. The name itself leads to any
- * server, and a container's hostname is usually unknown to its peers, so the node advertises an IP address of this machine instead.
+ * Provides DNS lookups to a node whose only seed is a name, and chooses the address that the node advertises. The node
+ * advertises an IP address of this machine, because the name may resolve to any server, and a container's hostname is
+ * usually unknown to its peers.
  */
 import { BlockList, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -15,8 +16,8 @@ import type { ServerFlags } from './flags.ts';
 import type { NodeSecurity } from './node-security.ts';
 
 /**
- * Opens the port of the seed name. `advertised` is the address that all parts of the server share; the port changes its host. Undefined
- * without a seed name.
+ * Creates the `SeedNamePort`, or returns undefined without a seed name. `advertised` is the address object that all
+ * parts of the server share; the port changes its host in place.
  */
 export function openSeedName(
   { seedName, host, advertise }: ServerFlags,
@@ -33,7 +34,8 @@ export function openSeedName(
     if (own !== undefined && (security === undefined || isValidFor(security.certificates.current.certificate, own)))
       advertised.host = own;
   };
-  // A member must start without DNS, which may also list its former address for a while.
+  // A member chooses its address from the stored layout. It must be able to start without DNS, and DNS may list its
+  // former address for a while.
   const node = readIdentity(records)?.node;
   const former = readStoredLayout(records)?.nodes.find(({ id }) => id === node)?.address.host;
   if (former !== undefined && (isIP(former) !== 0 || former === host)) advertiseNear([former]);
@@ -46,11 +48,14 @@ export function openSeedName(
   };
 }
 
-/** The addresses at which a server that listens on the wildcard is reachable. Loopback addresses count only if they are `wanted`. */
+/**
+ * The addresses at which a server that listens on the wildcard is reachable. Loopback addresses count only if they are
+ * `wanted`.
+ */
 function localHosts(wanted: readonly string[], wildcard: string): readonly string[] {
   const external = Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])
-    // A link-local address needs a zone, which differs between machines.
+    // Skip link-local addresses: they need a zone, which differs between machines.
     .flatMap(({ address, internal, scopeid }) => (internal || scopeid ? [] : address));
   const loopback = wanted.filter((each) => each.startsWith('127.') || each === '::1');
   return [...external, ...loopback].filter((each) => wildcard === '::' || isIP(each) === 4);

@@ -116,7 +116,7 @@ function fail(failure: Failure): void {
   shutdown.fail(failure);
 }
 
-/** Records the damage that stops a running node, so that its next start leads nothing and rebuilds. */
+/** Records the corruption that stops a running node, so that after a restart it leads no group and rebuilds. */
 function rememberDamage(error: unknown): void {
   if (error instanceof CorruptRecord) running.storages?.scrubber.onDamage(error);
 }
@@ -159,7 +159,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     logger,
     ...settings,
   });
-  // The storage thread is running by now.
+  // V8's flags must change only after the storage thread has started, which it has by now.
   tuneV8(flags.memory.bytes < MEMORY_BYTES_DEFAULT / 2);
   const countForOptimizer = paceOptimizer();
   const onTraffic = (bytes: number): void => {
@@ -171,7 +171,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     fail(describeFailure(error, flags));
   };
   watchDirectory(directory.path, settings.timings.directoryWatchMs, onGone, () => storages.isErasing);
-  // The node checks this too, but by then the port is open.
+  // Check that the node may run without security. The node checks this too, but only after the port has opened.
   if (security === undefined) checkMayRunOpen(storages.records);
   const processMetrics = watchProcess(metrics, systemClock, settings.timings, directory.path);
   const budget = socketBudget(flags);
@@ -283,7 +283,7 @@ function logSecurity({ tls }: NodeSecurity): void {
   } else logger.info('TLS and authentication are required');
 }
 
-/** The names on the command line, and those in the current certificate. */
+/** The host names that requests may use: those on the command line, and those in the current certificate. */
 function acceptedHostNames(flags: ServerFlags, security: NodeSecurity | undefined): HostNames {
   const seedNames = flags.seeds?.map(({ host }) => host) ?? [];
   const given = hostNames([flags.host, advertisedHost(flags), ...flags.allowedHosts, ...seedNames]);
@@ -336,7 +336,7 @@ async function startWeb(
   guard: RequestGuard | undefined,
 ): Promise<WebServer> {
   const nodeMetrics = new NodeMetrics(metrics, packageVersion(), flags.metricsDebug === true);
-  // Loaded now, because an upgrade may replace the program's files before the first request comes.
+  // Load the HTTP API now, because an upgrade may replace the program's files before the first request arrives.
   const api = flags.httpApi === false ? undefined : await import('./node-api.ts');
   const clients = new WsClientTransport(systemClock, metrics, settings);
   const web: WebServer = await listen(
@@ -375,7 +375,7 @@ async function startWeb(
   return web;
 
   function apiParts(): NodeApiParts {
-    // The node is created in the turn in which the port opens.
+    // Both fields are set, because the node is created in the same event loop turn in which the port opens.
     const node = running.node as Node;
     const address = running.address as Address;
     return { node, address, tls: security?.tls, registry, memory: running.memory, settings, logger, metrics };
@@ -412,7 +412,7 @@ function pageSources(processMetrics: ProcessMetrics, collect: () => void): PageS
 }
 
 function warnOfIgnoredFlags(flags: ServerFlags, { formed }: Node): void {
-  // Behind a seed name, every node keeps the flags that the cluster was formed with.
+  // A seed name needs no warning, because every node behind it keeps the flags that the cluster was formed with.
   if (!flags.formationGiven || formed === undefined || flags.seedName !== undefined) return;
   logger.warn(
     `the cluster already exists, with ${counted(formed.nodes, 'node')} and ${counted(formed.partitions, 'partition')}; --cluster-size, --replication and ` +
@@ -420,7 +420,9 @@ function warnOfIgnoredFlags(flags: ServerFlags, { formed }: Node): void {
   );
 }
 
-/** The host at which others reach this node. A wildcard address is useless to them, so the machine's name replaces it. */
+/**
+ * The host at which others reach this node. A wildcard address is useless to them, so the machine's name replaces it.
+ */
 function advertisedHost({ host, advertise }: ServerFlags): string {
   return advertise?.host ?? (isWildcard(host) ? hostname() : host);
 }

@@ -1,5 +1,5 @@
 /**
- * What Tab offers: commands, flags, nodes, groups, and keys that were seen.
+ * Tab completion for commands, flags, nodes, groups, and the keys seen in this session.
  */
 import { nodeName } from '@kvorum/common';
 import type { Client } from '@kvorum/client';
@@ -14,7 +14,7 @@ export interface CompletionSources {
   readonly keysSeen: readonly string[];
 }
 
-/** As node:readline wants it: the completions, and the part of the line they complete. */
+/** Returns the completions and the part of the line that they complete, as node:readline expects. */
 export function complete(line: string, sources: CompletionSources): [string[], string] {
   const { words, current } = splitTyped(line);
   const candidates = words.length === 0 ? commandNames() : candidatesAfter(words, current, sources);
@@ -63,13 +63,13 @@ function candidatesOf(kind: ArgumentKind, { client, keysSeen }: CompletionSource
   }
 }
 
-/** A key as it has to be typed. What is shown may hold \xHH, which stays as it is. */
+/** Quotes a displayed key, if necessary, so that it can be typed as one word. Its \xHH escapes are preserved. */
 export function quoteWord(shown: string): string {
   if (/^[^\s"'\\;#@-][^\s"'\\;]*$/.test(shown) && !looksLikeJson(shown)) return shown;
   return `"${shown.replaceAll(/\\(?!x[0-9a-f]{2})|"/g, (char) => `\\${char}`)}"`;
 }
 
-/** The words before the one being typed, and that one with its quote. */
+/** Splits the line's last command into its finished words and the word being typed, including any quotes. */
 function splitTyped(line: string): { words: string[]; current: string } {
   const words: string[] = [];
   let current = '';

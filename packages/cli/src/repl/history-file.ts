@@ -1,7 +1,8 @@
 /**
- * The commands of earlier sessions, one to a line, oldest first. Only its owner may read the file: keys and values are in
- * it. Several sessions may append to it at the same time. A file that cannot be used costs the history, nothing else.
- * Only a regular file is ever read or changed, so /dev/null turns the history off.
+ * The history file holds the commands of earlier sessions, one per line, oldest first. Only its owner may read it,
+ * because it contains keys and values. Several sessions may append to it at the same time. If the file is unusable, the
+ * session continues without saving its history. Only a regular file is ever read or changed, so /dev/null turns the
+ * history off.
  */
 import { appendFileSync, chmodSync, readFileSync, realpathSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -14,11 +15,11 @@ import { hideRedisPassword } from '../arguments/redis-url.ts';
 export const HISTORY_LINES_MAX = 1000;
 /** The file is shortened when it has grown to this many times the limit. */
 const SLACK = 2;
-/** A longer line is not kept. */
+/** The length of the longest line that the history keeps. */
 const LINE_CHARS_MAX = 4096;
 const OWNER_ONLY = 0o600;
 
-/** KVORUM_HISTFILE, or a file in the home directory; undefined when there is to be none. */
+/** Returns KVORUM_HISTFILE, or by default a file in the home directory; undefined if the variable is empty. */
 export function historyPath(env: Environment): string | undefined {
   const named = env['KVORUM_HISTFILE'];
   if (named !== undefined) return named === '' ? undefined : expandHome(named, env['HOME']);
@@ -28,7 +29,7 @@ export function historyPath(env: Environment): string | undefined {
 export class HistoryFile {
   #path: string | undefined;
   #lines: string[] = [];
-  /** Why the history is not kept; told once. */
+  /** Why the history cannot be saved. The REPL reports it once, at startup. */
   trouble: string | undefined;
 
   constructor(path: string | undefined) {

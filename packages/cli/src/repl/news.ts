@@ -1,5 +1,5 @@
 /**
- * News that come while somebody works: shown as they come, until the work is done.
+ * Runs `work`, and shows each notification from `news` as it arrives, until the work ends.
  */
 export async function withNews<T>(
   news: AsyncIterableIterator<string> | undefined,

@@ -1,6 +1,6 @@
 /**
- * Questions on the terminal: what inquirer is good at. It gets an input of its own for as long as a question stands, so
- * that its readline and the line editor's never read the same stream.
+ * Asks questions on the terminal with inquirer. Each question gets its own input stream, so that inquirer's readline
+ * and the line editor never read the same stream.
  */
 import { PassThrough, Writable } from 'node:stream';
 import type { Readable } from 'node:stream';
@@ -22,7 +22,7 @@ export interface Choice {
   readonly value: string;
 }
 
-/** Undefined: the question was left with Ctrl-C or Ctrl-D. */
+/** Each method resolves with undefined if the user cancels the question with Ctrl-C or Ctrl-D. */
 export interface Questions {
   ask(message: string, allowEmpty: boolean): Promise<string | undefined>;
   choose(message: string, choices: readonly Choice[]): Promise<string | undefined>;
@@ -84,12 +84,12 @@ export class TerminalQuestions implements Questions {
   }
 }
 
-/** Turns of the event loop until inquirer has taken in a line, or listens at all. */
+/** The number of event loop turns that inquirer is given to start listening, or to consume a line. */
 const INQUIRER_TURNS = 5;
 
 /**
- * Hands over what is typed one line at a time: the first line may answer the question, and what comes after an answer
- * would be thrown away.
+ * Passes input to inquirer one line at a time, because inquirer would discard whatever follows the line that answers
+ * the question.
  */
 class LineByLine {
   readonly #target: PassThrough;
@@ -110,7 +110,7 @@ class LineByLine {
     afterTurns(INQUIRER_TURNS, () => this.#handOver());
   }
 
-  /** Returns what was not handed over. */
+  /** Stops passing input on, and returns the bytes that inquirer has not received. */
   stop(): Buffer {
     this.#stopped = true;
     return this.#pending;
@@ -130,13 +130,16 @@ class LineByLine {
 
 type PromptModule = Awaited<ReturnType<typeof promptModule>>;
 
-/** Loaded when the first question is asked: it would double the time a plain command takes to start. */
+/** Loads inquirer at the first question. A static import would double the startup time of a plain command. */
 async function promptModule(input: Readable, output: Writable, signal: AbortSignal) {
   const { default: inquirer } = await import('inquirer');
   return inquirer.createPromptModule({ input, output, signal });
 }
 
-/** Inquirer ends what it wrote to when a question is over; only process.stdout would survive that. */
+/**
+ * Wraps `output` to keep it open. Inquirer ends its output stream after each question, which only process.stdout would
+ * survive.
+ */
 function shield(output: Writable): Writable {
   const shielded = new Writable({
     write: (chunk: Buffer, _encoding, done) => {
@@ -157,7 +160,7 @@ function isLeaving(error: unknown): boolean {
   return error instanceof Error && /^(?:Exit|Abort|Cancel)PromptError$/.test(error.name);
 }
 
-/** Asks for the arguments a command lacks. Undefined: somebody thought better of it. */
+/** Asks for the arguments that a command lacks. Returns undefined if the user cancels or declines to confirm. */
 export async function completeByAsking(
   spec: CommandSpec,
   given: readonly Word[],
@@ -187,7 +190,7 @@ export async function completeByAsking(
         answer = await questions.ask(`${argument.name}:`, argument.kind === 'value');
     }
     if (answer === undefined) return undefined;
-    // An answer is a value as it stands, also one that begins with dashes; @FILE still names a file.
+    // An answer is taken literally, even if it begins with a dash. However, @FILE still names a file.
     words.push({ ...shellWord(answer), literal: answer === '' || answer.startsWith('-') });
   }
   if (spec.name === 'delete') {

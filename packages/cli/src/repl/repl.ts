@@ -1,8 +1,9 @@
 /**
- * The prompt on a terminal: one node:readline interface for the whole session.
+ * The interactive prompt. One node:readline interface serves the whole session.
  *
- * State: the lines that wait to be run, the command that runs, what is open and goes on in the next line. Invariants: one command runs at a time, in the order the
- * lines came; the prompt stands only while none runs; whatever was typed ahead is still there afterwards.
+ * State: the queued lines, the running command, and any unfinished input that continues on the next line. Invariants:
+ * commands run one at a time, in input order; the prompt is shown only while no command runs; input typed during a
+ * command is preserved.
  */
 import { EventEmitter } from 'node:events';
 import { clearScreenDown, createInterface, cursorTo, moveCursor } from 'node:readline';
@@ -41,7 +42,7 @@ export interface ReplOptions {
   readonly signal: AbortSignal;
 }
 
-/** Resolves with the exit status when somebody leaves. */
+/** Runs the REPL. Resolves with the exit status when the session ends. */
 export function runRepl(options: ReplOptions): Promise<number> {
   return new Repl(options).run();
 }
@@ -58,7 +59,7 @@ class Repl {
   #running: AbortController | undefined;
   #pumping = false;
   #searching = false;
-  /** News that came during a search, which has the line. */
+  /** Notifications deferred until the Ctrl-R search ends, because the search occupies the input line. */
   #held: string[] = [];
   #closed = false;
   #leave: () => void = () => undefined;
@@ -125,7 +126,7 @@ class Repl {
     this.#queue.push(line);
     if (this.#pumping) return;
     this.#pumping = true;
-    // The other lines of a paste come in the same turn; the prompt is gone while commands run.
+    // Hide the prompt while commands run. The remaining lines of a paste arrive in this turn, before the pump starts.
     this.#editor.setPrompt('');
     void Promise.resolve()
       .then(() => this.#pump())
@@ -146,14 +147,14 @@ class Repl {
     else this.#prompt();
   }
 
-  /** The input has ended, and everything that came before has run. */
+  /** Ends the session, once the input has closed and every queued line has run. */
   #end(): void {
     const { open } = this.#reader;
     if (open !== undefined) this.#options.session.showError(new UsageError(`${open.name} is not closed`));
     this.#leave();
   }
 
-  /** Returns whether the session is to end. */
+  /** Runs one line of input. Returns whether the session should end. */
   async #runLine(line: string): Promise<boolean> {
     const { session, output } = this.#options;
     this.#running = new AbortController();
@@ -183,7 +184,10 @@ class Repl {
     output.notice(output.paintNotice('dim', `${open} is open and continues on the next line; Ctrl-C discards it`));
   }
 
-  /** Asks for what was left out; not in the middle of a paste or among several, where that is rather a mistake. */
+  /**
+   * Prompts for a command's missing arguments. It does not prompt during a paste or for a line with several commands,
+   * where a missing argument is probably a mistake.
+   */
   async #complete(commands: Word[][]): Promise<Word[][]> {
     const [words] = commands;
     if (words === undefined || commands.length > 1) return commands;
@@ -234,12 +238,14 @@ class Repl {
     if (!this.#pumping) this.#end();
   }
 
-  /** Ctrl-R is not known to readline: what follows it goes to the search. */
+  /**
+   * Diverts the input after Ctrl-R to the history search, which readline lacks. Returns how many bytes readline gets.
+   */
   #intercept(chunk: Buffer): number {
     const at = this.#pumping || this.#dumb ? -1 : chunk.indexOf(CTRL_R);
     if (at === -1) return chunk.length;
     const rest = chunk.subarray(at + 1);
-    // After readline has taken in what came before.
+    // Start the search after readline has consumed the bytes before Ctrl-R.
     setImmediate(() => this.#search(rest));
     return at;
   }
@@ -273,9 +279,9 @@ class Repl {
     if (text !== '') this.#editor.write(text);
   }
 
-  // ---- what stands on the terminal ----
+  // ---- display ----
 
-  /** A terminal that cannot move its cursor: no search, no questions. */
+  /** Whether the terminal cannot move its cursor, which disables the search and the questions. */
   get #dumb(): boolean {
     return this.#options.output.env['TERM'] === 'dumb';
   }
@@ -297,7 +303,7 @@ class Repl {
     return `${output.paintData(healthy ? 'green' : 'red', `kvorum ${escapeControls(place)}`)}${level}${transaction}> `;
   }
 
-  /** The prompt shows how the cluster is. */
+  /** Redraws the prompt, which shows the cluster's health, and prints the notification if there is one. */
   #onHealth(news: string | undefined): void {
     if (news !== undefined) this.#tell(news);
     else this.#refreshPrompt();
@@ -307,12 +313,12 @@ class Repl {
     if (!this.#closed && !this.#searching && !this.#pumping) this.#prompt();
   }
 
-  /** The spinner and the questions hide it. */
+  /** Shows the cursor, which the spinner or a question may have hidden. */
   #showCursor(): void {
     if (!this.#dumb) this.#options.output.data.write(SHOW_CURSOR);
   }
 
-  /** News may come while somebody types: it goes above the line. */
+  /** Prints a notification above the input line, because the user may be typing. */
   #tell(news: string): void {
     if (this.#searching) this.#held.push(news);
     if (this.#closed || this.#searching) return;
@@ -327,7 +333,7 @@ class Repl {
     this.#prompt();
   }
 
-  /** Puts `text` where the line being edited stands. */
+  /** Draws `text` in place of the line being edited. */
   #redraw(text: string): void {
     const { data } = this.#options.output;
     if (this.#dumb) {
@@ -341,7 +347,7 @@ class Repl {
   }
 }
 
-/** Readline replaces bytes that are not UTF-8 with U+FFFD. */
+/** Rejects commands that contain U+FFFD, which readline substitutes for bytes that are not UTF-8. */
 function refuseUndecoded(commands: readonly (readonly Word[])[]): void {
   if (!commands.flat().some((word) => word.text.includes('\ufffd'))) return;
   throw new UsageError('the line is not UTF-8, or has U+FFFD; set the terminal to UTF-8, or write such bytes as \\xHH');

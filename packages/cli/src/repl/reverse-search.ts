@@ -1,13 +1,13 @@
 /**
- * Ctrl-R: searches the history backwards as one types, which node:readline cannot.
+ * Incremental reverse search of the history (Ctrl-R), which node:readline lacks.
  *
- * State: what was typed, and the line it was found in. Enter runs that line, Ctrl-R goes to an older one, Ctrl-C and
- * Ctrl-G give up, and any other key takes the line over for editing.
+ * State: the query, and the history line that matches it. Enter runs that line, Ctrl-R finds an older match, Backspace
+ * shortens the query, Ctrl-C and Ctrl-G cancel, and any other control key passes the line to the editor.
  */
 
 export type SearchOutcome =
   | { readonly type: 'more' }
-  /** `rest`: what was typed after the search, for the line editor. */
+  /** `rest` is the input that followed the search. It goes to the line editor. */
   | { readonly type: 'run' | 'edit'; readonly line: string; readonly rest: Buffer }
   | { readonly type: 'cancelled'; readonly rest: Buffer };
 
@@ -23,11 +23,11 @@ const FIRST_PRINTABLE = 0x20;
 export class ReverseSearch {
   readonly #history: readonly string[];
   #typed: Buffer = Buffer.alloc(0);
-  /** Where it was found; the length of the history before anything was. */
+  /** The index of the match in the history; the history's length until there is a match. */
   #at: number;
   #failing = false;
 
-  /** `history`: oldest first. */
+  /** `history` lists the oldest line first. */
   constructor(history: readonly string[]) {
     this.#history = history;
     this.#at = history.length;
@@ -37,7 +37,7 @@ export class ReverseSearch {
     return this.#history[this.#at] ?? '';
   }
 
-  /** How the line on the terminal looks. */
+  /** The search line to show on the terminal. */
   get display(): string {
     return `(${this.#failing ? 'failed ' : ''}search) ${this.#typed.toString()}: ${this.found}`;
   }
@@ -53,14 +53,14 @@ export class ReverseSearch {
       else if (byte < FIRST_PRINTABLE) return { type: 'edit', line: this.found, rest: chunk.subarray(i) };
       else {
         this.#typed = Buffer.concat([this.#typed, Buffer.of(byte)]);
-        // In the middle of a character there is nothing to look for yet.
+        // Wait for the last byte of a multi-byte character before searching.
         if (!this.#typed.toString().endsWith('\ufffd')) this.#find(Math.min(this.#at, this.#history.length - 1));
       }
     }
     return { type: 'more' };
   }
 
-  /** The same line again would look as if nothing had happened. */
+  /** Finds an older match. It skips adjacent repeats of the current one, which would look as if nothing happened. */
   #findOlder(): void {
     let from = this.#at - 1;
     while (from >= 0 && this.#history[from] === this.found) from -= 1;

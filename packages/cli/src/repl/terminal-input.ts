@@ -1,6 +1,7 @@
 /**
- * Who gets what is typed: the line editor, or for a while a question or the search. One reader of the real input for the
- * whole session, so nothing that was typed ahead is lost when they change, and none of them fights over raw mode.
+ * Routes terminal input to the line editor, or temporarily to a question or the history search. This class is the
+ * session's only reader of the real input, so type-ahead survives a change of consumer, and the consumers do not
+ * compete over raw mode.
  */
 import type { Readable } from 'node:stream';
 import { PassThrough } from 'node:stream';
@@ -8,7 +9,7 @@ import { isTerminal } from '../text/style.ts';
 
 const CTRL_Z = 0x1a;
 
-/** Decides over a chunk before the line editor sees it; returns how many of its bytes the editor gets. */
+/** Inspects a chunk before the line editor sees it. Returns how many of its leading bytes the editor gets. */
 export type Intercept = (chunk: Buffer) => number;
 
 export interface Diversion {
@@ -27,7 +28,7 @@ interface RawInput extends Readable {
 }
 
 export class TerminalInput {
-  /** What the line editor reads. */
+  /** The stream that the line editor reads. */
   readonly editor = new PassThrough();
   readonly #input: RawInput;
   /** Undefined where there is no job control: on Windows, and without a terminal. */
@@ -35,7 +36,7 @@ export class TerminalInput {
   #diversion: Diversion | undefined;
   #intercept: Intercept = (chunk) => chunk.length;
   #ended = false;
-  /** What a diversion left over, for whoever reads next. */
+  /** Input that a diversion did not consume, kept for the next consumer. */
   #unread: Buffer[] = [];
 
   constructor(input: Readable, jobControl: JobControl) {
@@ -53,7 +54,7 @@ export class TerminalInput {
     this.#intercept = intercept;
   }
 
-  /** Until the returned function is called, the diversion gets everything. */
+  /** Sends all input to the diversion until the returned function is called. */
   divert(diversion: Diversion): () => void {
     this.#diversion = diversion;
     if (this.#ended) diversion.onEnd();
@@ -63,7 +64,10 @@ export class TerminalInput {
     };
   }
 
-  /** Goes to the next diversion if it begins in this turn of the event loop, else to the line editor. */
+  /**
+   * Pushes input back. The next diversion gets it if one begins in this turn of the event loop; otherwise the line
+   * editor does.
+   */
   unread(chunk: Buffer): void {
     if (chunk.length === 0) return;
     this.#unread.push(chunk);
@@ -76,7 +80,7 @@ export class TerminalInput {
     for (const chunk of chunks) this.#onData(chunk);
   }
 
-  /** As if it had been typed. */
+  /** Handles the chunk as if the user had typed it. */
   feed(chunk: Buffer): void {
     this.#onData(chunk);
   }
@@ -93,7 +97,7 @@ export class TerminalInput {
   readonly #onData = (data: Buffer | string): void => {
     const chunk = typeof data === 'string' ? Buffer.from(data) : data;
     if (chunk.length === 0) return;
-    // No readline may see Ctrl-Z: it would stop the process with the terminal in raw mode, and stay paused afterwards.
+    // Keep Ctrl-Z from readline, which would stop the process with the terminal in raw mode and stay paused afterwards.
     if (chunk.includes(CTRL_Z)) {
       this.#onData(Buffer.from(chunk.filter((byte) => byte !== CTRL_Z)));
       this.#suspend();
@@ -111,14 +115,14 @@ export class TerminalInput {
     if (this.#jobControl === undefined) return;
     this.#jobControl.onSuspend();
     this.#input.setRawMode?.(false);
-    // A terminal signals the whole job. The shell would keep waiting for a parent such as npx.
+    // Signal the whole job, as a terminal does. Otherwise the shell would keep waiting for a parent such as npx.
     process.kill(0, 'SIGTSTP');
-    // Without a shell to continue the job, the signal is discarded and no SIGCONT follows.
+    // Restore raw mode here too: without a shell to continue the job, the signal is discarded and no SIGCONT follows.
     this.#input.setRawMode?.(true);
   }
 
   readonly #onContinue = (): void => {
-    // The shell has reset the terminal, and Node.js skips a mode that it believes to be set.
+    // Toggle raw mode, because the shell has reset the terminal and Node.js skips a mode that it believes to be set.
     this.#input.setRawMode?.(false);
     this.#input.setRawMode?.(true);
     this.#jobControl?.onResume();

@@ -1,6 +1,6 @@
 /**
- * Watches for the REPL whether the cluster can be used: which node answers, whether each group serves. Asks in the
- * background, which also brings a lost connection back.
+ * Monitors the cluster's health for the REPL: which node answers, and whether each group is available. The monitor
+ * polls in the background, which also restores a lost connection.
  */
 import { formatAddress } from '@kvorum/common';
 import type { Client } from '@kvorum/client';
@@ -9,7 +9,7 @@ import { groupTroubles, viewCluster } from '../cluster/cluster-view.ts';
 export interface Health {
   /** The node this session talks to; undefined while none answers. */
   readonly at: string | undefined;
-  /** What keeps groups from serving; empty when all of them do. */
+  /** The reasons why groups are unavailable; empty when all groups are available. */
   readonly troubles: readonly string[];
 }
 
@@ -46,7 +46,7 @@ export class HealthWatch {
     clearTimeout(this.#timer);
   }
 
-  /** Connection events say at once what polling would find out later. */
+  /** Follows the client's connection events, which report a change sooner than polling does. */
   async #follow(): Promise<void> {
     const events = this.#client.status();
     this.#stopped.signal.addEventListener('abort', () => void events.return?.(), { once: true });
@@ -67,7 +67,8 @@ export class HealthWatch {
 
   async #ask(): Promise<void> {
     const { layout } = this.#client;
-    // While a connection is open, a silent node may be distant. Otherwise the prompt should say soon that none answers.
+    // Wait longer while a connection is open, because a silent node may just be distant. Without a connection, the
+    // prompt should soon show that no node answers.
     const timeoutMs = this.#client.connected.length > 0 ? CONNECTED_TIMEOUT_MS : DISCONNECTED_TIMEOUT_MS;
     const options = { timeoutMs, signal: this.#stopped.signal };
     try {
@@ -78,11 +79,11 @@ export class HealthWatch {
       const { groups } = await viewCluster(this.#client, layout, options);
       if (!this.#stopped.signal.aborted) this.#update({ at: this.#address(), troubles: groupTroubles(groups) });
     } catch {
-      // Who does not answer now is asked again.
+      // The next poll retries.
     }
   }
 
-  /** The first server that was named, while it is there. */
+  /** The address of the first configured server that is connected, or else of any connected node. */
   #address(): string | undefined {
     const connected = this.#client.connected.map(formatAddress);
     const named = this.#client.servers.map(formatAddress);

@@ -1,5 +1,5 @@
 /**
- * Command lines that are wrong, or odd: the process ends with a sentence that says what to do, or works.
+ * Given an invalid or unusual command line, the server either works or exits with a message that gives the remedy.
  */
 import { existsSync } from 'node:fs';
 import { get } from 'node:http';
@@ -37,7 +37,7 @@ describe('exits with status 1 and an explanation for', () => {
 
   it('a host that is not of this machine', async () => {
     const bench = testBench();
-    // TEST-NET-1, RFC 5737: nobody's address.
+    // This address is in TEST-NET-1 (RFC 5737), so no machine has it.
     const server = bench.start('-p', '0', '--host', '192.0.2.1', '--data-dir', bench.directory('data'));
     expect(await server.exit()).toEqual({ code: 1, signal: null });
     expect(server.output).toContain('192.0.2.1 is not an address of this machine; choose another with --host');
@@ -97,7 +97,7 @@ describe('listening beyond loopback', () => {
     ).toEqual([200, 200, 200, 421]);
   });
 
-  /** What /status answers to whoever calls the server by that name. */
+  /** Returns the HTTP status code of /status for a request with this Host header. */
   function statusFor(host: string, port: number): Promise<number | undefined> {
     return new Promise((resolve, reject) => {
       get({ host: 'localhost', port, path: '/status', headers: { host } }, (response) => {
@@ -156,7 +156,7 @@ it('two nodes that name each other with -s say that neither forms the cluster', 
   const first = bench.start('-p', `${a}`, '-s', `127.0.0.1:${b}`, '--data-dir', bench.directory('a'));
   const second = bench.start('-p', `${b}`, '-s', `127.0.0.1:${a}`, '--data-dir', bench.directory('b'));
   await Promise.all([first.address(), second.address()]);
-  // Not that the other is not there yet: that it waits as well.
+  // Expect the warning that the other node is waiting too. Skip the warning that it is not listening yet.
   const line = await until('warning', WAIT_MS_MAX, () =>
     [...first.lines, ...second.lines].find(
       ({ level, message }) => level !== 'info' && !message.includes('nothing listens there'),

@@ -1,5 +1,5 @@
 /**
- * A cluster comes together, answers over http, takes in a spare, stops and comes back.
+ * A cluster forms, answers HTTP requests, accepts a spare, stops and restarts.
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';

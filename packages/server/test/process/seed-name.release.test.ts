@@ -1,4 +1,6 @@
-/** Servers whose only seed is one name with several addresses. Only Linux has more than one loopback address by default. */
+/**
+ * Servers whose only seed is one name with several addresses. Only Linux has more than one loopback address by default.
+ */
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from '@kvorum/client';
 import { describe, expect, it } from 'vitest';

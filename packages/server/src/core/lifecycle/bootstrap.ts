@@ -1,9 +1,9 @@
 /**
- * Bootstraps a cluster: collects join requests in a roster and, once the roster is complete, enters the first layout. formation.ts has
- * the rules of the roster and the safety argument.
+ * Bootstraps a cluster: collects join requests in a roster and, once the roster is complete, enters the first layout.
+ * formation.ts has the rules of the roster and the safety argument.
  *
- * State: the roster, which exists only in the node state `new`; no other part changes it. Invariants: a node that is added to the roster
- * is answered only after the roster is persisted; the first layout is computed once.
+ * State: the roster, which exists only in the node state `new`; no other part changes it. Invariants: a node that is
+ * added to the roster is answered only after the roster is persisted; the first layout is computed once.
  */
 import type { Address, Layout, NodeId, NodeLayout, ReplyBody, Timings } from '@kvorum/common';
 import { formatAddress, nodeName } from '@kvorum/common';
@@ -67,8 +67,9 @@ export class Bootstrap {
   }
 
   /**
-   * A node of another cluster treats this node as a member. It may be right, if this node has lost its data, so this node asks it before
-   * it bootstraps a cluster. Seeds are asked anyway.
+   * Handles a node of another cluster that treats this node as a member. This node sends it a join request before
+   * bootstrapping, because this node may indeed be a member that has lost its data. A node with seeds skips this, since
+   * it asks the seeds anyway.
    */
   onForeignNode(address: Address): void {
     const { local, joiner } = this.#host;
@@ -92,8 +93,8 @@ export class Bootstrap {
   #finishIfComplete(done: () => void): void {
     const { local, joiner } = this.#host;
     const { state } = local;
-    // Bootstrap waits while this node asks whether it belongs to another cluster. With seeds it never stops asking, and need not wait:
-    // the roster holds no seed that has data.
+    // The bootstrap waits while this node is checking whether it belongs to another cluster. A node with seeds never
+    // stops checking, but need not wait, because its roster holds no seed that has data.
     const isInDoubt = this.#options.seeds === undefined && joiner.target !== undefined;
     if (state.type !== 'new' || !state.formation.complete || state.entering || isInDoubt) done();
     else this.#host.enter(state.formation.computeLayout(state.clusterId), local.identity.node, done);

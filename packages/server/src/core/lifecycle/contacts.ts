@@ -1,6 +1,7 @@
 /**
- * The nodes that the command line names: one to join (`-s`), or the seeds, which are the same for every node (`--seeds`), or none.
- * If the only seed is a name for several servers, the contacts are those that seed-name.ts has found behind it.
+ * The nodes that the command line names: one to join (`-s`), or the seeds, which are the same for every node
+ * (`--seeds`), or none. If the only seed is a name for several servers, the contacts are those that seed-name.ts has
+ * found behind it.
  */
 import type { Address } from '@kvorum/common';
 import { formatAddress, isSameAddress } from '@kvorum/common';
@@ -48,7 +49,10 @@ export class Contacts {
     return join === undefined ? seeds.filter((seed) => !this.isOwn(seed)) : [join];
   }
 
-  /** Whether that node decides which cluster this node waits for. The first seed does, as does a server found behind the seed name. */
+  /**
+   * Whether that node decides which cluster this node waits for. The first seed does, as does a server found behind the
+   * seed name.
+   */
   decides(node: Address): boolean {
     if (this.seedName !== undefined) return this.#found.some((server) => isSameAddress(server, node));
     const first = this.#options.seeds?.[0];

@@ -1,6 +1,6 @@
 /**
- * Answers the join requests of other nodes. A bootstrap node adds the sender to its roster; a member proposes the sender's new address,
- * or the replacement that it asks for, or notes a spare. Stateless.
+ * Answers the join requests of other nodes. A bootstrap node adds the sender to its roster; a member proposes the
+ * sender's new address, or the replacement that it asks for, or notes a spare. Stateless.
  *
  * Invariant: a node whose binary is too old is rejected before its request changes anything.
  */

@@ -1,10 +1,10 @@
 /**
- * Sends this node's join requests and acts on the replies: the node becomes a member or a spare, retries, or is rejected. A member also
- * sends join requests, to report a new address or to learn whether it has been removed. A removed node keeps sending them: for fresh
- * layouts, and so that the members know that it runs.
+ * Sends this node's join requests and acts on the replies: the node becomes a member or a spare, retries, or is
+ * rejected. A member also sends join requests, to report a new address or to learn whether it has been removed. A
+ * removed node keeps sending them: for fresh layouts, and so that the members know that it runs.
  *
- * State: the request loop, and the warnings already logged. Invariants: the node enters only a layout that lists its own data directory;
- * with seeds, it persists which cluster it waits for before it asks to be counted in that cluster.
+ * State: the request loop, and the warnings already logged. Invariants: the node enters only a layout that lists its
+ * own data directory; with seeds, it persists which cluster it waits for before it asks to be counted in that cluster.
  */
 import type { Address, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
 import { formatAddress, isSameAddress, nodeName } from '@kvorum/common';
@@ -93,7 +93,7 @@ export class Joiner {
     this.#loop?.ask(address);
   }
 
-  /** A member has tried to link to this spare, so the spare may have been added. */
+  /** Sends the next join request early. A member has tried to connect to this spare, which may have been added. */
   hurry(): void {
     this.#loop?.hurry();
   }
@@ -117,20 +117,20 @@ export class Joiner {
     const { identity, state } = this.#local;
     const { clusterId, instance } = identity;
     const { address, protocol, zone } = this.#options;
-    // A bootstrap node is looking for an existing cluster, so it omits the id of its own.
+    // A bootstrap node omits its own cluster id, because it is looking for an existing cluster.
     const known = clusterId === '' || state.type === 'new' ? undefined : clusterId;
     const replaces = state.type === 'member' ? undefined : this.#options.replaces;
-    // Healing would roll back for lack of space, and remove this node permanently.
+    // A node that is short of disk space does not volunteer: self-healing would roll back and remove it permanently.
     const { isFull, space } = this.#ports.logStorage;
     const volunteers = this.#local.mayVolunteer && replaces === undefined && !isFull && space?.isLow !== true;
     return { type: 'check-in', instance, clusterId: known, address, protocol, replaces, zone, volunteers };
   }
 
-  /** Computed for each request, because the other nodes may move. */
+  /** The addresses to send join requests to. They are computed for each request, because the other nodes may move. */
   #targets(): readonly Address[] {
     const { contacts } = this.#local;
     const members = this.#members();
-    // Once nodes come and go, those on the command line may be gone.
+    // After a change of size or placement, ask the members first: the nodes on the command line may be gone.
     return this.#layout?.nodeIds === undefined ? [...contacts.others, ...members] : [...members, ...contacts.others];
   }
 
@@ -182,8 +182,9 @@ export class Joiner {
   }
 
   /**
-   * With seeds, the first seed decides which cluster a node without data waits for: see formation.ts. That ends once nodes come and go,
-   * because the cluster may outlive all its seeds.
+   * Whether the reply tells this node to wait for a different cluster. With seeds, the first seed decides which cluster
+   * a node without data waits for: see formation.ts. That rule ends after a change of size or placement, because the
+   * cluster may outlive all its seeds.
    */
   #isNewClusterOfFirstSeed(clusterId: string, from: Address): boolean {
     const { state, identity, contacts } = this.#local;
@@ -192,7 +193,10 @@ export class Joiner {
     return isWaiting && decides && clusterId !== '' && clusterId !== identity.clusterId;
   }
 
-  /** Once this choice is durable, the node enters no other cluster, and no other cluster counts it. */
+  /**
+   * Persists which cluster this node waits for. Once that choice is durable, the node enters no other cluster, and no
+   * other cluster counts it.
+   */
   #waitFor(clusterId: string, done: () => void): void {
     const { identity } = this.#local;
     if (identity.clusterId === clusterId && identity.node === 0) return done();
@@ -200,7 +204,10 @@ export class Joiner {
     this.#local.persistIdentity([], done);
   }
 
-  /** Rejects a joining node whose `--protocol` differs from the cluster's, before the cluster depends on it. Returns whether it did. */
+  /**
+   * Rejects a joining node whose `--protocol` differs from the cluster's, before the cluster depends on it. Returns
+   * whether it did.
+   */
   #rejectOtherProtocol(protocol: string): boolean {
     const mismatch = this.#local.state.type === 'joining' ? otherProtocol(protocol, this.#options.protocol) : undefined;
     if (mismatch !== undefined) this.#options.onRejected(mismatch.message);
@@ -252,12 +259,12 @@ export class Joiner {
       }
     }
     if (this.#local.beginTransition()) {
-      // The members answer in turn, and one of them may be behind.
+      // Keep the newer layout, because the members answer in turn and one of them may be behind.
       const known = state.type === 'spare' && state.layout.clusterId === layout.clusterId ? state.layout : undefined;
       const latest = known !== undefined && known.epoch >= layout.epoch ? known : layout;
       this.#waitFor(layout.clusterId, () => {
         this.#local.become({ type: 'spare', bootstrap: from, layout: latest, entering: false });
-        // After a restart, the node that -s names may be gone.
+        // Persist the layout, because the node that -s names may be gone after a restart.
         if (latest !== known) this.#local.persist([spareLayoutRecord(latest)], () => undefined);
         if (state.type !== 'spare') this.#warnOfSpare(layout, predecessor, from);
       });
@@ -283,7 +290,7 @@ export class Joiner {
 
   #onRedirect(address: Address, from: Address): void {
     const { contacts } = this.#local;
-    // The sender is waiting too, and the name may lead to any server.
+    // Ignore a redirect to the seed name: the sender is waiting too, and the name may resolve to any server.
     if (contacts.seedName !== undefined && isSameAddress(address, contacts.seedName)) return;
     if (!contacts.isOwn(address)) this.ask(address);
     else if (this.#local.state.type === 'joining') this.#warnOfCycle(from);
@@ -314,7 +321,10 @@ export class Joiner {
     return undefined;
   }
 
-  /** A rejection is final if it answers `-s`, unless the node that `-s` names may have left the cluster since. */
+  /**
+   * Whether this node may try other nodes after a rejection. A rejection by the node that `-s` names is final, unless
+   * that node may have left the cluster since.
+   */
   #mayTryOthers(from: Address): boolean {
     const { join } = this.#options;
     const { state } = this.#local;
@@ -326,7 +336,9 @@ export class Joiner {
   }
 }
 
-/** Returns the error if the layout assigns the node a protocol that it lacks, or another one than `--protocol` names. */
+/**
+ * Returns the error if the layout assigns the node a protocol that it lacks, or another one than `--protocol` names.
+ */
 export function protocolMismatch(
   layout: Layout,
   node: NodeId,

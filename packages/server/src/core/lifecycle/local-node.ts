@@ -1,9 +1,9 @@
 /**
- * This node's identity and its role in the cluster, loaded from the node records. Bootstrap, join and recovery change them only through
- * this class.
+ * This node's identity and its role in the cluster, loaded from the node records. Bootstrap, join and recovery change
+ * them only through this class.
  *
- * State: the identity and the `NodeState`. Invariants: at most one transition to member or spare is in flight; a write that completes
- * after the node has stopped calls nobody back.
+ * State: the identity and the `NodeState`. Invariants: at most one transition to member or spare is in flight; a write
+ * that completes after the node has stopped calls nobody back.
  */
 import type { Address, Layout, Logger, NodeId } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';
@@ -62,19 +62,28 @@ export class LocalNode implements ThisNode {
     return this.#state;
   }
 
-  /** A member that was removed from the layout has the role of a spare. It still receives layouts, and may be added again. */
+  /**
+   * A member that was removed from the layout has the role of a spare. It still receives layouts, and may be added
+   * again.
+   */
   get role(): NodeState['type'] {
     const state = this.#state;
     return state.type === 'member' && !state.groups.isNamed ? 'spare' : state.type;
   }
 
-  /** Whether the node was removed, and only an operator may add it again. A node that self-healing removed is a spare instead. */
+  /**
+   * Whether the node was removed, and only an operator may add it again. A node that self-healing removed is a spare
+   * instead.
+   */
   get isRemoved(): boolean {
     const { groups } = this;
     return groups?.isNamed === false && removalOf(groups.layout, this.#identity.instance) !== 'dead';
   }
 
-  /** Whether self-healing may make this node a member: it never was one, or self-healing removed it and its replicas are gone. */
+  /**
+   * Whether self-healing may make this node a member: it never was one, or self-healing removed it and its replicas are
+   * gone.
+   */
   get mayVolunteer(): boolean {
     const { groups } = this;
     return groups === undefined
@@ -97,7 +106,10 @@ export class LocalNode implements ThisNode {
     this.#identity = { ...this.#identity, clusterId, node };
   }
 
-  /** Begins the transition to member or spare. Returns false if one is in flight, or if the node is a member or has stopped. */
+  /**
+   * Begins the transition to member or spare. Returns false if one is in flight, or if the node is a member or has
+   * stopped.
+   */
   beginTransition(): boolean {
     const state = this.#state;
     if (state.type === 'member' || state.type === 'stopping' || state.entering) return false;

@@ -1,6 +1,6 @@
 /**
- * The role of a node in its cluster. Each of the five states holds only its own data, so no two can be true at once. `entering` is set
- * while the transition to the next state is being persisted.
+ * The role of a node in its cluster. Each of the five states holds only its own data, so no two can be true at once.
+ * `entering` is set while the transition to the next state is being persisted.
  */
 import type { Address, CheckInState, Layout, NodeId, ReplyBody } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
@@ -36,7 +36,8 @@ export function answerCheckIn(state: NodeState, checkIn: CheckIn): CheckedIn {
     return answer(0, { type: 'elsewhere', address: state.bootstrap });
   }
   if (state.type === 'new') {
-    // Even a node with data gets this answer. The bootstrap node may have lost its own data, so it must not reject anyone.
+    // Even a node with data gets this answer. The bootstrap node may have lost its own data, so it must not reject
+    // anyone.
     const { formation } = state;
     const { wanted, protocol } = formation;
     const present = formation.roster.length;
@@ -62,7 +63,10 @@ export function rejectOutdated(state: NodeState, checkIn: CheckIn): CheckedIn | 
   return { type: 'checked-in', clusterId: clusterIdOf(state), node: 0, state: { type: 'rejected', reason } };
 }
 
-/** A bootstrap node may be a member of an older cluster that lost its data, so it judges only the nodes that it would count. */
+/**
+ * The cluster version that the sender must support; undefined to skip the check. A bootstrap node checks only the nodes
+ * that it would count as founders, because it may itself be a member of an older cluster and have lost its data.
+ */
 function versionToJoin(state: NodeState, checkIn: CheckIn): number | undefined {
   if (state.type === 'member') return clusterVersionOf(state.groups.layout);
   return state.type === 'new' && state.formation.counts(checkIn, state.clusterId) ? NEWEST_VERSION.number : undefined;

@@ -1,10 +1,12 @@
 /**
- * Finds the cluster of a node whose only seed is a name for several servers, such as a headless Service. Each survey resolves the name
- * and asks every address for its status. If a server there has a cluster, the node asks to join it. If seed-survey.ts allows a new
- * cluster, its founders take the place of a list of seeds in formation.ts. Members use the surveys to find peers that have moved.
+ * Finds the cluster of a node whose only seed is a name for several servers, such as a headless Service. Each survey
+ * resolves the name and asks every address for its status. If a server there has a cluster, the node asks to join it.
+ * If seed-survey.ts allows a new cluster, its founders take the place of a list of seeds in formation.ts. Members use
+ * the surveys to find peers that have moved.
  *
- * State: the latest view, and the servers that have answered. Invariants: one survey runs at a time; an empty node bootstraps, or asks
- * to be counted, only while its latest survey allows that; it ends its bootstrap in the turn in which it reports another view.
+ * State: the latest view, and the servers that have answered. Invariants: one survey runs at a time; an empty node
+ * bootstraps, or asks to be counted, only while its latest survey allows that; it ends its bootstrap in the turn in
+ * which it reports another view.
  */
 import type { Address, CancelTimer, Timings } from '@kvorum/common';
 import { formatAddress, isHost, NODES_MAX, parseAddress } from '@kvorum/common';
@@ -31,9 +33,12 @@ export interface SeedNameHost {
 const SURVEY_PAUSE_MS = 500;
 /** The pause between surveys for a member or spare that reaches its cluster. */
 const IDLE_PAUSE_MS = 30_000;
-/** How long the name must lead only to this node before it forms a cluster alone, if it advertises the name and has no `--cluster-size`. */
+/**
+ * How long the name must lead only to this node before it forms a cluster alone, if it advertises the name and has no
+ * `--cluster-size`.
+ */
 const SOLE_AFTER_MS = 10_000;
-/** The silence after which a member no longer counts as calling. It redials more often than this. */
+/** How long a member's last dial keeps a new cluster from forming. Members redial more often than this. */
 const CALLER_SILENCE_MS = 5000;
 /** The most addresses that are surveyed: more than the largest cluster has, in both families. */
 const ADDRESSES_MAX = 2 * NODES_MAX + 1;
@@ -103,8 +108,9 @@ export class SeedName {
   }
 
   /**
-   * A member has dialled this node as its peer. The name may omit that member, so no new cluster forms while it calls. Nor does this node
-   * join it, because an unrelated cluster may have had a node at this IP address.
+   * Records that a member has dialled this node as its peer. No new cluster forms while that member keeps dialling,
+   * because the seed name may omit it. This node does not join the member's cluster either, because an unrelated
+   * cluster may have had a node at this IP address.
    */
   onPeerCall(from: Address): void {
     this.#lastCall = { from, atMs: this.#ports.clock.monotonicMs() };
@@ -157,7 +163,7 @@ export class SeedName {
   #remember(servers: readonly SeedServer[]): void {
     if (!this.#mayFound) return this.#seen.clear();
     for (const { at, instance } of servers) this.#seen.set(at, instance);
-    // The oldest go first.
+    // Evict the oldest addresses first.
     for (const at of this.#seen.keys()) if (this.#seen.size > ADDRESSES_MAX) this.#seen.delete(at);
   }
 
@@ -173,7 +179,7 @@ export class SeedName {
     this.#port.advertiseNear(near.map((at) => (parseAddress(at) as Address).host));
   }
 
-  /** Asks the servers that are not empty, unless they belong to several clusters and none is this node's. */
+  /** Directs join requests to the non-empty servers, unless they belong to several clusters and none is this node's. */
   #join(taken: readonly SeedServer[]): void {
     const { local } = this.#host;
     const { clusterId } = local.identity;
@@ -229,8 +235,8 @@ export class SeedName {
   }
 
   /**
-   * Forms a cluster of one node, when that is due. Without `--cluster-size 1`, the same flags may be on several servers whose DNS records
-   * are still to come.
+   * Forms a cluster of one node: at once with `--cluster-size 1`, otherwise after `SOLE_AFTER_MS`. The node waits
+   * because other servers may have the same flags but no DNS records yet.
    */
   #foundAlone(): void {
     const nowMs = this.#ports.clock.monotonicMs();

@@ -2,10 +2,12 @@
  * Judges what the servers behind a seed name report. Stateless. A status is outside input.
  *
  * A cluster may form only if:
- * 1. The name gives exactly the cluster's size in addresses. IPv4 and IPv6 addresses are counted apart if they lead to the same servers.
+ * 1. The name gives exactly the cluster's size in addresses. IPv4 and IPv6 addresses are counted apart if they lead to
+ *    the same servers.
  * 2. A different server answers at each of them, and advertises an address of its own.
  * 3. Every server is empty, and reports the same addresses and the same size.
- * 4. Rule 3 also holds for the servers that have left the name but still answer. One of them may be counting this node as its founder.
+ * 4. Rule 3 also holds for the servers that have left the name but still answer. One of them may be counting this node
+ *    as its founder.
  */
 import type { Address } from '@kvorum/common';
 import { formatAddress, parseAddress } from '@kvorum/common';
@@ -68,7 +70,10 @@ export function byFamily(addresses: readonly string[]): readonly (readonly strin
   return [addresses.filter((each) => !each.startsWith('[')), addresses.filter((each) => each.startsWith('['))];
 }
 
-/** Returns the founders' advertised addresses, in the same order on every node, or why no cluster may form. All servers must be empty. */
+/**
+ * Returns the founders' advertised addresses, in the same order on every node, or why no cluster may form. All servers
+ * must be empty.
+ */
 export function findFounders({ name, view, servers, failures }: SeedSurvey): readonly Address[] | string {
   const { addresses, clusterSize } = view;
   const families = byFamily(addresses);

@@ -1,15 +1,17 @@
 /**
- * Cluster formation: nodes send join requests to the bootstrap node until the roster is complete. The bootstrap node then computes the
- * layout and returns it to every node that asks.
+ * Cluster formation: nodes send join requests to the bootstrap node until the roster is complete. The bootstrap node
+ * then computes the layout and returns it to every node that asks.
  *
- * State: the roster, which is persisted before any node in it is answered. Invariants: once there is a layout, a node id belongs to one
- * data directory permanently; the layout is computed once, from the roster, and is persisted before any node learns it.
+ * State: the roster, which is persisted before any node in it is answered. Invariants: once there is a layout, a node
+ * id belongs to one data directory permanently; the layout is computed once, from the roster, and is persisted before
+ * any node learns it.
  *
- * With seeds, all nodes have the same list. The first seed forms the cluster from exactly those nodes, and only while all of them are up
- * and none has data. It counts a seed only after that seed has persisted that it waits for this cluster id. Such a seed switches to another
- * id only when the first seed tells it to, which means that the first seed has abandoned or lost the earlier formation. So when a cluster
- * forms, none of its nodes is in another cluster or can enter one, and any earlier cluster of these nodes is gone. Behind a seed name, the
- * list is the one that lifecycle/seed-name.ts has found.
+ * With seeds, all nodes have the same list. The first seed forms the cluster from exactly those nodes, and only while
+ * all of them are up and none has data. It counts a seed only after that seed has persisted that it waits for this
+ * cluster id. Such a seed switches to another id only when the first seed tells it to, which means that the first seed
+ * has abandoned or lost the earlier formation. So when a cluster forms, none of its nodes is in another cluster or can
+ * enter one, and any earlier cluster of these nodes is gone. Behind a seed name, the list is the one that
+ * lifecycle/seed-name.ts has found.
  */
 import type { Address, Layout, NodeId, NodeLayout, PlacementOptions, RequestBody, Timings } from '@kvorum/common';
 import { computeLayout, EPOCH_MAX, formatAddress, isSameAddress, METADATA_PROTOCOL } from '@kvorum/common';
@@ -21,7 +23,10 @@ export type CheckIn = Extract<RequestBody, { type: 'check-in' }>;
 export interface FormationOptions extends PlacementOptions {
   /** The number of nodes that the cluster is formed with. */
   readonly clusterSize: number;
-  /** The `clusterSize` founding nodes; the first is the bootstrap node. If undefined, any node that asks to join is a founder. */
+  /**
+   * The `clusterSize` founding nodes; the first is the bootstrap node. If undefined, any node that asks to join is a
+   * founder.
+   */
   readonly seeds?: readonly Address[];
 }
 
@@ -31,7 +36,10 @@ export class Formation {
   #roster: readonly RosterEntry[];
   /** The time of each node's last join request, by instance. */
   readonly #heardMs = new Map<string, number>();
-  /** The zone of each instance. It is not persisted: the nodes repeat their join requests, and a member records a zone that the layout lacks. */
+  /**
+   * The zone of each instance. It is not persisted: the nodes repeat their join requests, and a member records a zone
+   * that the layout lacks.
+   */
   readonly #zones = new Map<string, string | undefined>();
 
   constructor(options: FormationOptions, roster: readonly RosterEntry[]) {
@@ -68,7 +76,9 @@ export class Formation {
     return clusterId === own && seeds.some((seed) => isSameAddress(seed, address));
   }
 
-  /** Why the node must wait: another process with the same data directory, or a copy of it, is checking in elsewhere. */
+  /**
+   * Why the node must wait: another process with the same data directory, or a copy of it, is checking in elsewhere.
+   */
   whyDuplicate({ instance, address }: CheckIn, nowMs: number, { checkInRetryMs }: Timings): string | undefined {
     const known = this.find(instance);
     if (known === undefined || isSameAddress(known.address, address)) return undefined;
@@ -122,7 +132,10 @@ export class Formation {
     return Array.from(taken, (_, place) => 1 + place).find((id) => !taken.has(id)) ?? 1 + taken.size;
   }
 
-  /** Records a join request. Seeds that have been silent for longer than `silenceMsMax` leave the roster, because they may have lost their disks. */
+  /**
+   * Records a join request. Seeds that have been silent for longer than `silenceMsMax` leave the roster, because they
+   * may have lost their disks.
+   */
   hear(instance: string, nowMs: number, silenceMsMax: number): void {
     this.#heardMs.set(instance, nowMs);
     if (this.#options.seeds === undefined) return;
@@ -149,8 +162,8 @@ export function moveNode(layout: Layout, node: NodeId, address: Address): Layout
 }
 
 /**
- * Returns the layout with a new node in place of a lost one; undefined if the layout has reached its last epoch. The new node gets an id
- * that was never used, so the lost node is ignored if it returns.
+ * Returns the layout with a new node in place of a lost one; undefined if the layout has reached its last epoch. The
+ * new node gets an id that was never used, so the lost node is ignored if it returns.
  */
 export function replaceNode(layout: Layout, lost: NodeId, next: Omit<NodeLayout, 'id'>): Layout | undefined {
   if (layout.epoch >= EPOCH_MAX) return undefined;
@@ -164,8 +177,9 @@ export function replaceNode(layout: Layout, lost: NodeId, next: Omit<NodeLayout,
 }
 
 /**
- * Whether the node came after the founders, which have the ids from 1 on. If its first layout makes it a member of groups, it took the
- * place of another node there. A node that was added becomes a member only by moves, so it has no lost state to recover.
+ * Whether the node joined after the founders, whose ids count from 1. If its first layout makes it a member of groups,
+ * it has replaced another node in them. An added node enters groups only through replica moves, so it has no lost state
+ * to recover.
  */
 export function isReplacement(layout: Layout, node: NodeId): boolean {
   return node > (layout.nodeIds?.founders ?? layout.nodes.length);

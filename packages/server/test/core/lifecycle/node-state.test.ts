@@ -22,14 +22,14 @@ const formation = new Formation(options, [{ id: 1, instance: 'a', address: at(1)
 const layout = { ...layoutOf(4), clusterId: 'ours' };
 
 const fresh: NodeState = { type: 'new', clusterId: 'ours', formation, entering: false };
-// Of what a member hosts only the layout is looked at.
+// The code under test reads only the layout of a member's hosted groups.
 const member: NodeState = { type: 'member', groups: { layout } as HostedGroups };
 
 describe('a node that checks in', () => {
   it('while the cluster is forming is told how many nodes are present and wanted', () => {
     const state = { type: 'forming', present: 1, wanted: 3, protocol: 'sequence-paxos' };
     for (const asked of [fresh, { ...fresh, entering: true }]) {
-      // It may have lost the data of that very cluster.
+      // The bootstrap node does not reject another cluster's node: it may be a member there that lost its data.
       expect(answerCheckIn(asked, checkIn('b', 'theirs'))).toMatchObject({ clusterId: 'ours', node: 0, state });
       expect(answerCheckIn(asked, checkIn('a'))).toMatchObject({ clusterId: 'ours', node: 1, state });
       expect(answerCheckIn(asked, checkIn('new'))).toMatchObject({ clusterId: 'ours', node: 0, state });

@@ -33,7 +33,7 @@ class Pods {
   readonly nodes = new Map<string, Node>();
   readonly records = new Map<string, MemoryNodeRecords>();
   readonly logger = new ListLogger();
-  /** What the name gives at each host. */
+  /** The addresses that the seed name resolves to on each host. */
   answer: (host: string) => readonly string[] = () => [];
   #starts = 0;
 
@@ -97,7 +97,7 @@ class Pods {
     return node;
   }
 
-  /** Returns the IDs of the clusters that have members after that time. */
+  /** Advances the clock by `ms`, and returns the IDs of the clusters that then have members. */
   clustersAfter(ms: number): string[] {
     for (let passed = 0; passed < ms; passed += 5) {
       this.clock.advance(5);
