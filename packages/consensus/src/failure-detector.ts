@@ -1,13 +1,14 @@
 /**
- * The eventually perfect failure detector of a node: one heartbeat request and reply per peer and period, for all groups together
- * (Cachin, Guerraoui and Rodrigues, Introduction to Reliable and Secure Distributed Programming, 2nd edition, section 2.6.4,
- * "increasing timeout"). The length of a round adapts to the round-trip time, so that nodes that are far away, or short of CPU time,
- * are not suspected. A peer that shares no group with this node is called distant. Each round probes one distant peer, however many
- * there are (Das, Gupta and Motivala, "SWIM", DSN 2002, section 4.3).
+ * The eventually perfect failure detector of a node: one heartbeat request and reply per peer and period, for all
+ * groups together (Cachin, Guerraoui and Rodrigues, Introduction to Reliable and Secure Distributed Programming, 2nd
+ * edition, section 2.6.4, "increasing timeout"). The length of a round adapts to the round-trip time, so that nodes
+ * that are far away, or short of CPU time, are not suspected. A peer that shares no group with this node is called
+ * distant. Each round probes one distant peer, however many there are (Das, Gupta and Motivala, "SWIM", DSN 2002,
+ * section 4.3).
  *
- * The node sends the requests that `startRound` returns, and passes the result of `endRound` to the leader elections. Invariant:
- * unless its process is known to have ended, a peer is suspected exactly if it has not answered, and its link has moved no bulk data,
- * for as many rounds as the timeout spans.
+ * The node sends the requests that `startRound` returns, and passes the result of `endRound` to the leader elections.
+ * Invariant: unless its process is known to have ended, a peer is suspected exactly if it has not answered, and its
+ * link has moved no bulk data, for as many rounds as the timeout spans.
  */
 import type { NodeId } from '@kvorum/common';
 import { mark } from './marks.ts';
@@ -32,11 +33,14 @@ export interface RoundEnd {
   readonly suspected: readonly NodeId[];
 }
 
-/** The silences of a link that delivers in bursts are remembered for this many times `calmRounds`, so that they serve its next transfer. */
+/**
+ * How long the detector remembers the silences of a bursty link, in multiples of `calmRounds`. Rounds are then still
+ * long enough for the link's next transfer.
+ */
 const BURST_MEMORY = 10;
 
 export class FailureDetector {
-  /** The timeout that is in force; at first that of the options. @internal */
+  /** The current timeout, initially `options.timeoutMs`. @internal */
   timeoutMs: number;
   readonly #options: FailureDetectorOptions;
   #peers: readonly NodeId[];
@@ -52,7 +56,7 @@ export class FailureDetector {
   #calm = 0;
   /** The peers that answered in the current round. */
   readonly #alive = new Set<NodeId>();
-  /** The suspects that were cleared in this round by an answer to an earlier one. */
+  /** The suspects that were cleared in this round by a late answer to an earlier round. */
   readonly #late = new Set<NodeId>();
   readonly #suspects = new Set<NodeId>();
   /** For how many rounds each peer has not answered. */
@@ -71,7 +75,9 @@ export class FailureDetector {
     this.#roundTrips = new RoundTrips(options.delayMs, options.delayMsMax);
   }
 
-  /** From the next round on, probes `peers` in every round, and the `distant` peers in turn or while they owe an answer. */
+  /**
+   * From the next round on, probes `peers` in every round, and the `distant` peers in turn or while they owe an answer.
+   */
   setPeers(peers: readonly NodeId[], distant: readonly NodeId[] = []): void {
     for (const former of [...this.#peers, ...this.#distant]) {
       if (peers.includes(former) || distant.includes(former)) continue;
@@ -125,7 +131,7 @@ export class FailureDetector {
     return { round: this.#round, ask: this.#asked };
   }
 
-  /** A peer answered a request of `round`. Returns true when that ends a suspicion. */
+  /** Records a peer's answer to the request of `round`. Returns true if that ends a suspicion. */
   onReply(from: NodeId, round: number, nowMs: number): boolean {
     const isMeasured = this.#roundTrips.onAnswer(from, round, nowMs);
     this.#heardMs.set(from, nowMs);
@@ -136,7 +142,11 @@ export class FailureDetector {
     return true;
   }
 
-  /** Bulk data is moving over the link to the peer, which counts as an answer. Returns true when that ends a suspicion. @internal */
+  /**
+   * Records that bulk data is moving over the link to the peer, which counts as an answer. Returns true when that ends
+   * a suspicion.
+   * @internal
+   */
   onProgress(from: NodeId, nowMs: number): boolean {
     const silenceMs = nowMs - (this.#heardMs.get(from) ?? -Infinity);
     this.#heardMs.set(from, nowMs);
@@ -144,14 +154,14 @@ export class FailureDetector {
     this.need(from);
     this.#noteSilence(from, silenceMs);
     if (!this.#suspects.delete(from)) return false;
-    // A slow link delivers in bursts, such as TLS records, and a round must span the silence between two.
+    // A slow link delivers in bursts, such as TLS records, and a round must span the silence between two bursts.
     this.#roundTrips.note(from, silenceMs);
     return true;
   }
 
   /**
-   * Counts a peer's long silences, and lengthens the rounds after three. One long silence may be a pause of the peer. Several in a row,
-   * without an answer between them, are the pace of its link.
+   * Counts a peer's long silences, and lengthens the rounds after three. One long silence may be a pause of the peer.
+   * Several in a row, without an answer between them, are the pace of its link.
    */
   #noteSilence(from: NodeId, silenceMs: number): void {
     const { delayMs, delayMsMax, calmRounds } = this.#options;
@@ -185,7 +195,7 @@ export class FailureDetector {
       this.#silentRounds.set(peer, silentRounds);
       // The round-trip time of a peer that is long gone must not keep rounds long.
       if (silentRounds > calmRounds) this.#roundTrips.forget(peer);
-      // A longer timeout clears no suspect.
+      // A suspect stays suspected even if the timeout has grown since.
       if (this.#suspects.has(peer)) continue;
       if (silentRounds < silentRoundsMax) alive.add(peer);
       else {

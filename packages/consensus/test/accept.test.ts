@@ -8,7 +8,7 @@ import { ballot, entries, heartbeat, Lone as LoneOfTests } from './lone.ts';
 
 const limits = { acceptsInFlightMax: 3 };
 
-/** With few accepts on their way, or few entries in a message. */
+/** A cluster that allows only three accepts in flight per member by default. */
 class Cluster extends ClusterOfTests {
   constructor(ids: readonly number[], options: ConstructorParameters<typeof ClusterOfTests>[1] = {}) {
     super(ids, { limits, ...options });
@@ -36,7 +36,7 @@ function follower(): Lone {
   return replica;
 }
 
-/** Member 1 leads, the others are synchronized, nothing is under way. */
+/** Returns a cluster in which the first member leads, the others are synchronized, and no message is in flight. */
 function led(ids: readonly number[] = members): Cluster {
   const cluster = new Cluster(ids);
   cluster.elect(ids[0] as number);

@@ -1,25 +1,26 @@
 /**
- * Goes through all orders in which things can happen to a few members.
+ * Explores every interleaving of events among a few members.
  *
- * Members are deterministic, so what each was given, in order, is all that there is to know: two schedules that differ only in what
- * came first at different members lead to the same state, which is gone on from once (Godefroid, "Partial-Order Methods for the
- * Verification of Concurrent Systems", 1996). A state is reached by doing all again from the beginning, so nothing is copied.
+ * Members are deterministic, so the sequence of inputs to each member determines the state. Two schedules that differ
+ * only in the order of events at different members reach the same state, which is explored once (Godefroid,
+ * "Partial-Order Methods for the Verification of Concurrent Systems", 1996). The search reaches a state by replaying
+ * its schedule from the start, so it copies no state.
  */
 import type { NodeId } from '@kvorum/common';
 
 export interface Happening {
   readonly member: NodeId;
-  /** The same in each run in which the members were given the same. */
+  /** The event's name. It is the same in every run in which the members got the same inputs. */
   readonly name: string;
   happen(): void;
 }
 
 export interface SmallWorld {
-  /** What may happen next. Whatever is wrong is thrown. */
+  /** Returns the events that may happen next. A violation is thrown as an error. */
   possible(): readonly Happening[];
 }
 
-/** Numbers messages by sender, which makes a name that depends on nobody else. */
+/** Numbers messages per sender, so that a message's name does not depend on what other members have sent. */
 export class MessageNames {
   readonly #sent = new Map<NodeId, number>();
 
@@ -30,7 +31,7 @@ export class MessageNames {
   }
 }
 
-/** The oldest message of each link: links keep their order, and what is lost is followed by nothing. */
+/** Returns the oldest message of each link. Links are FIFO, and deliver nothing after a lost message. */
 export function firstOfLinks<P extends { readonly from: NodeId; readonly to: NodeId }>(packets: readonly P[]): P[] {
   return packets.filter((packet, place) => {
     return !packets.slice(0, place).some(({ from, to }) => from === packet.from && to === packet.to);
@@ -38,18 +39,18 @@ export function firstOfLinks<P extends { readonly from: NodeId; readonly to: Nod
 }
 
 export interface Bounds {
-  /** From the beginning on: proposers can get in each other's way for ever. */
+  /** The maximum length of a schedule. Duelling proposers could otherwise run for ever. */
   readonly stepsMax?: number;
   /**
-   * How often something else happens than what has been possible for longest: most of what can go wrong needs few such detours (Emmi,
+   * How often a schedule may pick an event other than the oldest enabled one. Most bugs need few such detours (Emmi,
    * Qadeer and Rakamarić, "Delay-Bounded Scheduling", POPL 2011).
    */
   readonly detoursMax?: number;
 }
 
-/** Returns how many states there are within the bounds. Throws with the way there when something is wrong. */
+/** Returns the number of states within the bounds. On a violation, throws an error with the schedule that led to it. */
 export function goThroughAllOrders(create: () => SmallWorld, { stepsMax = Infinity, detoursMax }: Bounds = {}): number {
-  /** With the fewest detours to each. */
+  /** The visited states, each with the fewest detours that reached it. */
   const seen = new Map<string, number>();
   const open: { readonly steps: readonly Step[]; readonly detours: number }[] = [{ steps: [], detours: 0 }];
   for (let start = open.pop(); start !== undefined; start = open.pop()) {

@@ -1,4 +1,4 @@
-/** What may be applied: decided, and on this replica's own disk. */
+/** The applicable index: a replica may apply an entry once it is decided and on the replica's own disk. */
 import { describe, expect, it } from 'vitest';
 import { SequencePaxos } from '../src/index.ts';
 import { defaultProtocolLimits } from '../src/protocol-limits.ts';

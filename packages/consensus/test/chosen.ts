@@ -1,4 +1,4 @@
-/** The decided sequence, as far as any replica has ever known it: what every replica is checked against. */
+/** The longest decided sequence that any replica has known. Every replica is checked against it. */
 import { equalBytes } from '@kvorum/common';
 import type { Entry } from '../src/entry.ts';
 import { majorityOf } from '../src/quorum.ts';
@@ -25,7 +25,7 @@ export class Chosen {
     return this.entries.length;
   }
 
-  /** Compares what a replica has decided from `known` on, and adds what is new. */
+  /** Checks a replica's decided entries from position `known` on against the sequence, and appends the new ones. */
   learn(name: string, replica: LogView, known: number): void {
     const { decidedIndex, compactedIndex, logLength } = replica;
     if (decidedIndex < known) throw new Error(`${name} undecides ${decidedIndex} < ${known}`);
@@ -52,7 +52,7 @@ export class Chosen {
     }
   }
 
-  /** What is decided is on the disks of a majority, whoever is down. */
+  /** Checks that a decided entry is on the disks of a majority, counting members that are down. */
   #checkDurable(index: number, entry: Entry): void {
     const holders = this.#disks.filter((disk) => {
       const onDisk = disk.at(index);

@@ -24,7 +24,7 @@ export class Cluster extends LogCluster<SequencePaxosTypes, SequencePaxos> {
     super(sequencePaxos, ids, options);
   }
 
-  /** Makes a replica raise its ballot and prepare, by rounds in which no neighbour sees a leader. */
+  /** Makes a replica raise its ballot and prepare, by running heartbeat rounds in which no neighbour sees a leader. */
   override campaign(id: NodeId): void {
     const before = this.replica(id).heartbeat().ballot;
     for (let i = 0; i <= this.ids.length + 1; i += 1) {
@@ -37,7 +37,7 @@ export class Cluster extends LogCluster<SequencePaxosTypes, SequencePaxos> {
     }
   }
 
-  /** Its invariants are checked by what is decided. */
+  /** Does nothing: the checks of the decided entries cover the invariants of Sequence Paxos. */
   protected override checkReplica(): void {}
 }
 

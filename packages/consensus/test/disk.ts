@@ -7,11 +7,11 @@ import { entryText } from './transcript.ts';
 export class Disk<T extends TestedTypes> {
   hardState: T['hardState'];
   compactedIndex = 0;
-  /** Entries below it are applied to the durable state. */
+  /** Entries below this position are applied to the durable state. */
   stateIndex = 0;
-  /** The proof of a state that came from another replica, until the log on disk has noted it. */
+  /** The proof of a snapshot installed from another replica. It is kept until the log on disk reflects the snapshot. */
   installed: T['proof'] | undefined;
-  /** Nothing was ever written: a replica that starts from here is new. */
+  /** Whether nothing was ever written. A replica that starts from a blank disk is new. */
   blank = true;
   readonly #entries = new Map<number, Entry>();
 
@@ -55,7 +55,7 @@ export class Disk<T extends TestedTypes> {
     return { hardState: this.hardState, compactedIndex: this.compactedIndex, entries };
   }
 
-  /** Readable content, e.g. "3:[d e]". */
+  /** Returns the stored log as text, e.g. "3:[d e]". */
   text(): string {
     const { compactedIndex, entries } = this.recovered();
     return `${compactedIndex}:[${entries.map(entryText).join(' ')}]`;

@@ -1,6 +1,7 @@
 /**
- * A deposed leader holds entries that were never decided, and its successor has compacted the positions where the logs diverge. The
- * tail may end before, at or after the snapshot; it must never be decided, and every replica must catch up.
+ * A deposed leader holds entries that were never decided, and its successor has compacted the positions where the logs
+ * diverge. The tail may end before, at or after the snapshot; it must never be decided, and every replica must catch
+ * up.
  *
  * The cluster checks agreement and durability after each step. The model is the list of commands that reached a quorum.
  */
@@ -19,7 +20,10 @@ const ROUNDS_MAX = 40;
 const scenario = fc.record({
   size: fc.constantFrom(3, 5),
   limits: fc.record({ acceptsInFlightMax: fc.constantFrom(1, 8), messageEntryBytesMax: fc.constantFrom(1, 1024) }),
-  /** Numbers of commands: decided everywhere; on a quorum without the old leader's knowledge; in the tail; decided by the successor. */
+  /**
+   * The next four fields count commands: those decided everywhere, those on a quorum without the old leader's
+   * knowledge, those in the tail, and those decided by the successor.
+   */
   decided: fc.nat(3),
   unacknowledged: fc.nat(2),
   tail: fc.integer({ min: 1, max: 8 }),
@@ -38,7 +42,7 @@ function commands(prefix: string, count: number): string[] {
   return Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 }
 
-/** Returns whether the tail reached beyond the snapshot. */
+/** Plays the scenario. Returns whether the tail reached beyond the snapshot. */
 function play<T extends TestedTypes, R extends ReplicatedLog<T>>(cluster: LogCluster<T, R>, given: Scenario): boolean {
   const minority = cluster.ids.slice(0, (given.size - 1) / 2);
   const majority = cluster.ids.slice(minority.length);
@@ -56,7 +60,7 @@ function play<T extends TestedTypes, R extends ReplicatedLog<T>>(cluster: LogClu
   propose(1, commands('a', given.decided));
   cluster.deliverAll();
   cluster.rounds(1);
-  // In one message, which a window of one still lets through.
+  // These commands travel in one message, so that even a window of one accept lets them through.
   propose(1, commands('b', given.limits.messageEntryBytesMax === 1 ? 0 : given.unacknowledged));
   for (const packet of cluster.packets.splice(0)) cluster.inject(packet);
   for (const a of minority) for (const b of majority) cluster.cut(a, b);

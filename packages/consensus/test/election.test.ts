@@ -15,7 +15,7 @@ function answers(...list: [NodeId, Partial<GroupHeartbeat>][]): Map<NodeId, Grou
   return new Map(list.map(([id, changes]) => [id, heartbeat(changes)]));
 }
 
-/** The preferred member of three or five, which is the first to move. */
+/** Returns the election state of the preferred member, which is the first to campaign. */
 function first(members = 3, promised: Ballot = ZERO_BALLOT): LeaderElection {
   return new LeaderElection(1, members, members, promised);
 }

@@ -10,14 +10,17 @@ function detector(): FailureDetector {
   return new FailureDetector(peers, options);
 }
 
-/** One round in which these peers answer in time; what the answers take is nothing here. */
+/** Runs one round in which these peers answer instantly. Returns the newly suspected peers. */
 function round(fd: FailureDetector, ...answering: number[]): readonly number[] {
   const { round: number } = fd.startRound(0);
   for (const peer of answering) fd.onReply(peer, number, 0);
   return fd.endRound().suspected;
 }
 
-/** One round in which all answer but 7, whose answer comes in the next round. Returns how that one ends. */
+/**
+ * Runs a round in which peer 7 alone is silent, then a round in which its late answer arrives. Returns the result of
+ * the second round.
+ */
 function lateRound(fd: FailureDetector): RoundEnd {
   const { round: number } = fd.startRound(0);
   for (const peer of [4, 40]) fd.onReply(peer, number, 0);
@@ -212,8 +215,8 @@ describe('the failure detector', () => {
       else late = number;
       falseSuspicions += fd.endRound().suspected.length;
     }
-    // Each time the delay has shrunk below 180 ms it takes two suspicions to lengthen it again: in the round that gets no answer, and in the
-    // next one, in which that answer comes.
+    // Each time the delay has shrunk below 180 ms it takes two suspicions to lengthen it again: in the round that gets
+    // no answer, and in the next one, in which that answer comes.
     expect(falseSuspicions).toBeLessThanOrEqual((2 * 60) / (options.calmRounds + 2) + 2);
     expect(fd.delayMs).toBeGreaterThanOrEqual(150);
   });
@@ -229,7 +232,7 @@ describe('the failure detector', () => {
 describe('the failure detector with delayed answers', () => {
   const wide = { delayMs: 100, delayStepMs: 20, delayMsMax: 1000, calmRounds: 100, timeoutMs: 100 };
 
-  /** Runs rounds for so long, in which each answer takes what `tookMs` says; returns when each peer was suspected. */
+  /** Runs rounds for `ms`, with round-trip times given by `tookMs`. Returns the time of each suspicion. */
   function run(fd: FailureDetector, ms: number, tookMs: (peer: number, askedMs: number) => number): number[] {
     const suspectedMs: number[] = [];
     let onTheWay: { readonly peer: number; readonly round: number; readonly atMs: number }[] = [];
@@ -278,7 +281,7 @@ describe('the failure detector with delayed answers', () => {
 
   it('keeps its delay short when a peer pauses briefly and repeatedly', () => {
     const fd = new FailureDetector(peers, wide);
-    // For 700 ms of every 1,500.
+    // Peer 7 pauses for 700 ms of every 1,500.
     const tookMs = (peer: number, askedMs: number): number => (peer === 7 ? Math.max(5, 700 - (askedMs % 1500)) : 5);
     run(fd, 60_000, tookMs);
     expect(fd.delayMs).toBeLessThan(150);

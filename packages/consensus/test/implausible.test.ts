@@ -1,6 +1,6 @@
 /**
- * Numbers of peers are bounded before they are stored: one message with a ballot near 2^53 once made a promise that nobody could
- * read again, and destroyed the cluster.
+ * A replica bounds the numbers that peers send before it stores them. One message with a ballot near 2^53 once caused a
+ * promise that could not be decoded again, which destroyed the cluster.
  */
 import { decodeAll, DecodeError, encodeUtf8, Writer } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
@@ -27,7 +27,7 @@ describe('rule 19: an implausibly high ballot', () => {
     expect(replica.effects?.persist).toBeUndefined();
     expect(replica.events).toContain('implausible');
     expect(replica.replica.promisedBallot.number).toBe(0);
-    // Nothing is lost by it: a true candidate is promised to.
+    // The replica still promises a plausible ballot afterwards.
     expect(replica.receive(3, { type: 'prepare', ballot: near, ...emptyLog })).toHaveLength(1);
   });
 

@@ -1,4 +1,7 @@
-/** Leadership transfer: Ongaro, "Consensus: Bridging Theory and Practice" (2014), section 3.10, for every protocol with a log. */
+/**
+ * Leadership transfer: Ongaro, "Consensus: Bridging Theory and Practice" (2014), section 3.10, for every protocol with
+ * a log.
+ */
 import type { NodeId } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { Cluster } from './cluster.ts';
@@ -47,7 +50,7 @@ describe.each([
   ['Raft', () => new RaftCluster(members)],
   ['Multi-Paxos', () => new MultiPaxosCluster(members)],
 ])('a leader of %s', (_name, create) => {
-  /** Member 1 leads, and everybody has an entry. */
+  /** Returns a cluster in which member 1 leads and every member has an entry. */
   function led(): Pick<Cluster, 'cut' | 'deliverAll' | 'leaders' | 'log' | 'propose' | 'rounds'> & {
     transferTo(to: NodeId): readonly string[];
   } {

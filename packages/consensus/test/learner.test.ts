@@ -1,4 +1,4 @@
-/** A member that may have forgotten what it promised and accepted (rule 21). */
+/** The learner: a member that may have forgotten what it promised and accepted (rule 21). */
 import { expect, it } from 'vitest';
 import type { Ballot } from '../src/sequence-paxos/ballot.ts';
 import type { Message } from '../src/sequence-paxos/messages.ts';
@@ -16,7 +16,7 @@ const recalled = (promised: Ballot, part: { sentLength?: number; isWhole?: boole
   ...part,
 });
 
-/** Of a leader that accepts in its ballot, or of one that still collects promises. */
+/** Builds a prepare from a leader in the accept phase or, given a lower `acceptedBallot`, in the prepare phase. */
 const prepare = (of: Ballot, logLength: number, acceptedBallot = of): Message => ({
   type: 'prepare',
   ballot: of,

@@ -1,10 +1,10 @@
 /**
- * Replicas of one group in memory, with every source of disorder in the test's hands: messages wait in a queue, writes
- * wait until the test completes them, heartbeat rounds happen when the test says so.
+ * An in-memory cluster of one group's replicas, in which the test controls all nondeterminism: messages wait in a
+ * queue, writes wait until the test completes them, and heartbeat rounds happen when the test says so.
  *
- * After each step it checks what must hold in every run: decided prefixes agree and never change or shrink, what is
- * decided is on the disks of a majority, acknowledged entries are decided where they were promised to be, a read never
- * sees less than was decided when it was asked, nothing queued is mutated.
+ * After each step, the cluster checks these invariants: decided prefixes agree and never change or shrink; decided
+ * entries are on the disks of a majority; acknowledged entries are decided at their promised positions; a read sees
+ * everything that was decided when it was requested; no queued message is mutated.
  */
 import type { NodeId } from '@kvorum/common';
 import { encodeUtf8 } from '@kvorum/common';
@@ -30,7 +30,7 @@ import type { Packet, Where } from './packet.ts';
 import { linkOf, matches, pack, unpack } from './packet.ts';
 import { entryText } from './transcript.ts';
 
-/** What the checks look at in what a protocol has of its own. */
+/** The fields of a protocol's own types that the checks read. */
 export interface TestedTypes extends LogTypes {
   readonly message: { readonly type: string };
   readonly hardState: { readonly decidedIndex: number };
@@ -40,7 +40,7 @@ export interface TestedTypes extends LogTypes {
 /** The protocol under test. */
 export interface Subject<T extends TestedTypes, R extends ReplicatedLog<T>> {
   readonly codec: LogCodec<T>;
-  /** Of a replica that has never written. */
+  /** The hard state of a replica that has never written. */
   readonly blank: T['hardState'];
   create(options: {
     readonly self: NodeId;
@@ -49,14 +49,14 @@ export interface Subject<T extends TestedTypes, R extends ReplicatedLog<T>> {
     readonly recovered?: RecoveredLog<T['hardState']>;
   }): R;
   messageText(message: T['message']): string;
-  /** Whether it carries a part only of what it announces. */
+  /** Whether the message carries only some of the entries that it announces. */
   isPart(message: T['message']): boolean;
 }
 
 interface Member<T extends TestedTypes, R> {
   readonly id: NodeId;
   readonly disk: Disk<T>;
-  /** Undefined while it is down. */
+  /** The running replica; undefined while the member is down. */
   replica: R | undefined;
   /** Writes that are not on disk yet, each with the messages that wait for it. */
   pending: {
@@ -65,24 +65,27 @@ interface Member<T extends TestedTypes, R> {
   }[];
   /** decidedIndex after the last step of this incarnation. */
   decided: number;
-  /** Positions promised to proposals that are not decided yet, while it leads without interruption. */
+  /** The undecided proposals and their promised positions, kept while the member leads without interruption. */
   proposed: { readonly index: number; readonly entry: Entry }[];
   /** The last snapshot-needed event. */
   needed: Extract<LogEvent, { type: 'snapshot-needed' }> | undefined;
-  /** Reads that are not answered yet, with what was decided anywhere when they were asked. */
+  /** The unanswered reads, each with the highest decided index of any replica when the read was requested. */
   readonly reading: Map<number, number>;
 }
 
 export interface ClusterOptions {
   /** Complete each write at once (the default). */
   readonly autoPersist?: boolean;
-  /** Instead of those of production. */
+  /** Overrides of the production limits. */
   readonly limits?: Partial<LogLimits>;
   /** Keep transcripts and outcomes; off in long random runs. */
   readonly record?: boolean;
-  /** Snapshot installation is up to the test; true: `deliverAll` installs what is asked for. */
+  /** Whether `deliverAll` installs the snapshots that replicas ask for. Otherwise the test installs them. */
   readonly autoSnapshot?: boolean;
-  /** Whoever leads is told to make room for another one, in turn, when so many heartbeat rounds have ended; otherwise never. */
+  /**
+   * The number of heartbeat rounds between leadership transfers, which go to each member in turn. By default there are
+   * no transfers.
+   */
   readonly roundsPerTransfer?: number;
 }
 
@@ -96,7 +99,7 @@ export function stopSign(text: string): Entry {
 
 export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<T>> {
   readonly ids: readonly NodeId[];
-  /** Messages under way, oldest first. */
+  /** The messages in flight, oldest first. */
   packets: Packet<T>[] = [];
   /** Every message sent, as a line. */
   trace: string[] = [];
@@ -137,7 +140,7 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
     }
   }
 
-  // Looking at it.
+  // Inspection.
 
   replica(id: NodeId): R {
     const { replica } = this.#member(id);
@@ -251,19 +254,19 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
     return 'index' in outcome ? `index ${outcome.index}` : outcome.refusal;
   }
 
-  /** What the reachable members answer to a heartbeat now. */
+  /** Returns the current heartbeat replies of the members that `id` can reach. */
   heartbeats(id: NodeId): Map<NodeId, T['heartbeat']> {
     const others = this.ids.filter((other) => other !== id && this.isUp(other) && this.connected(id, other));
     return new Map(others.map((other) => [other, this.replica(other).heartbeat()]));
   }
 
-  /** One heartbeat round of each of the members, at the same time. */
+  /** Runs one heartbeat round on each of these members simultaneously. */
   round(ids: readonly NodeId[] = this.ids): void {
     const replies = ids.filter((id) => this.isUp(id)).map((id) => [id, this.heartbeats(id)] as const);
     for (const [id, answers] of replies) this.step(id, [{ type: 'heartbeat-round', replies: answers }]);
   }
 
-  /** Heartbeat rounds of all members, with every message delivered in between. */
+  /** Runs `count` heartbeat rounds on all members, and delivers every message after each round. */
   rounds(count: number): void {
     for (let i = 0; i < count; i += 1) {
       this.round();
@@ -315,7 +318,7 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
     return taken;
   }
 
-  /** Delivers the packets that match now, not those that result. */
+  /** Delivers the queued packets that match, but not the packets sent in response. */
   deliver(where: Where<T> = {}): void {
     for (const packet of this.take(where)) this.inject(packet);
   }
@@ -324,7 +327,7 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
     this.take(where);
   }
 
-  /** Delivers in order until nothing is under way. */
+  /** Delivers packets in order until none is in flight. */
   deliverAll(): void {
     for (let i = 0; i < 20_000; i += 1) {
       const packet = this.packets.shift();
@@ -336,7 +339,7 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
 
   // Crashes, compaction, snapshots.
 
-  /** The replica stops; writes that were not completed are lost. */
+  /** Crashes the replica. Its incomplete writes are lost. */
   crash(id: NodeId): void {
     const member = this.#member(id);
     member.replica = undefined;
@@ -354,7 +357,7 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
     member.replica = this.#subject.create(disk.blank ? base : { ...base, recovered: disk.recovered() });
     member.decided = 0;
     this.#checkMember(member, member.replica);
-    // The crash may have come between the installation of a state and the write of the log that it covers.
+    // The crash may have come between the installation of a snapshot and the write of the log that it covers.
     if (disk.installed !== undefined) {
       this.step(id, [{ type: 'snapshot-installed', index: disk.stateIndex, proof: disk.installed }]);
     }
@@ -362,14 +365,14 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
 
   compact(id: NodeId, index = this.replica(id).decidedIndex): void {
     const { disk } = this.#member(id);
-    // Nothing is applied to a state that came from another replica before the log on disk has come as far.
+    // No entry is applied on top of an installed snapshot until the log on disk has reached the snapshot's index.
     if (disk.installed !== undefined && this.replica(id).applicableIndex < disk.stateIndex) return;
     disk.installed = undefined;
     disk.stateIndex = Math.max(disk.stateIndex, Math.min(index, this.replica(id).decidedIndex));
     this.step(id, [{ type: 'compact', index }]);
   }
 
-  /** A state of `from` with `index` entries applied reaches the disk. */
+  /** Installs a snapshot from member `from` that covers `index` entries. */
   installSnapshot(id: NodeId, index: number, from: NodeId): void {
     const { disk } = this.#member(id);
     const proof = this.replica(from).snapshotProof();
@@ -381,7 +384,10 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
     this.step(id, [{ type: 'snapshot-installed', index, proof }]);
   }
 
-  /** Installs what the last snapshot-needed event asks for, if its member is there; tells whether it did. */
+  /**
+   * Installs the snapshot that the last snapshot-needed event asks for, if its source is reachable. Returns whether a
+   * snapshot was installed.
+   */
   installNeeded(id: NodeId): boolean {
     const { needed, replica } = this.#member(id);
     if (needed === undefined || replica === undefined) return false;
@@ -394,7 +400,7 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
 
   // Checks.
 
-  /** The parts that are too slow to do after every step of a long run. */
+  /** Runs the checks that are too slow to follow every step of a long run. */
   checkAll(): void {
     for (const member of this.#members.values()) {
       if (member.replica === undefined) continue;
@@ -476,10 +482,10 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
     this.checkReplica(member.id, replica);
   }
 
-  /** What must hold of the protocol itself after each step of a replica. */
+  /** Checks the protocol's own invariants after each step of a replica. */
   protected abstract checkReplica(id: NodeId, replica: R): void;
 
-  /** What may be applied is on the replica's own disk, or in a state that it installed. */
+  /** Checks that every applicable entry is on the replica's own disk, or in a snapshot that it installed. */
   #checkApplicable({ id, disk }: Member<T, R>, { applicableIndex }: R): void {
     for (let index = Math.max(disk.compactedIndex, disk.stateIndex); index < applicableIndex; index += 1) {
       const onDisk = disk.at(index);

@@ -1,4 +1,4 @@
-/** One replica whose peers the test plays: messages in, lines out. */
+/** A single replica whose peers the test plays. It takes messages, and returns the messages that it sends as text. */
 import type { NodeId } from '@kvorum/common';
 import type { Ballot } from '../src/sequence-paxos/ballot.ts';
 import { ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
@@ -21,21 +21,21 @@ export interface OnDisk {
   readonly accepted?: Ballot;
   readonly decided?: number;
   readonly compacted?: number;
-  /** "a b c": one entry each, from `compacted` on. */
+  /** The log from position `compacted` on, with one word per entry, such as "a b c". */
   readonly log?: string;
 }
 
-/** Priority 0, which every real candidate is above. */
+/** Returns a ballot with priority 0, which is below the priority of every real candidate. */
 export function ballot(number: number, node: NodeId): Ballot {
   return { number, priority: 0, node };
 }
 
-/** "a b" as entries. */
+/** Turns text such as "a b" into one entry per word. */
 export function entries(text: string): Entry[] {
   return text === '' ? [] : text.split(' ').map(command);
 }
 
-/** What a member answers that has not tried to lead and knows no leader. */
+/** Returns a heartbeat reply, by default that of a member that has never campaigned and knows no leader. */
 export function heartbeat(changes: Partial<GroupHeartbeat> = {}): GroupHeartbeat {
   return {
     ballot: { number: 0, priority: 1, node: 99 },
@@ -50,7 +50,7 @@ export class Lone {
   readonly replica: SequencePaxos;
   readonly #others: readonly NodeId[];
   #receipt: PersistReceipt | undefined;
-  /** Of the last step. */
+  /** The effects of the last step. */
   effects: SequencePaxosEffects | undefined;
 
   constructor(
@@ -81,7 +81,10 @@ export class Lone {
     });
   }
 
-  /** Lines: "n2 decide 1.n1 3" for what leaves at once, "written: n2 ..." for what waits for the write. */
+  /**
+   * Runs one step, and returns a line per message: "n2 decide 1.n1 3" if it is sent at once, or "written: n2 ..." if it
+   * waits for the write.
+   */
   step(...inputs: SequencePaxosInput[]): string[] {
     const effects = this.replica.step(inputs);
     this.effects = effects;
@@ -100,12 +103,12 @@ export class Lone {
     return this.step(...entries(text).map((entry, ticket): SequencePaxosInput => ({ type: 'propose', ticket, entry })));
   }
 
-  /** A heartbeat round; by default every peer answers and none sees a leader, so that this replica takes over. */
+  /** Runs a heartbeat round. By default every peer answers and none sees a leader, so that this replica takes over. */
   round(replies = new Map(this.#others.map((other) => [other, heartbeat()]))): string[] {
     return this.step({ type: 'heartbeat-round', replies });
   }
 
-  /** Its last write is on disk. */
+  /** Tells the replica that its last write is on disk. */
   written(): string[] {
     if (this.#receipt === undefined) throw new Error('nothing was written');
     return this.step({ type: 'persisted', receipt: this.#receipt });

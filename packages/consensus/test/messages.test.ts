@@ -1,4 +1,4 @@
-/** The encoding of messages: what is written is read back; whatever else comes in only ever throws a DecodeError. */
+/** The encoding of messages: every message round-trips, and malformed input throws nothing but DecodeError. */
 import { decodeAll, DecodeError, Writer } from '@kvorum/common';
 import { survives } from '@kvorum/testing';
 import fc from 'fast-check';
@@ -53,7 +53,7 @@ function encode(message: Message): Uint8Array {
   return writer.finish();
 }
 
-/** Undefined if the bytes are refused as they should be; another error passes through. */
+/** Decodes a message. Returns undefined on a DecodeError, and rethrows any other error. */
 function decode(bytes: Uint8Array): Message | undefined {
   try {
     return decodeAll(bytes, readMessage);

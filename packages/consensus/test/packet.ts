@@ -1,4 +1,4 @@
-/** Messages under way between the replicas of a test cluster. */
+/** Messages in flight between the replicas of a test cluster. */
 import type { NodeId } from '@kvorum/common';
 import { equalBytes, Reader, Writer } from '@kvorum/common';
 import type { LogCodec } from '../src/replicated-log.ts';
@@ -8,11 +8,11 @@ export interface Packet<T extends TestedTypes> {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly message: T['message'];
-  /** The encoding when it was queued; what is delivered is decoded from it. */
+  /** The message as it was encoded when queued. The delivered message is decoded from these bytes. */
   readonly bytes: Uint8Array;
 }
 
-/** Which packets; an absent field matches all. */
+/** A packet filter. An absent field matches every packet. */
 export interface Where<T extends TestedTypes> {
   readonly from?: NodeId;
   readonly to?: NodeId;
@@ -36,14 +36,14 @@ export function pack<T extends TestedTypes>(
   return { from, to, message, bytes: encode(message, codec) };
 }
 
-/** What arrives. Throws if the message has changed since it was queued. */
+/** Decodes the packet's message for delivery. Throws if the message has changed since it was queued. */
 export function unpack<T extends TestedTypes>(packet: Packet<T>, codec: LogCodec<T>): T['message'] {
   if (!equalBytes(encode(packet.message, codec), packet.bytes))
     throw new Error(`mutated in the queue: ${packet.message.type}`);
   return codec.readMessage(new Reader(packet.bytes));
 }
 
-/** One name for both directions. */
+/** Returns the name of a link, which is the same in both directions. */
 export function linkOf(a: NodeId, b: NodeId): string {
   return a < b ? `${a}-${b}` : `${b}-${a}`;
 }

@@ -1,7 +1,7 @@
 /**
  * The three partial partitions of Ng, Haridi and Carbone (EuroSys 2023), section 2: quorum loss, constrained election,
- * chained. Decisions resume within four heartbeat rounds, wherever leader and centre are; in the chained case the leader
- * changes at most once.
+ * chained. Decisions resume within four heartbeat rounds, wherever leader and centre are; in the chained case the
+ * leader changes at most once.
  */
 import type { NodeId } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
@@ -39,7 +39,7 @@ function settled(ids: readonly NodeId[], leader: NodeId): Cluster {
   return cluster;
 }
 
-/** Rounds until a proposal to some leader is decided. */
+/** Runs heartbeat rounds until a proposal to some leader is decided, and returns their number. */
 function roundsToDecide(cluster: Cluster, order: Order): number {
   const before = cluster.chosen.length;
   for (let round = 1; round <= 12; round += 1) {
@@ -63,7 +63,7 @@ function pairs(ids: readonly NodeId[]): [NodeId, NodeId][] {
   return ids.flatMap((a) => ids.filter((b) => b !== a).map((b): [NodeId, NodeId] => [a, b]));
 }
 
-/** Heals, and checks that all come together. */
+/** Heals the partition, and checks that the replicas converge. */
 function expectHealing(cluster: Cluster): void {
   cluster.heal();
   cluster.rounds(6);

@@ -1,6 +1,7 @@
 /**
- * Random schedules: loss, repetition, reordering, crashes with unwritten loss, partial partitions, compaction, snapshots,
- * duelling leaders. The cluster checks agreement, stability, durability, acknowledgements and reads after every step.
+ * Random schedules: loss, duplication, reordering, crashes that lose incomplete writes, partial partitions, compaction,
+ * snapshots, duelling leaders. The cluster checks agreement, stability, durability, acknowledgements and reads after
+ * every step.
  */
 import { marked } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';

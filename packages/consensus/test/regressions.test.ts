@@ -1,4 +1,4 @@
-/** Bugs that were found, each as the shortest story that shows it. */
+/** Regression tests: each is the shortest scenario that reproduces a past bug. */
 import { describe, expect, it } from 'vitest';
 import { expectMark } from '@kvorum/test-support/core/expect-mark';
 import { ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
@@ -42,7 +42,7 @@ describe('a snapshot that arrives late', () => {
     try {
       cluster.installNeeded(1);
     } catch {
-      // The false acknowledgement is the test above.
+      // The test above covers the false acknowledgement.
     }
     cluster.deliverAll();
     cluster.round([1, 2]);
@@ -65,8 +65,8 @@ describe('a snapshot that arrives late', () => {
   });
 
   /**
-   * Member 1 leads 2.n1 with "a b c", while a snapshot that it asked of member 3 for its preparation is still on its way;
-   * then 3.n3 decides "y z" with 4 and 5, and neither 1 nor 2 hears of it.
+   * Member 1 leads 2.n1 with "a b c", while a snapshot that it asked of member 3 in its prepare phase is still in
+   * flight; then 3.n3 decides "y z" with 4 and 5, and neither 1 nor 2 hears of it.
    */
   function supersededLeaderWithSnapshotUnderWay(): Cluster {
     const cluster = new Cluster(five);

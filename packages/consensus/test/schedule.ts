@@ -14,7 +14,7 @@ const HEALING_ROUNDS_MAX = 12;
 const PACKETS_MAX = 60;
 const KEPT_PACKETS = 40;
 
-/** How often each kind of disorder happens; the moods of a run stress different parts of the protocol. */
+/** The weight of each action, by mood. Each mood stresses a different part of the protocol. */
 const moods = {
   mixed: {
     deliver: 60,
@@ -129,7 +129,7 @@ export class Schedule<T extends TestedTypes> {
   readonly cluster: LogCluster<T, ReplicatedLog<T>>;
   readonly #random: Random;
   readonly #weights: Readonly<Record<Action, number>>;
-  /** Packets of the past, to be delivered once more much later. */
+  /** Old packets, kept to be delivered again much later. */
   #past: Packet<T>[] = [];
   /** Heartbeat answers that were given a while ago. */
   readonly #stale = new Map<NodeId, Map<NodeId, T['heartbeat']>>();
@@ -186,7 +186,7 @@ export class Schedule<T extends TestedTypes> {
     }
   }
 
-  /** Mostly in order, sometimes any packet; sometimes it stays in the queue, to come again. */
+  /** Delivers a packet, usually the oldest. Sometimes the packet stays in the queue, to arrive again as a duplicate. */
   #deliver(): void {
     const { packets } = this.cluster;
     while (packets.length > PACKETS_MAX) packets.splice(this.#random.below(packets.length), 1);
@@ -199,7 +199,7 @@ export class Schedule<T extends TestedTypes> {
     this.cluster.inject(packet);
   }
 
-  /** Some answers are late, so that they are missing or tell of the past. */
+  /** Runs a heartbeat round in which some answers are late, and therefore missing or stale. */
   #round(id: NodeId): void {
     const replies = this.cluster.heartbeats(id);
     if (this.#random.chance(0.2)) {
@@ -210,7 +210,7 @@ export class Schedule<T extends TestedTypes> {
     this.cluster.step(id, [{ type: 'heartbeat-round', replies }]);
   }
 
-  /** Mostly one that leads, or thinks so. */
+  /** Picks the member that gets a request: usually one that believes it leads. */
   #target(id: NodeId): NodeId {
     const leaders = this.cluster.leaders();
     return leaders.length > 0 && this.#random.chance(0.9) ? this.#random.pick(leaders) : id;
@@ -236,13 +236,13 @@ export class Schedule<T extends TestedTypes> {
     if (a !== b) cluster.cut(a, b);
   }
 
-  /** One member sees all, the others see only it. */
+  /** Cuts the network into a star: one member reaches all others, and they reach only that member. */
   #star(): void {
     const center = this.#random.pick(this.cluster.ids);
     this.cluster.onlyLinks(...this.cluster.ids.map((id): [NodeId, NodeId] => [center, id]));
   }
 
-  /** Two sides, and one link between them. */
+  /** Splits the network into two sides with one link between them. */
   #split(): void {
     const { cluster } = this;
     const side = cluster.ids.filter(() => this.#random.chance(0.5));
@@ -254,7 +254,7 @@ export class Schedule<T extends TestedTypes> {
     cluster.onlyLinks(...within(side), ...within(other), [this.#random.pick(side), this.#random.pick(other)]);
   }
 
-  /** Ends the disorder; a new proposal must become decided everywhere. */
+  /** Ends all faults, and checks that every replica decides a new proposal. */
   heal(): void {
     const { cluster } = this;
     cluster.heal();
@@ -283,7 +283,7 @@ export class Schedule<T extends TestedTypes> {
   }
 }
 
-/** About four entries to a message, so that synchronization comes in parts and the window fills. */
+/** Limits of about four entries per message, so that an accept-sync comes in parts and the window fills. */
 const smallLimits: Partial<LogLimits> = { messageEntryBytesMax: 80, acceptsInFlightMax: 3 };
 
 export const scheduleOptions: ClusterOptions = { autoPersist: false, record: false, limits: smallLimits };
@@ -295,7 +295,7 @@ export function runSchedule(ids: readonly NodeId[], seed: number, steps: number)
   return runOn(new Cluster(ids, scheduleOptions), seed, steps);
 }
 
-/** The same, where leaders are told to make room for others. */
+/** Like `runSchedule`, with leadership transfers. */
 export function runTransferringSchedule(ids: readonly NodeId[], seed: number, steps: number): Cluster {
   return runOn(new Cluster(ids, transferOptions), seed, steps);
 }

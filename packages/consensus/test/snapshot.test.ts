@@ -5,10 +5,10 @@ import { ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
 import { Cluster as ClusterOfTests } from './cluster.ts';
 import { ballot, entries, Lone as LoneOfTests } from './lone.ts';
 
-// One accept under way to each member.
+// The leader keeps at most one accept in flight per member.
 const limits = { acceptsInFlightMax: 1 };
 
-/** With few accepts on their way, or few entries in a message. */
+/** A cluster that uses these limits by default. */
 class Cluster extends ClusterOfTests {
   constructor(ids: readonly number[], options: ConstructorParameters<typeof ClusterOfTests>[1] = {}) {
     super(ids, { limits, ...options });

@@ -6,10 +6,10 @@ import { Cluster as ClusterOfTests } from './cluster.ts';
 import type { OnDisk } from './lone.ts';
 import { ballot, entries, Lone as LoneOfTests } from './lone.ts';
 
-// Two one-letter entries to a message.
+// A message holds two one-letter entries.
 const limits = { messageEntryBytesMax: 34 };
 
-/** With few accepts on their way, or few entries in a message. */
+/** A cluster that uses these limits by default. */
 class Cluster extends ClusterOfTests {
   constructor(ids: readonly number[], options: ConstructorParameters<typeof ClusterOfTests>[1] = {}) {
     super(ids, { limits, ...options });
@@ -26,7 +26,7 @@ const members = [1, 2, 3];
 
 type Fields<T extends Message['type']> = Omit<Extract<Message, { type: T }>, 'type' | 'ballot'>;
 
-/** Leads above `disk` and takes promises of its ballot. */
+/** A replica that leads a ballot above the promise in `disk`. The test sends it promises for that ballot. */
 class LoneLeader extends Lone {
   constructor(disk: OnDisk) {
     super(1, members, disk);
@@ -48,7 +48,7 @@ describe('rule 4: AcceptSync starts at', () => {
     leader.promised(2, same);
     leader.propose('c');
     expect(leader.log).toBe('a | b c');
-    // This member has more of ballot 5 than was adopted; its third entry is not the leader's.
+    // This member has more entries of ballot 5 than the leader adopted; its third entry is not the leader's.
     expect(leader.promised(3, { ...same, logLength: 3, suffix: entries('x') })).toEqual([
       'n3 accept-sync 6.n1 [2,2) 2:[] decided 1',
       'n3 accept 6.n1 2:[c] decided 1',
@@ -193,7 +193,10 @@ describe('rule 4: a multi-part AcceptSync is applied atomically', () => {
     cluster.checkAll();
   });
 
-  /** Member 3 has an undecided entry of its own round; members 1 and 2 have decided five others, which 2 leads now. */
+  /**
+   * Returns a cluster in which member 3 has an undecided entry of its own ballot, members 1 and 2 have decided five
+   * other entries, and member 2 leads.
+   */
   function threeWithLongLog(): Cluster {
     const cluster = new Cluster(members);
     cluster.elect(3);

@@ -1,4 +1,7 @@
-/** Messages of a log of terms as lines for people: "append t2 3@1:[c@2 d@2] decided 2" follows an entry of term 1. */
+/**
+ * Formats the messages of a term-based log as text. In "append t2 3@1:[c@2 d@2] decided 2", the entries follow an entry
+ * of term 1.
+ */
 import type { TermLogMessage } from '../src/term-log/messages.ts';
 import { entryText } from './transcript.ts';
 

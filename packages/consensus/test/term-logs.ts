@@ -1,4 +1,4 @@
-/** What must hold of logs that are replicated in terms: one leader in a term, log matching, leader completeness. */
+/** Checks the invariants of term-based logs: one leader per term, log matching, and leader completeness. */
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../src/entry.ts';
 import type { ReplicatedLog } from '../src/replicated-log.ts';
@@ -14,7 +14,7 @@ type View = Pick<
 
 export class TermLogs {
   readonly #leaders = new Map<number, NodeId>();
-  /** What was made at a position in a term, and the term of the entry before it. */
+  /** The entry that was created at each position and term, with the term of the entry before it. */
   readonly #made = new Map<string, string>();
 
   check(id: NodeId, replica: View): void {
@@ -30,7 +30,10 @@ export class TermLogs {
     }
   }
 
-  /** `decided`: by anybody, so far. */
+  /**
+   * Checks that a term has only one leader, and that the newest leader holds `decided`: the entries that any replica
+   * has decided so far.
+   */
   checkLeader(id: NodeId, replica: View, decided: readonly Entry[]): void {
     const { number } = replica.term;
     const known = this.#leaders.get(number);

@@ -1,4 +1,4 @@
-/** Messages as lines for people, so that an interaction can be reviewed: "n1->n2 accept 1.n1 2:[c] decided 1". */
+/** Formats messages as lines of text, so that an interaction can be reviewed: "n1->n2 accept 1.n1 2:[c] decided 1". */
 import { decodeUtf8 } from '@kvorum/common';
 import type { Ballot } from '../src/sequence-paxos/ballot.ts';
 import { formatTerm } from '../src/replicated-log.ts';

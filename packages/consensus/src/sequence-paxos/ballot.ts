@@ -30,8 +30,8 @@ export function maxBallot(a: Ballot, b: Ballot): Ballot {
 /** The highest ballot number that is ever issued or decoded. At one ballot per millisecond, it lasts 8,900 years. */
 export const BALLOT_NUMBER_MAX = 2 ** 48;
 /**
- * The largest accepted jump of a ballot. A ballot this far above the highest known one is corrupt or foreign, because each election adds
- * only 1. Without this bound, a single message could exhaust the range.
+ * The largest accepted jump of a ballot. A ballot this far above the highest known one is corrupt or foreign, because
+ * each election adds only 1. Without this bound, a single message could exhaust the range.
  */
 const BALLOT_LEAP_MAX = 2 ** 32;
 

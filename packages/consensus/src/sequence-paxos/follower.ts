@@ -1,8 +1,8 @@
 /**
  * The follower role: it makes promises, and accepts entries from the leader of the promised ballot.
  *
- * State: the acceptor's state, and whether the follower is recovering. It recovers after a restart, and when it notices that it has
- * missed a message: it asks the leader for a new prepare, and accepts nothing until it is synchronized.
+ * State: the acceptor's state, and whether the follower is recovering. It recovers after a restart, and when it notices
+ * that it has missed a message: it asks the leader for a new prepare, and accepts nothing until it is synchronized.
  */
 import type { NodeId } from '@kvorum/common';
 import type { LogLimits } from '../protocol-limits.ts';
@@ -27,7 +27,10 @@ export class Follower {
   #recovering: boolean;
   /** Parts of an accept-sync that have arrived so far. */
   #parts: { readonly of: MessageOf<'accept-sync'>; readonly entries: Entry[] } | undefined;
-  /** The log's length at the last heartbeat round, if the leader was ahead then. If it has not grown a round later, the follower resyncs. */
+  /**
+   * The log's length at the last heartbeat round, if the leader was ahead then. If it has not grown a round later, the
+   * follower resyncs.
+   */
   #behindAt: number | undefined;
 
   constructor({ state, outbox, others, limits }: RoleParts, recovering: boolean) {
@@ -151,7 +154,10 @@ export class Follower {
     else this.#recovering = true;
   }
 
-  /** Retransmits requests that may have been lost, and detects from the leader's heartbeat that the last accepts were lost. */
+  /**
+   * Retransmits requests that may have been lost, and detects from the leader's heartbeat that the last accepts were
+   * lost.
+   */
   onHeartbeatRound(replies: ReadonlyMap<NodeId, GroupHeartbeat>, delayed?: ReadonlySet<NodeId>): void {
     const state = this.#state;
     if (this.#recovering) {
@@ -171,7 +177,10 @@ export class Follower {
     this.#behindAt = behind ? state.log.length : undefined;
   }
 
-  /** Adopts a decided index. A decided index counts only if it comes from the leader of the ballot in which this whole log was accepted. */
+  /**
+   * Adopts a decided index. The index counts only if it comes from the leader of the ballot in which this whole log was
+   * accepted.
+   */
   #learnDecided(word: Pick<MessageOf<'decide'>, 'ballot' | 'decidedIndex'>): void {
     const state = this.#state;
     if (this.#recovering || !sameBallot(word.ballot, state.promisedBallot)) return;

@@ -7,11 +7,11 @@
  * node raises its ballot above all it has seen, if it is quorum-connected and none of its neighbours is happy: a happy
  * neighbour means that a leader serves, even one that this node cannot see.
  *
- * A node that objects to its leader reports itself unhappy, but goes on following. It raises its ballot once a quorum without
- * the leader answers and none of those neighbours is happy, so one bad link deposes nobody.
+ * A node that objects to its leader reports itself unhappy, but goes on following. It raises its ballot once a quorum
+ * without the leader answers and none of those neighbours is happy, so one bad link deposes nobody.
  *
- * Invariants: `leaderBallot` only grows; a node's own ballot is above every leader it had seen when it raised it, so a ballot
- * is never reused, after a restart either (the stored promise is the first leader it knows).
+ * Invariants: `leaderBallot` only grows; a node's own ballot is above every leader it had seen when it raised it, so a
+ * ballot is never reused, after a restart either (the stored promise is the first leader it knows).
  */
 import type { NodeId } from '@kvorum/common';
 import { mark } from '../marks.ts';
@@ -29,9 +29,14 @@ export class LeaderElection {
   #unwanted: NodeId | undefined;
   /** How many more rounds this node waits before its first election, so that the preferred members can go first. */
   #patience: number;
-  /** Whether a new leader has appeared since the last round ended. Its answer in this round may predate its election. */
+  /**
+   * Whether a new leader has appeared since the last round ended. Its answer in this round may predate its election.
+   */
   #newLeaderSince = false;
-  /** The leader ballot at the end of the last round, unless that leader was too new for the round's answers to confirm it. */
+  /**
+   * The leader ballot at the end of the last round, unless that leader was too new for the round's answers to confirm
+   * it.
+   */
   #confirmedBallot: Ballot | undefined;
 
   /**
@@ -58,17 +63,20 @@ export class LeaderElection {
     return this.#happy;
   }
 
-  /** Whether it wants its leader replaced. @internal */
+  /** Whether this node wants its leader replaced. @internal */
   get objects(): boolean {
     return this.#leaderBallot.node === this.#unwanted;
   }
 
-  /** Whether it is happy because of the last round's answers, and not only because a leader is new. @internal */
+  /** Whether this node is happy because of the last round's answers, and not only because a leader is new. @internal */
   get isSettled(): boolean {
     return this.#confirmedBallot === this.#leaderBallot && this.#happy;
   }
 
-  /** Whether a majority, this node included, answered in the last round and knows no higher leader, and so would follow this node. */
+  /**
+   * Whether a majority, this node included, answered in the last round and knows no higher leader, and so would follow
+   * this node.
+   */
   get hasFollowers(): boolean {
     return this.#hasFollowers;
   }
@@ -141,8 +149,8 @@ export class LeaderElection {
   }
 
   /**
-   * Adopts a higher leader that a neighbour sees. A leader that has lost its followers steps down if a neighbour sees an active higher
-   * leader, even one that it cannot reach itself.
+   * Adopts a higher leader that a neighbour sees. A leader that has lost its followers steps down if a neighbour sees
+   * an active higher leader, even one that it cannot reach itself.
    */
   #yield(answers: readonly GroupHeartbeat[]): void {
     for (const { happy, leaderBallot } of answers) {
@@ -152,12 +160,17 @@ export class LeaderElection {
     }
   }
 
-  /** Whether the member cannot follow this leader, because it promised a higher ballot whose owner never became leader. */
+  /**
+   * Whether the member cannot follow this leader, because it promised a higher ballot whose owner never became leader.
+   */
   #isLeftBehind(answer: GroupHeartbeat): boolean {
     return !answer.happy && compareBallots(answer.leaderBallot, this.#ownBallot) > 0;
   }
 
-  /** Starts an election without waiting for a timeout, because the current leader is transferring leadership to this node. */
+  /**
+   * Starts an election without waiting for a timeout, because the current leader is transferring leadership to this
+   * node.
+   */
   onTimeoutNow(ballot: Ballot): void {
     if (sameBallot(ballot, this.#leaderBallot)) this.#takeOver([]);
   }

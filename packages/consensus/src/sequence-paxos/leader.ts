@@ -1,9 +1,9 @@
 /**
- * A replica that leads a ballot: collects promises, adopts the highest accepted log, then has its own log accepted.
+ * The leader role: it collects promises, adopts the highest accepted log, then has its own log accepted.
  *
- * State: the current phase and its data; the acceptor's state is shared. Invariants: the promised ballot is the one that it leads; in
- * the accept phase the log was accepted in that ballot and only grows; what a member is known to have accepted was reported by it in
- * this ballot. Haridi, Kroll and Carbone (2020), section 4.
+ * State: the current phase and its data; the acceptor's state is shared. Invariants: the promised ballot is the one
+ * that it leads; in the accept phase the log was accepted in that ballot and only grows; what a member is known to have
+ * accepted was reported by it in this ballot. Haridi, Kroll and Carbone (2020), section 4.
  */
 import type { NodeId } from '@kvorum/common';
 import type { LogLimits } from '../protocol-limits.ts';
@@ -27,7 +27,10 @@ type MessageOf<T extends Message['type']> = Extract<Message, { type: T }>;
 /** See `ReplicatedLog.limitDecisions`. */
 export type DecisionLimit = 'all' | 'durable' | 'none';
 
-/** The size above which a sync is large: sending it twice costs a slow link more time than waiting to detect a stall. */
+/**
+ * The size above which an accept-sync counts as large. On a slow link, sending a large one twice takes longer than
+ * waiting to detect a stall.
+ */
 const LARGE_SYNC_BYTES = 64 * 1024;
 
 /** A member's promise, as far as its suffix has arrived. */
@@ -53,7 +56,10 @@ type Progress =
       decidedSent: number;
       /** The end positions of the unanswered accepts, oldest first. */
       inFlight: number[];
-      /** `acceptedIndex` at the last heartbeat round, and for how many rounds it has not advanced despite unanswered accepts. */
+      /**
+       * `acceptedIndex` at the last heartbeat round, and for how many rounds it has not advanced despite unanswered
+       * accepts.
+       */
       acceptedAtRound: number;
       stalledRounds: number;
       /** Whether the member lacked more than `LARGE_SYNC_BYTES`, and has not answered the accept-sync yet. */
@@ -86,7 +92,7 @@ export class Leader {
   #phase: Phase = { type: 'preparing', promises: new Map() };
   #decisionLimit: DecisionLimit = 'all';
   #chosenIndex = 0;
-  /** Whether the limit has changed since the last step. */
+  /** Whether the decision limit has changed since the last step. */
   #hasNewLimit = false;
 
   constructor({ state, outbox, others, limits }: RoleParts, ballot: Ballot) {
@@ -123,12 +129,18 @@ export class Leader {
     return [...this.#phase.progress.values()].some((each) => each.stage !== 'accepting' || each.inFlight.length > 0);
   }
 
-  /** Whether earlier reads await their confirmation. A new read cannot start a round before the step that serves or refuses them. */
+  /**
+   * Whether earlier reads await their confirmation. A new read cannot start a round before the step that serves or
+   * refuses them.
+   */
   get hasPendingReads(): boolean {
     return this.#reads.waiting;
   }
 
-  /** Whether its own WAL write cannot make anything applicable yet, because no follower has accepted more than that. */
+  /**
+   * Whether the leader's own WAL write cannot advance the applicable index yet, because no follower has accepted
+   * entries beyond that index.
+   */
   get awaitsFollowers(): boolean {
     if (this.#phase.type !== 'accepting' || this.#majority === 1) return false;
     const { applicableIndex, decidedIndex } = this.#state;
@@ -138,14 +150,19 @@ export class Leader {
     return true;
   }
 
-  /** Whether the answer decides nothing new, and no entry waits for it to open the member's window. */
+  /**
+   * Whether an `accepted` message decides nothing new, and no unsent entry is waiting for room in the member's window.
+   */
   isRedundant(from: NodeId, { acceptedIndex }: MessageOf<'accepted'>): boolean {
     const member = this.#member(from);
     const { decidedIndex, log } = this.#state;
     return member?.stage === 'accepting' && acceptedIndex <= decidedIndex && member.sentIndex === log.length;
   }
 
-  /** Its own promise is persisted before the first prepare leaves, so it counts when the first answer arrives. */
+  /**
+   * Starts the prepare phase. The leader persists its own promise before it sends the first prepare, so that promise
+   * already counts when the first answer arrives.
+   */
   start(): void {
     this.#state.promise(this.ballot);
     for (const member of this.#others) this.#outbox.sendAfterPersist(member, this.#prepare());
@@ -179,8 +196,8 @@ export class Leader {
   }
 
   /**
-   * Whether the promise shows a diverged log. A log of the same or a higher ballot holds every entry that is decided here, unless a member
-   * took part with outdated data.
+   * Whether the promise shows a diverged log. A log of the same or a higher ballot holds every entry that is decided
+   * here, unless a member took part with outdated data.
    */
   #isOfOtherLog({ acceptedBallot, suffixFrom, before }: MessageOf<'promise'>): boolean {
     const state = this.#state;
@@ -193,7 +210,8 @@ export class Leader {
     const known = soFar !== undefined && sameLog(soFar, message) ? soFar : undefined;
     const next = known === undefined ? this.#suffixStart(message) : endOf(known);
     if (message.suffixFrom > next) {
-      // Either the member has compacted the gap, which is then decided and available as a snapshot, or this part came too early.
+      // Either the member has compacted the gap, which is then decided and available as a snapshot, or this part came
+      // too early.
       if (message.suffixFrom <= message.decidedIndex) {
         mark('snapshot-needed-by-leader');
         this.#outbox.emit({ type: 'snapshot-needed', from, atLeast: message.suffixFrom });
@@ -224,8 +242,9 @@ export class Leader {
   }
 
   /**
-   * Makes the highest log among the promises its own, in its ballot. Returns the ballot that log was accepted in. Returns undefined and
-   * changes nothing if a member has decided beyond the end of that log, which proves that the logs diverge.
+   * Adopts the highest log among the promises, and accepts it in this leader's ballot. Returns the ballot that log was
+   * accepted in. Returns undefined and changes nothing if a member has decided beyond the end of that log, which proves
+   * that the logs diverge.
    */
   #adopt(promises: readonly Promised[]): Ballot | undefined {
     const state = this.#state;
@@ -265,7 +284,8 @@ export class Leader {
     if (this.#phase.type !== 'accepting' || this.#member(member)?.stage !== 'preparing') return;
     const { log, decidedIndex } = this.#state;
     const from = this.#syncFrom(promised, this.#phase.adoptedBallot, this.#phase.adoptedLength);
-    // The member has decided more than this leader's log holds, so this leader has been superseded and will soon learn that.
+    // The member has decided more than this leader's log holds, so this leader has been superseded and will soon learn
+    // that.
     if (from > log.length) return;
     if (from < log.compactedIndex) {
       mark('snapshot-offered');
@@ -379,7 +399,8 @@ export class Leader {
 
   onPrepareRequest(from: NodeId): void {
     const member = this.#member(from);
-    // The request has probably crossed the accept-sync. If that is lost instead, the member stalls and is prepared then.
+    // The leader ignores the request, which has probably crossed the accept-sync in flight. If the accept-sync was lost
+    // instead, the member stalls and then gets a new prepare.
     if (member?.stage === 'accepting' && member.isLargeSyncInFlight) return;
     this.#prepareAgain(from);
   }
@@ -402,7 +423,10 @@ export class Leader {
     for (const member of this.#others) this.#outbox.sendAfterPersist(member, this.#prepare());
   }
 
-  /** Repeats what may have been lost since the last heartbeat round, except over links where it may still be queued. */
+  /**
+   * Retransmits the messages that may have been lost since the last heartbeat round, except over links where they may
+   * still be queued.
+   */
   onHeartbeatRound(delayed?: ReadonlySet<NodeId>): void {
     if (this.#phase.type === 'preparing') {
       for (const member of this.#others) {
@@ -434,7 +458,10 @@ export class Leader {
     this.#askSuccessor();
   }
 
-  /** Runs after replication, so that the successor has every entry of this leader when it starts its election. */
+  /**
+   * Asks the successor, if any, to take over. This runs after replication, so that the successor has every entry of
+   * this leader when it starts its election.
+   */
   #askSuccessor(): void {
     const to = this.#successor;
     this.#successor = undefined;
@@ -521,7 +548,10 @@ function sameLog(a: Promised, b: Promised): boolean {
   return sameBallot(a.acceptedBallot, b.acceptedBallot) && a.logLength === b.logLength;
 }
 
-/** Counts a heartbeat round. Returns whether accepts have gone unanswered for so long that a message must have been lost. */
+/**
+ * Counts a heartbeat round. Returns whether accepts have gone unanswered for so long that a message must have been
+ * lost.
+ */
 function isStalled(progress: Extract<Progress, { stage: 'accepting' }>, roundsMax: number): boolean {
   const standstill = progress.inFlight.length > 0 && progress.acceptedAtRound === progress.acceptedIndex;
   progress.acceptedAtRound = progress.acceptedIndex;

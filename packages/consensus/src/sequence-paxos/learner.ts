@@ -1,18 +1,21 @@
 /**
- * A learner is a member that may have lost promises or accepted entries, because its disk was corrupted or holds an outdated copy of
- * its data. Safety depends on that state. So until it has recovered, a learner neither votes nor starts elections: it follows leaders
- * that were elected without it.
+ * A learner is a member that may have lost promises or accepted entries, because its disk was corrupted or holds an
+ * outdated copy of its data. Safety depends on that state. So until it has recovered, a learner neither votes nor
+ * starts elections: it follows leaders that were elected without it.
  *
- * The learner asks all other members for their promised ballots. A leader promises its own ballot before it sends a prepare, so no
- * promise that this member ever made, even one still in flight, is above the highest answer. In that ballot, it can have accepted at
- * most what the leader has sent so far; in a higher ballot, nothing. Once it holds a leader's log up to that point, it is a full
- * member again. Unlike earlier recovery protocols, it must distrust its own state and hear from all other members (Michael, Ports,
- * Sharma and Szekeres, "Recovering Shared Objects Without Stable Storage", DISC 2017).
+ * The learner asks all other members for their promised ballots. A leader promises its own ballot before it sends a
+ * prepare, so no promise that this member ever made, even one still in flight, is above the highest answer. In that
+ * ballot, it can have accepted at most what the leader has sent so far; in a higher ballot, nothing. Once it holds a
+ * leader's log up to that point, it is a full member again. Unlike earlier recovery protocols, it must distrust its own
+ * state and hear from all other members (Michael, Ports, Sharma and Szekeres, "Recovering Shared Objects Without Stable
+ * Storage", DISC 2017).
  *
- * A majority must have kept its state, so that every chosen entry is in one of their logs. Otherwise the learner cannot recover.
+ * A majority must have kept its state, so that every chosen entry is in one of their logs. Otherwise the learner cannot
+ * recover.
  *
- * A newcomer has never voted in this configuration. It only has to rule out that it voted in the next one, so it needs no more than a
- * majority: that intersects the quorum of any decided stop-sign. The member that it replaces may be dead.
+ * A newcomer has never voted in this configuration. It only has to rule out that it voted in the next one, so it needs
+ * answers only from a majority, which intersects the quorum of any decided stop-sign. The member that it replaces may
+ * be dead.
  */
 import type { NodeId } from '@kvorum/common';
 import { majorityOf } from '../quorum.ts';
@@ -55,8 +58,9 @@ export class Learner {
   }
 
   /**
-   * After `PATIENCE_ROUNDS` rounds of waiting, returns the members that have not answered, once; otherwise undefined. An empty list
-   * means that all have answered, but too few of them have kept their state.
+   * Counts a round of waiting. Returns the members that have not answered when the count reaches `PATIENCE_ROUNDS`, and
+   * undefined in every other round. An empty list means that all have answered, but too few of them have kept their
+   * state.
    */
   onHeartbeatRound(): readonly NodeId[] | undefined {
     if (this.#highest() !== undefined) return undefined;
@@ -83,8 +87,8 @@ export class Learner {
   }
 
   /**
-   * Whether the learner may answer this prepare. A learner follows only a leader in the accept phase, which needs neither its promise nor
-   * its log.
+   * Whether the learner may answer this prepare. A learner follows only a leader in the accept phase, which needs
+   * neither its promise nor its log.
    */
   #mayFollow({ ballot, acceptedBallot }: Extract<Message, { type: 'prepare' }>): boolean {
     const highest = this.#highest();
@@ -92,8 +96,8 @@ export class Learner {
   }
 
   /**
-   * Whether the log holds everything that this member can have accepted before. After a stop-sign, it may have voted in the next
-   * configuration too.
+   * Whether the log holds everything that this member can have accepted before. After a stop-sign, it may have voted in
+   * the next configuration too.
    */
   isDone({ acceptedBallot, log, isSealed }: ReplicaState): boolean {
     const highest = this.#highest();
@@ -102,7 +106,10 @@ export class Learner {
     return order > 0 || (order === 0 && log.length >= highest.sentLength);
   }
 
-  /** Returns the highest promised ballot and an upper bound on the log length that its leader has sent; undefined while answers are missing. */
+  /**
+   * Returns the highest promised ballot and an upper bound on the log length that its leader has sent; undefined while
+   * answers are missing.
+   */
   #highest(): { readonly ballot: Ballot; readonly sentLength: number } | undefined {
     const whole = [...this.#answers.values()].filter((answer) => answer.isWhole);
     if (this.#answers.size < this.#answersMin || whole.length < this.#majority) return undefined;

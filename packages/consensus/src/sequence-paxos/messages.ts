@@ -2,8 +2,8 @@
  * The messages of Sequence Paxos between the members of one group: who sends each, and what its receipt proves.
  *
  * Unlike the paper's (session, sequence number) pairs, accepts carry the log position they start at. Within one ballot
- * the leader's log only grows, so position and ballot together tell old, next and gap apart, in whatever order, however
- * late and however often messages arrive.
+ * the leader's log only grows, so position and ballot together show whether an accept is old, is the next one, or
+ * follows a gap, even if messages are reordered, delayed or duplicated.
  */
 import type { Reader, Writer } from '@kvorum/common';
 import { readKind } from '@kvorum/common';
@@ -14,8 +14,8 @@ import { readEntries, writeEntries } from '../entry.ts';
 
 export type Message =
   /**
-   * Leader to member: asks for its promise, and for the part of its log that the leader lacks. Repeated until the promise
-   * is complete, and sent again to a member that asks to be synchronized.
+   * Leader to member: asks for its promise, and for the part of its log that the leader lacks. Repeated until the
+   * promise is complete, and sent again to a member that asks to be synchronized.
    */
   | {
       readonly type: 'prepare';
@@ -27,8 +27,8 @@ export type Message =
       readonly suffixFrom: number;
     }
   /**
-   * Member to leader, after its promise is on disk: it will accept nothing below the ballot, and has accepted exactly the
-   * log described here. The promise counts once its suffix is complete.
+   * Member to leader, after its promise is on disk: it will accept nothing below the ballot, and has accepted exactly
+   * the log described here. The promise counts once its suffix is complete.
    */
   | {
       readonly type: 'promise';
@@ -42,12 +42,15 @@ export type Message =
       /** The fingerprint of the log before `suffixFrom`; undefined if the member has compacted that part. */
       readonly before?: number | undefined;
     }
-  /** Member to leader: asks for a new prepare, because the member has missed a message of this ballot. Proves nothing. */
+  /**
+   * Member to leader: asks for a new prepare, because the member has missed a message of this ballot. Proves nothing.
+   */
   | { readonly type: 'prepare-request' }
   /**
-   * Leader to a member that promised: entries [from, to) of the leader's log replace the member's log from `from` on; the two logs are
-   * equal before that. A long range comes in parts, each with the position `at` of its first entry; the member takes the whole range
-   * at once or nothing, because a log that is accepted in this ballot must hold all that may have been chosen before it.
+   * Leader to a member that promised: entries [from, to) of the leader's log replace the member's log from `from` on;
+   * the two logs are equal before that. A long range comes in parts, each with the position `at` of its first entry;
+   * the member takes the whole range at once or nothing, because a log that is accepted in this ballot must hold all
+   * that may have been chosen before it.
    */
   | {
       readonly type: 'accept-sync';
@@ -72,7 +75,10 @@ export type Message =
   | { readonly type: 'accepted'; readonly ballot: Ballot; readonly acceptedIndex: number }
   /** Leader to member: a majority has accepted up to `decidedIndex`. */
   | { readonly type: 'decide'; readonly ballot: Ballot; readonly decidedIndex: number }
-  /** Leader to a member whose log ends before the leader's begins: offers a replica snapshot of at least `index` entries. */
+  /**
+   * Leader to a member whose log ends before the leader's begins: offers a replica snapshot of at least `index`
+   * entries.
+   */
   | { readonly type: 'snapshot-offer'; readonly ballot: Ballot; readonly index: number }
   /** Leader to member: asks it to confirm that the sender still leads. `round` is unique within the ballot. */
   | { readonly type: 'read-check'; readonly ballot: Ballot; readonly round: number }

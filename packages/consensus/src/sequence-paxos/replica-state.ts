@@ -2,8 +2,8 @@
  * The durable state of a replica, shared by whichever role the replica has.
  *
  * Every change of the state goes through a method that also notes what must be persisted, so that a message queued with
- * `sendAfterPersist` in the same step cannot outrun what it depends on. Sequence Paxos: Haridi, Kroll and Carbone, "Lecture Notes on
- * Leader-based Sequence Paxos" (2020), section 4; the acceptor's variables n_prom, n_a, v_a, l_d.
+ * `sendAfterPersist` in the same step cannot outrun what it depends on. Sequence Paxos: Haridi, Kroll and Carbone,
+ * "Lecture Notes on Leader-based Sequence Paxos" (2020), section 4; the acceptor's variables n_prom, n_a, v_a, l_d.
  */
 import { mark } from '../marks.ts';
 import type { Entry } from '../entry.ts';
@@ -32,7 +32,7 @@ export class ReplicaState {
   /** Undefined in the first configuration. The ballots only grow within a configuration. */
   #configuration: Configuration | undefined;
 
-  /** Entries below it are on disk. */
+  /** Entries below this position are on disk. */
   #durableLength: number;
 
   #hardStateChanged = false;
@@ -47,7 +47,7 @@ export class ReplicaState {
     this.#promisedBallot = hardState.promisedBallot;
     this.#acceptedBallot = hardState.acceptedBallot;
     this.#configuration = hardState.configuration;
-    // What was applied from this log was decided, even where the disk does not say so.
+    // Every applied entry was decided, even if the stored decided index lags behind.
     this.#decidedIndex = Math.max(hardState.decidedIndex, compactedIndex, appliedIndex);
     this.#durableLength = this.log.length;
     this.#check();
@@ -69,7 +69,10 @@ export class ReplicaState {
     return this.#configuration;
   }
 
-  /** Whether the log ends with the stop-sign of this configuration. Those of earlier configurations stay in the log. */
+  /**
+   * Whether the log ends with the stop-sign of this configuration. The stop-signs of earlier configurations stay in the
+   * log.
+   */
   get isSealed(): boolean {
     return this.log.stopped && this.log.length > (this.#configuration?.startIndex ?? 0);
   }
@@ -88,7 +91,7 @@ export class ReplicaState {
     this.#durableLength = Math.max(this.#durableLength, receipt.logLength);
   }
 
-  /** Whether the receipt is for a write of the present configuration and round. */
+  /** Whether the receipt is for a write of the current configuration and accepted ballot. */
   isCurrent({ configuration, acceptedBallot }: PersistReceipt): boolean {
     return configuration === this.#configuration?.number && sameBallot(acceptedBallot, this.#acceptedBallot);
   }
@@ -119,8 +122,9 @@ export class ReplicaState {
   }
 
   /**
-   * Leaves the present configuration for a later one. The undecided suffix gives way to `decided`, the entries that really follow.
-   * Nothing is accepted in the new configuration yet, and its stop-sign is not applicable before this change is on disk.
+   * Leaves the present configuration for a later one. The undecided suffix is replaced by `decided`, the entries that
+   * were chosen at those positions. Nothing is accepted in the new configuration yet, and its stop-sign is not
+   * applicable before this change is on disk.
    */
   enter(configuration: Configuration, promise: Ballot, decided: readonly Entry[]): void {
     invariant(configuration.number > (this.#configuration?.number ?? 0), 'the configuration only grows');
@@ -158,8 +162,8 @@ export class ReplicaState {
   }
 
   /**
-   * Treats the first `index` entries as decided and compacted. An accepted suffix beyond them is kept, because a quorum may depend on
-   * it. A shorter log becomes the decided prefix, which every log of a higher ballot has too.
+   * Treats the first `index` entries as decided and compacted. An accepted suffix beyond them is kept, because a quorum
+   * may depend on it. A shorter log becomes the decided prefix, which every log of a higher ballot has too.
    */
   installSnapshot(index: number): void {
     this.log.compact(index);

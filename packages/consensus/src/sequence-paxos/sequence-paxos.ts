@@ -1,9 +1,9 @@
 /**
- * Sequence Paxos with ballot leader election as a `ReplicatedLog`. It dispatches inputs to the replica's current role, and switches
- * roles.
+ * Sequence Paxos with ballot leader election as a `ReplicatedLog`. It dispatches inputs to the replica's current role,
+ * and switches roles.
  *
- * The group replica feeds it inputs, and the node loop carries out its effects. Papers: Haridi, Kroll and Carbone, "Lecture Notes on
- * Leader-based Sequence Paxos" (2020); Ng, Haridi and Carbone, "Omni-Paxos" (EuroSys 2023).
+ * The group replica feeds it inputs, and the node loop carries out its effects. Papers: Haridi, Kroll and Carbone,
+ * "Lecture Notes on Leader-based Sequence Paxos" (2020); Ng, Haridi and Carbone, "Omni-Paxos" (EuroSys 2023).
  */
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../entry.ts';
@@ -38,15 +38,15 @@ export interface SequencePaxosOptions {
   /** The state recovered from disk; undefined for a new replica. */
   readonly recovered?: Recovered | undefined;
   /**
-   * The number of this learner's run. Set if the disk may have lost a promise or an accepted entry. The replica is then a learner until it
-   * has recovered. The value must be a number that this member has never used.
+   * The number of this learner's run. Set if the disk may have lost a promise or an accepted entry. The replica is then
+   * a learner until it has recovered. The value must be a number that this member has never used.
    */
   readonly learnerRun?: number | undefined;
   /** Default: {@link defaultProtocolLimits}. */
   readonly limits?: LogLimits;
   /**
-   * The state that the instances of all configurations share, in place of `recovered`. With it `self` need not be a member: such a replica
-   * follows the leader without a vote.
+   * The state that the instances of all configurations share, in place of `recovered`. With it `self` need not be a
+   * member: such a replica follows the leader without a vote.
    * @internal
    */
   readonly state?: ReplicaState;
@@ -66,7 +66,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   readonly #parts: RoleParts;
   readonly #election: LeaderElection;
   #role: Follower | Leader;
-  /** The recovery of lost state, while it lasts. The replica does not lead then. */
+  /** The learner, while the replica is recovering lost state. The replica does not lead during that time. */
   #learner: Learner | undefined;
   #knownLeaderBallot: Ballot;
   /** The heartbeat at the end of the last step. */
@@ -203,7 +203,11 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     return this.#role.kind === 'leader' && this.#role.isInSync(node);
   }
 
-  /** Starts a configuration whose first ballot is agreed, so that no timeout has to pass. `sealer` led the previous one. @internal */
+  /**
+   * Starts a configuration whose first ballot is agreed, so that no timeout has to pass. `sealer` led the previous
+   * configuration.
+   * @internal
+   */
   begin(first: Ballot, sealer: NodeId): void {
     if (this.#others.includes(first.node)) {
       this.#election.onPromised(first);
@@ -276,11 +280,12 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     return this.#role.kind === 'leader' ? this.#role.append(entry) : 'not-leader';
   }
 
-  /** Why this replica takes neither proposals nor reads now. */
+  /** Returns the reason why this replica refuses proposals and reads now, if there is one. */
   #refusal(): Refusal | undefined {
     if (!this.leading) return 'not-leader';
     if (!this.#election.hasFollowers) return 'no-quorum';
-    // Reads too: a quorum of this configuration may still confirm the ballot while the next one decides newer writes.
+    // A sealed log refuses reads too: a quorum of this configuration may still confirm the ballot while the next one
+    // decides newer writes.
     return this.#state.isSealed ? 'stopped' : undefined;
   }
 
@@ -378,9 +383,9 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   }
 
   /**
-   * Moves the log to the end of an installed snapshot. The snapshot's entries were decided in `ballot` or a lower one. This replica may
-   * never have seen that ballot, and its log may hold other entries there. So it promises the ballot, after which no leader of a lower
-   * ballot can count its log.
+   * Moves the log to the end of an installed snapshot. The snapshot's entries were decided in `ballot` or a lower one.
+   * This replica may never have seen that ballot, and its log may hold other entries there. So it promises the ballot,
+   * after which no leader of a lower ballot can count its log.
    */
   #onSnapshotInstalled(index: number, ballot: Ballot): void {
     if (index <= this.decidedIndex) return;
@@ -417,8 +422,8 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   }
 
   /**
-   * Whether the heartbeat's ballots are plausible. An implausible ballot must be ignored: this replica would persist it as a promise, or
-   * start an election above it.
+   * Whether the heartbeat's ballots are plausible. An implausible ballot must be ignored: this replica would persist it
+   * as a promise, or start an election above it.
    */
   #isHeartbeatPlausible(from: NodeId, { ballot, leaderBallot }: GroupHeartbeat): boolean {
     return this.#isKnownOrNear(from, maxBallot(ballot, leaderBallot));

@@ -1,4 +1,7 @@
-/** The types with which Sequence Paxos implements `ReplicatedLog`: its hard state, its heartbeats and the receipts of its writes. */
+/**
+ * The types with which Sequence Paxos implements `ReplicatedLog`: its hard state, its heartbeats and the receipts of
+ * its writes.
+ */
 import type { Configuration, Effects, Input, RecoveredLog } from '../replicated-log.ts';
 import type { Ballot } from './ballot.ts';
 import type { Message } from './messages.ts';
@@ -31,11 +34,11 @@ export interface PersistReceipt {
 export interface GroupHeartbeat {
   /** The ballot with which the member leads, or last tried to lead. */
   readonly ballot: Ballot;
-  /** The ballot of the leader it knows. */
+  /** The ballot of the leader that the member knows. */
   readonly leaderBallot: Ballot;
   /** @deprecated Use `leaderBallot`. */
   readonly leader?: Ballot;
-  /** Whether it sees a quorum-connected leader, itself included. */
+  /** Whether the member sees a quorum-connected leader, itself included. */
   readonly happy: boolean;
   /** The member's decided index while it leads in the accept phase; otherwise 0. */
   readonly leadingDecidedIndex: number;
