@@ -1,4 +1,7 @@
-/** Failures as error replies. Invariant: a reply begins with UNKNOWN if and only if the request may have changed something. */
+/**
+ * Failures as error replies. Invariant: a reply begins with UNKNOWN if and only if the request may have changed
+ * something.
+ */
 import { KvorumError } from '@kvorum/common';
 import { isSpaceRefusal } from '@kvorum/common/internal';
 import type { Step } from '../commands/request.ts';
@@ -6,7 +9,10 @@ import { isRequest } from '../commands/request.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { error, fromBytes, ReplyError } from '../resp/reply.ts';
 
-/** The encoded replies of a job. `failure` is set if it has failed as a whole; the text cannot show that, because a script can return any. */
+/**
+ * The encoded replies of a job. `failure` is set if the whole job has failed. The replies cannot show that, because a
+ * script can return any error text.
+ */
 export type Replies = string[] & { readonly failure?: 'retryable' | 'unknown' };
 
 export function isExpected(cause: unknown): cause is KvorumError | ReplyError {
@@ -29,18 +35,21 @@ export function failureReplies(steps: readonly Step[], cause: unknown): Replies 
   return isUnknown(worst) ? Object.assign(replies, { failure: 'unknown' } as const) : replies;
 }
 
-/** Rethrows the failure of a command that deletes in several calls. It must not be repeated once an earlier call has `deleted` keys. */
+/**
+ * Rethrows the failure of a command that deletes in several calls. If an earlier call has deleted keys, the outcome
+ * becomes unknown, because the command must not be retried.
+ */
 export function failAfterDeleting(deleted: number, cause: unknown): never {
   if (!(cause instanceof KvorumError) || deleted === 0) throw cause;
   throw new KvorumError(cause.code, `only some keys were deleted: ${cause.detail}`, { cause, outcome: 'unknown' });
 }
 
-/** Whether the reply is TRYAGAIN. Not for the reply of a script, which can return any error. */
+/** Whether the reply is TRYAGAIN. Do not use it on the reply of a script, which can return any error. */
 export function isRetryable(reply: string): boolean {
   return reply.startsWith('-TRYAGAIN ');
 }
 
-/** Whether the reply is UNKNOWN. Not for the reply of a script, which can return any error. */
+/** Whether the reply is UNKNOWN. Do not use it on the reply of a script, which can return any error. */
 export function isUnknown(reply: string): boolean {
   return reply.startsWith('-UNKNOWN ');
 }

@@ -1,4 +1,4 @@
-/** Tells a request with a few long values from one that is large in other ways. Stateless. */
+/** Distinguishes a request with a few long values from one that is large in other ways. Stateless. */
 import type { Step } from '../commands/request.ts';
 import { hasScript, isRequest } from '../commands/request.ts';
 import { VALUE_BYTES_MAX } from '../limits.ts';

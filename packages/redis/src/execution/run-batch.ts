@@ -1,4 +1,7 @@
-/** Runs the steps of a transaction on what was read for them. It runs alike on the event loop and in a thread. */
+/**
+ * Runs the steps of a transaction on the values that were read for them. The same code runs on the event loop and in a
+ * thread.
+ */
 import type { ErrorCode } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { Arguments } from '../commands/command.ts';
@@ -20,7 +23,10 @@ export interface Batch extends Omit<DraftHost, 'fetch' | 'expectWork' | 'pageCac
   readonly steps: readonly Step[];
 }
 
-/** The outcome of a run that has completed. The replies hold if the changes are committed while the `used` keys are as they were read. */
+/**
+ * The outcome of a run that has completed. The replies are valid if the changes commit while the `used` keys are
+ * unchanged.
+ */
 export interface Done {
   readonly type: 'done';
   readonly replies: string[];
@@ -46,23 +52,29 @@ export interface Runner {
   readonly pageCache: DraftHost['pageCache'];
   /** Called before each command, with the index of its step. False ends the batch. */
   hasTime(index: number): boolean;
-  /** Waits until the batch's reads have these too. False ends the batch. */
+  /** Blocks until `needs` have been added to the batch's reads. Returns false to end the batch. */
   read?(needs: readonly string[]): boolean;
   evaluate?(draft: Draft, script: Script, args: Arguments): Reply;
 }
 
-/** The fraction of the reply limit at which a batch of several steps is split, because all connections may get such replies in one turn. */
+/**
+ * The fraction of the reply limit at which a batch of several steps is split, because all connections may get such
+ * replies in one turn.
+ */
 const JOINED_SHARE = 1 / 4;
 /** The most elements that one command handles on the event loop, where nothing can interrupt it. */
 const ELEMENTS_ON_LOOP_MAX = 5000;
-/** So many elements take about as long as a key. Too many of them make a request large, as too many keys do. */
+/**
+ * The number of elements that take about as long to process as one key. Too many elements make a request large, as too
+ * many keys do.
+ */
 const ELEMENTS_PER_KEY = 12;
 const TOO_SLOW = new Error('the command needs a thread');
 const UNREAD = new Error('the draft lacks a read');
 
 /**
- * Runs the steps on a new draft. A runner that cannot wait goes on after a command that lacks a read, to find what the later
- * commands lack.
+ * Runs the steps on a new draft. If a command needs an unread key and the runner cannot wait for it, the run continues,
+ * to collect the keys that the later commands need.
  */
 export function runBatch(batch: Batch, runner: Runner): Outcome {
   const { steps, resultBytesMax } = batch;
@@ -117,7 +129,7 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
   }
 }
 
-/** Returns undefined when the time is up. */
+/** Runs a request and returns its encoded reply, or undefined if the time is up. */
 function runRequest(draft: Draft, request: Request, runner: Runner, index: number): string | undefined {
   const { commands, watched, protocol } = request;
   for (const [key, version] of watched ?? []) if (!draft.isAt(key, version)) return encodeReply(NO_ARRAY, protocol);

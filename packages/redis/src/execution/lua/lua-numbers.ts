@@ -1,6 +1,6 @@
 /**
- * The part of the prelude that corrects the functions whose numbers differ from Redis's, mostly because C's `long` has 32 bits in the
- * engine and 64 in Redis. Each gives Redis's result or an error.
+ * The part of the prelude that corrects the functions whose numbers differ from Redis's, mostly because C's `long` has
+ * 32 bits in the engine and 64 in Redis. Each gives Redis's result or an error.
  */
 
 const SHARED = `
@@ -61,7 +61,10 @@ function _G.tonumber(...)
   return high * 2^32 + low
 end`;
 
-/** `cmsgpack.pack` and `math.frexp`. The engine clamps a packed number to 64 bits, and leaves the exponent of an infinity undefined. */
+/**
+ * `cmsgpack.pack` and `math.frexp`. The engine clamps a packed number to 64 bits, and leaves the exponent of an
+ * infinity undefined.
+ */
 const EXTREMES = String.raw`
 local pack, frexp = cmsgpack.pack, math.frexp
 local function checkPacked(value, depth)
@@ -79,7 +82,10 @@ function math.frexp(...)
   return fraction, abs(fraction) < 1 and exponent or 0
 end`;
 
-/** `math.random`. A script that sets a seed gets Redis's `lrand48`, in two halves of 24 bits. Others get the engine's sequence. */
+/**
+ * `math.random`. A script that sets a seed gets Redis's `lrand48`, in two halves of 24 bits. Other scripts get the
+ * engine's sequence.
+ */
 const RANDOM = `
 local random, seedHigh, seedLow = math.random
 local function asInt(value) return abs(value) < 2^63 and (modf(value) % 2^32 + 2^31) % 2^32 - 2^31 or 0 end
@@ -98,7 +104,10 @@ function math.random(...)
   return count == 0 and fraction or floor(fraction * asInt(bounds[count] - least + 1)) + least
 end`;
 
-/** `struct`. An integer of more than four bytes passes through the engine as a string. A `c0` takes its length from the item before it. */
+/**
+ * `struct`. An integer of more than four bytes passes through the engine as a string. A `c0` takes its length from the
+ * item before it.
+ */
 const STRUCT = `
 local engine = {pack = struct.pack, unpack = struct.unpack, size = struct.size}
 local function narrowed(form)
@@ -155,5 +164,7 @@ function struct.unpack(form, ...)
   return unpack(values)
 end`;
 
-/** The code of this part. It expects the engine's own `format` and `tonumber`, and the prelude's `restorers`, as locals. */
+/**
+ * The code of this part. It expects the engine's own `format` and `tonumber`, and the prelude's `restorers`, as locals.
+ */
 export const NUMBERS = SHARED + FORMAT + PARSE + EXTREMES + RANDOM + STRUCT;

@@ -1,26 +1,36 @@
-/** The Lua code that is installed once in an engine. It corrects where the engine differs from Redis, and runs and caches the scripts. */
+/**
+ * The Lua code that is installed once in an engine. It corrects where the engine differs from Redis, and runs and
+ * caches the scripts.
+ */
 import { VALUE_BYTES_MAX } from '../../limits.ts';
 import { NUMBERS } from './lua-numbers.ts';
 
 /** The code that installs the prelude. Its arguments are the prelude and a random seed. */
 export const INSTALL = "loadstring(ARGV[1], '=prelude')(ARGV[2])";
 /**
- * The code that runs a script. The script's arguments are followed by its source, whether that is given, and its SHA-1. It returns an
- * array with the result, or nil if it needs the source.
+ * The code that runs a script. The script's arguments are followed by its source, a flag that says whether the source
+ * is included, and its SHA-1. The code returns an array with the result, or nil if it needs the source.
  */
 export const RUN = "return getmetatable('').run()";
-/** The code that keeps its keys and arguments for the next `RUN`, which must have the source and none of its own. */
+/**
+ * The code that stores keys and arguments for the next `RUN`. That `RUN` must include the script's source, and no keys
+ * or arguments of its own.
+ */
 export const FEED = "getmetatable('').feed()";
 /** The error of a call that ends the script, even inside a `pcall`. */
 export const STOP = 'STOP the script is being stopped';
 
-/** The size of the sources whose compiled form is kept. */
+/** The maximum total source size of the cached compiled scripts. */
 const COMPILED_BYTES_MAX = 1024 * 1024;
 
-/** The heap growth that starts a garbage collection after `FEED`. Long arguments leave no space for the default of 200. */
+/**
+ * The heap growth that starts a garbage collection after `FEED`. Long arguments leave no space for the default of 200.
+ */
 const FED_PAUSE_PERCENT = 120;
 
-/** The start of the prelude. The host unlocks these tables at the first call of `toggle`, and locks them at the second. */
+/**
+ * The start of the prelude. The host unlocks these tables at the first call of `toggle`, and locks them at the second.
+ */
 const HEAD = `
 local host, pcall, tonumber, format, setresp = redis.pcall, pcall, tonumber, string.format, redis.setresp
 local type, tostring, running = type, tostring, coroutine.running
@@ -33,8 +43,9 @@ math.randomseed((...))
 toggle()`;
 
 /**
- * `redis.call` and its relatives. The host reads their arguments from Lua's stack, because the engine would round a number to 14 digits.
- * Lua 5.1 copies the arguments into a table unless the function mentions `...`. In RESP3 a null is nil.
+ * `redis.call` and its relatives. The host reads their arguments from Lua's stack, because the engine would round a
+ * number to 14 digits. Lua 5.1 copies the arguments into a table unless the function mentions `...`. In RESP3 a null is
+ * nil.
  */
 const CALLS = `
 local function withNils(reply)
@@ -62,7 +73,10 @@ function redis.setresp(...)
   isResp3 = version == 3
 end`;
 
-/** The part that restores each setting when its script ends. Otherwise a result would depend on the node, and on other scripts. */
+/**
+ * The part that restores each setting when its script ends. Otherwise a result would depend on the node, and on other
+ * scripts.
+ */
 const SETTINGS = `
 local restorers, collect = {}, collectgarbage
 local function restoring(name, set, restore)
@@ -99,9 +113,10 @@ end
 function _G.pcall(...) return caught(pcall(...)) end`;
 
 /**
- * The part behind `RUN` and `FEED`. A result is a string, a number, false for null, or an array that begins with a marker of RESP; see
- * `fromLua`. A failure has the marker `!`, its text, and its line unless a tail call has lost that.
- * A long string has the marker `$`, and the address of a table that holds it, because the engine would copy it three times.
+ * The part behind `RUN` and `FEED`. A result is a string, a number, false for null, or an array that begins with a
+ * marker of RESP; see `fromLua`. A failure has the marker `!`, its text, and its line unless a tail call has lost that.
+ * A long string has the marker `$`, and the address of a table that holds it, because the engine would copy it three
+ * times.
  */
 const RUNNER = `
 local function field(value, name, wanted) local found = rawget(value, name) return found and type(found) == wanted and found end

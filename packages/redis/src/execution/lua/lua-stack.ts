@@ -1,18 +1,24 @@
 /**
- * The C stack of the Lua engine. The engine's own has 64 KiB and no check, and overflows into its static data. This one is a block
- * of the engine's heap, with a guard region at the end that it grows towards.
+ * The C stack of the Lua engine. The built-in stack has 64 KiB and no overflow check, so it overflows into the engine's
+ * static data. This replacement is a block of the engine's heap, with a guard region at the end that it grows towards.
  *
  * Invariant: while the guard is intact, no script has written beyond the stack.
  */
 
-/** The calls of the engine's WebAssembly module that its types omit. The build adds `setStackPointer`: see scripts/bundle/threads.js. */
+/**
+ * The calls of the engine's WebAssembly module that its types omit. The build adds `setStackPointer`: see
+ * scripts/bundle/threads.js.
+ */
 export interface EngineMemory {
   readonly HEAPU8: Uint8Array;
   _alloc(bytes: number): number;
   setStackPointer(address: number): void;
 }
 
-/** The size of the stack. It holds the deepest recursion that Lua allows: 200 C calls, and within them JSON nested 8,000 deep. */
+/**
+ * The size of the stack. It holds the deepest recursion that Lua allows: 200 C calls, and within them JSON nested 8,000
+ * deep.
+ */
 export const STACK_BYTES = 1536 * 1024;
 /** The content of the guard region. It is longer than any frame of the engine, so that none can step over it. */
 const GUARD = Buffer.alloc(16 * 1024, 'guard');

@@ -66,7 +66,7 @@ export function toLua(reply: Reply, protocol: Protocol, onBulk: (n: number) => v
 
 export interface ResultCursor {
   at: number;
-  /** Returns the first string of the table with this description. */
+  /** Returns the first string of a table, given the table's `tostring` text, which contains its address. */
   readonly unbox: (table: string) => string;
 }
 

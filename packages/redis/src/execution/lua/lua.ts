@@ -1,8 +1,8 @@
 /**
  * Runs scripts on a draft. Only the thread's program includes this file, and with it the engine.
  *
- * State: the engine, which keeps the compiled scripts, and the script that is running. Invariant: after `evaluate` has thrown a
- * `RangeError` or an error of the engine, the engine is not used again.
+ * State: the engine, which keeps the compiled scripts, and the script that is running. Invariant: after `evaluate` has
+ * thrown a `RangeError` or an error of the engine, the engine is not used again.
  */
 import { randomInt } from 'node:crypto';
 import type { LuaEngine } from 'lua-redis-wasm';
@@ -25,12 +25,17 @@ import { fromLua, HEADER_BYTES, TAG, toLua, uint32 } from './lua-values.ts';
 import type { Caller } from './script-calls.ts';
 import { callFromScript } from './script-calls.ts';
 
-/** The engine's instruction limit, at its maximum. `pcall` can catch it, so the deadline of the thread stops a script instead. */
+/**
+ * The engine's instruction limit, at its maximum. `pcall` can catch it, so the deadline of the thread stops a script
+ * instead.
+ */
 const FUEL = 2 ** 32 - 1;
 /** The engine's memory besides its stack. */
 const ENGINE_BYTES = 64 * 1024 * 1024;
 const ENGINE_BYTES_PER_RESULT_BYTE = 4;
-/** The memory that an item of a command's reply is charged besides its text. Only a budget below the default counts it. */
+/**
+ * The memory that an item of a command's reply is charged besides its text. Only a budget below the default counts it.
+ */
 const REPLY_ITEM_BYTES = 128;
 /** The offset of the flag that makes a table read-only, in the engine's struct. */
 const READ_ONLY_OFFSET = 8;
@@ -45,7 +50,10 @@ const TYPE = { number: 3, string: 4 };
 /** The length up to which a loop over a string is faster than a call of `Buffer`. */
 const SHORT_BYTES = 32;
 
-/** The exports of the engine's module. The engine passes a block of its memory as a span: an address and a length, of four bytes each. */
+/**
+ * The exports of the engine's module. The engine passes a block of its memory as a span: an address and a length, of
+ * four bytes each.
+ */
 interface EngineExports extends EngineMemory {
   _free_mem(address: number): void;
   _eval_with_args(span: number, code: number, codeBytes: number, args: number, argBytes: number, keys: number): void;
@@ -97,15 +105,17 @@ export class Lua {
     });
     lua.#heap = Buffer.from(lua.#memory.HEAPU8.buffer);
     lua.#stack = new LuaStack(lua.#memory);
-    // The engine has no setting for its memory. A block that is never touched takes a part of it away, and is not resident.
+    // An unused block reduces the engine's memory, for which there is no setting. The block is never touched, so it is
+    // not resident.
     const unusedBytes = ENGINE_BYTES - ENGINE_BYTES_PER_RESULT_BYTE * resultBytesMax;
     if (unusedBytes > 0) lua.#memory._alloc(unusedBytes);
-    // Every engine begins with the same seed, so the nodes would hand out the same numbers.
+    // The prelude gets a random seed. Otherwise every engine would start with the same one, and all nodes would
+    // generate the same numbers.
     const installed = lua.#engine.evalWithArgs(INSTALL, [], [PRELUDE, String(randomInt(2 ** 31))]);
     if (installed !== null)
       throw new Error(`the Lua prelude has failed: ${String((installed as { err: unknown }).err)}`);
     lua.#mainThread = lua.#findMainThread();
-    // The prelude takes one of Lua's 200 nested C calls. A count that starts at -1 gives it back.
+    // The count of nested C calls starts at -1, because the prelude uses one of the 200 that Lua allows.
     lua.#heap.writeInt16LE(-1, lua.#mainThread + STATE.cCalls);
     (module as unknown as { handlers: { pcall: unknown } }).handlers.pcall = lua.#answer.bind(lua);
     return lua;
@@ -176,13 +186,19 @@ export class Lua {
     return main;
   }
 
-  /** Unlocks or locks the tables at these addresses, so that the prelude can change them. The engine has no call for that. */
+  /**
+   * Unlocks or locks the tables at these addresses, so that the prelude can change them. The engine has no call for
+   * that.
+   */
   #toggle(tables: Buffer[]): null {
     for (const table of tables) (this.#heap[addressIn(table) + READ_ONLY_OFFSET] as number) ^= 1;
     return null;
   }
 
-  /** Answers the prelude's `host`. In a coroutine, that has one argument: `thread: ` and the address. The engine frees the reply. */
+  /**
+   * Handles a call of the prelude's `host` function. In a coroutine, the call has one argument: `thread: ` and the
+   * address. The engine frees the reply.
+   */
   #answer(span: number, args: number, argBytes: number): void {
     const thread = argBytes > 4 ? addressIn(this.#heap.subarray(args + 8, args + argBytes)) : this.#mainThread;
     const [start, bytes] = this.#write(this.#call(this.#running, thread));
@@ -205,7 +221,10 @@ export class Lua {
     }
   }
 
-  /** Reads the arguments of the function that has called `host` from Lua's stack, where they lie between the function and its locals. */
+  /**
+   * Reads the arguments of the function that has called `host` from Lua's stack, where they lie between the function
+   * and its locals.
+   */
   #wordsOf(thread: number): string[] {
     const heap = this.#heap;
     const frame = heap.readUInt32LE(thread + STATE.frame) - FRAME.bytes;
@@ -237,7 +256,10 @@ export class Lua {
   }
 }
 
-/** Short strings by Lua's hash. Scripts repeat their commands, keys and fields, and comparing is cheaper than decoding. */
+/**
+ * A cache of short strings, indexed by Lua's hash. Scripts repeat their commands, keys and fields, and comparing is
+ * cheaper than decoding.
+ */
 const recent = new Array<string>(1024).fill('');
 
 function stringAt(heap: Buffer, address: number): string {

@@ -20,7 +20,7 @@ export interface Caller {
   database?: string;
 }
 
-/** The number of items from which a reply of a list, a set or KEYS starts a read-ahead. */
+/** The minimum number of items with which the reply of a list command, a set command or KEYS starts a read-ahead. */
 const LISTED_MIN = 8;
 /** The commands of a session that Redis also refuses in a script. */
 const NOT_IN_SCRIPTS =

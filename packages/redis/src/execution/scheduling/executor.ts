@@ -1,9 +1,10 @@
 /**
- * Executes the jobs of one caller's connections. A job is a run of one connection's steps, which take effect in order and together.
+ * Executes the jobs of one caller's connections. A job is a run of one connection's steps, which take effect in order
+ * and together.
  *
- * A batch that fails because of one request is split until that request fails alone. Of a job that was split only the first part is
- * answered, and the connection submits the rest again when its client has read enough. A batch that has filled the key of a
- * blocked client is answered after that client's pop.
+ * A batch that fails because of one request is split until that request fails alone. If a job is split, only its first
+ * part is answered, and the connection submits the rest again when its client has read enough. A batch that has filled
+ * the key of a blocked client is answered after that client's pop.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { groupOfHash, keyHash, KvorumError } from '@kvorum/common';
@@ -35,7 +36,10 @@ interface Job extends Queued {
 }
 
 const GATHERED_KEYS_MIN = 4;
-/** The prefix of the queues whose jobs form batches although they have no key in common. No request has a key with it. */
+/**
+ * The prefix of the queues whose jobs form batches although they have no key in common. No key of a request has this
+ * prefix.
+ */
 const GATHERED = hiddenKinds.temporary;
 
 export class Executor {
@@ -49,8 +53,8 @@ export class Executor {
   }
 
   /**
-   * Resolves with the encoded replies of the first steps, at least of one. The other steps have had no effect. While the job waits for
-   * a reservation, `extend` is called, and may append to `steps`.
+   * Executes a prefix of the steps, at least one, and resolves with their encoded replies. The remaining steps have had
+   * no effect. While the job waits for a reservation, `extend` is called, and may append to `steps`.
    */
   execute(steps: readonly Step[], extend?: () => void): Promise<string[]> {
     const [first] = steps as readonly [Step];
@@ -64,8 +68,8 @@ export class Executor {
   }
 
   /**
-   * Whether the request must not be a native call. A native write would make the running transaction on its key start again. Only a
-   * draft checks the cluster version.
+   * Whether the request must not be a native call. A native write would make the running transaction on its key start
+   * again. Only a draft checks the cluster version.
    */
   #mustQueue({ writes, keys, database }: Request): boolean {
     if (database > 0 && !this.host.store.services.cluster.hasHiddenKeys) return true;
@@ -82,13 +86,15 @@ export class Executor {
     return new Promise((resolve) => {
       const answer = (replies: string[]): void => {
         resolve(replies);
-        // A job lives as long as its batch, and would keep its replies through the promise.
+        // Dropping `resolve` frees the replies. The job lives as long as its batch, and would retain them through the
+        // promise.
         resolve = () => undefined;
       };
       const job = { steps, keys, bytes, extend, answer, isUrgent: requests[0]?.isWoken === true };
       if (requests.length === 0) answer(steps as string[]);
       else if (keys.length === 0) void this.#run([job]);
-      // Such a pipeline cannot conflict, and its two-phase commit costs hardly more with the writes of other connections.
+      // Pipelines of blind writes are batched across connections. They cannot conflict, and the extra writes add little
+      // to the cost of a two-phase commit.
       else if (keys.length >= GATHERED_KEYS_MIN && requests.every(isBlind))
         this.#queues.add({ ...job, keys: [...keys, GATHERED + this.#onlyPartitionOf(keys)] });
       else this.#queues.add(job);
@@ -96,8 +102,8 @@ export class Executor {
   }
 
   /**
-   * Returns the partition of the keys; empty if there are several. The writes of one partition need no two-phase commit, and must
-   * not wait for other partitions.
+   * Returns the partition of the keys; empty if there are several. The writes of one partition need no two-phase
+   * commit, and must not wait for other partitions.
    */
   #onlyPartitionOf(keys: readonly string[]): string {
     const { shape } = this.host.store.services.cluster;
@@ -133,13 +139,13 @@ export class Executor {
       const isDefinite = cause instanceof KvorumError && cause.outcome === 'not-applied';
       if (isDefinite && isCausedByOne(cause) && steps.length > 1) await this.#runInHalves(jobs);
       else if (isDefinite && cause.reason === 'quota' && steps.some(reduce)) await this.#run(jobs);
-      // Perhaps only some of the partitions are unavailable.
+      // Each job runs again alone, because only some of the partitions may be unavailable.
       else if (isDefinite && differInKeys(jobs)) await Promise.all(jobs.map((job) => this.#run([job])));
       else for (const job of jobs) job.answer(this.#failures(job.steps, cause));
     }
   }
 
-  /** Gives each job its replies. The jobs beyond the replies have not run, and start again. */
+  /** Gives each job its replies. A job for which no reply is left has not run, and is submitted again. */
   #answer(jobs: readonly Job[], replies: string[]): void {
     for (const { steps, extend, answer } of jobs) {
       if (replies.length > 0) answer(replies.splice(0, steps.length));

@@ -1,7 +1,9 @@
 /**
- * Queues the jobs that write the same key, and starts a whole queue as one batch, so that a hot key costs few commits and conflicts.
+ * Queues the jobs that write the same key, and starts a whole queue as one batch, so that a hot key costs few commits
+ * and conflicts.
  *
- * The queues only save retries: the commit still checks every read. So a batch that makes no progress releases its keys.
+ * The queues only save retries: the commit still checks every read. So a batch that makes no progress releases its
+ * keys.
  *
  * State: the jobs that run or wait. Invariant: only an urgent job overtakes an earlier one that shares a key with it.
  */
@@ -15,7 +17,10 @@ export interface Queued {
   readonly isUrgent?: boolean;
 }
 
-/** Runs a batch, and must not reject. Before another attempt it calls `takeMore`, which keeps its keys and returns the waiting jobs that join the batch. */
+/**
+ * Runs a batch, and must not reject. Before another attempt it calls `takeMore`, which extends the batch's hold on its
+ * keys and returns the waiting jobs that join the batch.
+ */
 type Run<Job> = (jobs: readonly Job[], takeMore: () => Job[]) => Promise<void>;
 
 /** How long a batch without progress holds its keys: longer than it waits for the reservation of another gateway. */

@@ -1,9 +1,9 @@
 /**
- * Runs the requests that exceed the ordinary limits, one at a time. Each gets a thread and a budget of its own, so that no ordinary
- * request waits for it.
+ * Runs the requests that exceed the ordinary limits, one at a time. Each gets a thread and a budget of its own, so that
+ * no ordinary request waits for it.
  *
- * A thread ends with its request, which frees its memory. Only scripts with a long value pass theirs on, because they
- * come in series, and run for much less time than a thread takes to start.
+ * A thread ends with its request, which frees its memory. Only scripts with a long value leave their thread to the next
+ * such script, because they come in series, and run for much less time than a thread takes to start.
  *
  * State: the requests that wait, and the threads of the latest one. Invariant: there is at most one set of threads.
  */

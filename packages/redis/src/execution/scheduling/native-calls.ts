@@ -1,4 +1,4 @@
-/** The commands that, when they come alone, are one call of the client and need no transaction. Stateless. */
+/** The commands that map to a single client call, and so need no transaction when they arrive alone. Stateless. */
 import type { Client } from '@kvorum/client';
 import type { KeyStep } from '@kvorum/client/internal';
 import { forEachInSlices, formOf } from '@kvorum/client/internal';
@@ -21,8 +21,8 @@ import type { TransactionHost } from '../transaction/attempt.ts';
 import type { LargeRequests } from './large-requests.ts';
 
 /**
- * A command as one call of the client. Its arguments have stored keys instead of names. Resolves with undefined if it has changed
- * nothing, and a transaction must give the reply. May throw a `ReplyError`.
+ * A command as one call of the client. Its arguments have stored keys instead of names. Resolves with undefined if it
+ * has changed nothing, and a transaction must give the reply. May throw a `ReplyError`.
  */
 type NativeCall = (client: Client, args: Arguments) => Promise<Reply | undefined>;
 
@@ -39,7 +39,7 @@ const calls = new Map<string, NativeCall>([
   ]),
 ]);
 
-/** Runs the request as a native call. Returns undefined if it has none. */
+/** Runs the request as a native call. Returns undefined if no native call fits the request. */
 export function callNatively(host: Host, request: Request): Promise<Reply | undefined> | undefined {
   const { store } = host;
   const words = request.commands[0];
@@ -75,8 +75,8 @@ function add(client: Client, key: string, delta: bigint): Promise<Reply | undefi
 }
 
 /**
- * Deletes the keys of a DEL, and returns how many existed. It reads nothing, so no writer can starve it. A DEL of ordinary size that
- * no transaction can hold runs in several.
+ * Deletes the keys of a DEL, and returns how many existed. It reads nothing, so no writer can starve it. A DEL of
+ * ordinary size that no transaction can hold is split into several transactions.
  */
 async function removeMany(host: Host, { keys, bytes }: Request): Promise<number> {
   const changes = keys.map((key) => ({ type: 'delete', key }) as const);
@@ -124,8 +124,8 @@ async function remove(client: Client, keys: readonly string[]): Promise<number> 
 }
 
 /**
- * Deletes each half of the keys separately. Programs delete the result of KEYS with one command, which may be too much for one
- * transaction.
+ * Deletes each half of the keys separately. Programs delete the result of KEYS with one command, which may be too much
+ * for one transaction.
  */
 async function removeInHalves(client: Client, keys: readonly string[]): Promise<number> {
   const half = keys.length >> 1;

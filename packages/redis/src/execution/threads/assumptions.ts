@@ -1,7 +1,7 @@
 /**
- * Spares a batch a round trip for each key that read-ahead cannot guess, such as the ids that a program gives its jobs. After a few
- * such keys, the run assumes that the further ones are absent. The gateway then reads them all at once. The outcome counts only if they
- * are absent indeed; otherwise the batch runs again, without assumptions.
+ * Spares a batch a round trip for each key that read-ahead cannot guess, such as the ids that a program gives its jobs.
+ * After a few such keys, the run assumes that the further ones are absent. The gateway then reads them all at once. The
+ * outcome counts only if they really are absent; otherwise the batch runs again, without assumptions.
  *
  * State: the keys that were guessed or assumed in one run, and the number of its waits for other keys.
  */
@@ -24,8 +24,8 @@ export class Assumptions {
   }
 
   /**
-   * Assumes that the keys are absent. Returns false if the run must end. A script that searches for a key that exists would
-   * otherwise go on without end.
+   * Assumes that the keys are absent. Returns false if the run must end. A script that searches for a key that exists
+   * would otherwise go on without end.
    */
   add(needs: readonly string[]): boolean {
     for (const need of needs) this.keys.push(need);

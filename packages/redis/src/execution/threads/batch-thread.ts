@@ -1,8 +1,10 @@
 /**
- * Runs batches in a worker thread, which tokens share fairly, and replaces the thread when a step takes too long or makes it fail.
- * The thread blocks while a read is made for it. A batch that has waited long ends as `unread` if others need the thread.
+ * Runs batches in a worker thread, which is shared fairly among access tokens, and replaces the thread when a step
+ * takes too long or crashes it. The thread blocks while a read is made for it. A batch that has waited long ends as
+ * `unread` if others need the thread.
  *
- * State: the thread, which starts on first use, and the batches that wait. Invariant: a thread that was stopped gets no further batch.
+ * State: the thread, which starts on first use, and the batches that wait. Invariant: a thread that was stopped gets no
+ * further batch.
  */
 import type { Worker } from 'node:worker_threads';
 import { Gate } from '@kvorum/client/internal';
@@ -16,8 +18,8 @@ import type { ReadAnswer, ReadRequest, ThreadOutcome, ThreadTask } from './threa
 import { HAS_ASSUMED, IS_WAITING, STEP } from './thread-protocol.ts';
 
 /**
- * The interval at which a running batch is checked. A tick counts only as far as the process has had CPU time, so that neither a
- * pause nor a busy machine stops a script.
+ * The interval at which a running batch is checked. A tick counts in proportion to the CPU time that the process got,
+ * so that neither a pause nor a busy machine stops a script.
  */
 const TICK_MS = 50;
 /** The ticks that a batch may wait for reads while other batches wait for it. */
@@ -74,7 +76,7 @@ export class BatchThread {
       let [watched, ticks, waitingTicks] = [-1, 0, 0];
       /** The read that the thread waits for. */
       let asked: ReadRequest | undefined;
-      /** The read that it was refused. */
+      /** The read request that the thread was refused. */
       let refused: ReadRequest | undefined;
       const answer = (request: ReadRequest, isRead: boolean): void => {
         if (request !== asked) return;
@@ -144,7 +146,7 @@ function cpuMs(): number {
   return (user + system) / 1000;
 }
 
-/** The reads that have arrived since the thread got its last ones. */
+/** Tracks the reads that have arrived but have not been sent to the thread yet. */
 class Unsent {
   readonly #reader: Reader;
   #sent: number;

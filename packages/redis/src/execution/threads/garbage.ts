@@ -1,5 +1,6 @@
 /**
- * Bounds the garbage of a batch thread. V8 sizes a thread's heap by the machine, and the server's memory watch collects only the main thread's.
+ * Bounds the garbage of a batch thread. V8 sizes a thread's heap by the machine, and the server's memory watch collects
+ * only the main thread's.
  *
  * State: the least size of the heap and its buffers since the last collection.
  */
@@ -8,15 +9,17 @@ import { runInNewContext } from 'node:vm';
 import { RESULT_BYTES_MAX } from '../../limits.ts';
 
 /**
- * The least growth that starts a collection. It is above the young generation, which V8 collects cheaply, so that small batches
- * cause no full collection.
+ * The least growth that starts a collection. It is above the young generation, which V8 collects cheaply, so that small
+ * batches cause no full collection.
  */
 const GARBAGE_BYTES_MIN = 8 * 1024 * 1024;
 
 let leastBytes = usedBytes();
 let collect: (() => void) | undefined;
 
-/** Collects the garbage if the heap has grown by `bytesMax`. To be called between batches. The thread's host exposes `gc`. */
+/**
+ * Collects the garbage if the heap has grown by `bytesMax`. Call it between batches. The thread's host exposes `gc`.
+ */
 export function limitGarbage(bytesMax = RESULT_BYTES_MAX): void {
   const bytes = usedBytes();
   leastBytes = Math.min(leastBytes, bytes);

@@ -1,4 +1,4 @@
-/** The pages that one thread has lately read or written. Their stamps tell whether they are current. */
+/** A cache of the pages that one thread has recently read or written. Their stamps tell whether they are current. */
 import { LRUCache } from 'lru-cache';
 import type { DraftHost } from '../../data/draft-host.ts';
 

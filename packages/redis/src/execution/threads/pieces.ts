@@ -1,6 +1,7 @@
 /**
- * The form in which a large batch and its outcome pass between threads. A message is copied in one step, which would block the event loop
- * for as long as an election takes. So their long lists travel as pieces, which are made and read in time slices. Stateless.
+ * The form in which a large batch and its outcome pass between threads. A message is copied in one step, which would
+ * block the event loop for as long as an election takes. So long lists travel as pieces, which are serialized and
+ * deserialized in time slices. Stateless.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deserialize, serialize } from 'node:v8';
@@ -16,8 +17,8 @@ interface Long {
 }
 
 /**
- * Turns the long lists and maps of a value into pieces. It looks into objects and short lists. The items of a long list are copied
- * as they are.
+ * Turns the long lists and maps of a value into pieces. It looks into objects and short lists. The items of a long list
+ * are copied as they are.
  */
 export async function pack(value: unknown): Promise<Packed> {
   const isMap = value instanceof Map;

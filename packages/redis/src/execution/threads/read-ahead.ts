@@ -1,11 +1,12 @@
 /**
  * Guesses the keys that scripts will compute, so that one round trip reads many. A wrong guess costs only its read.
  *
- * 1. A key that a script has built in the same way from its arguments in its last two runs is built so for each of its calls in a batch.
- *    If no key of that form has ever existed, it is not read at all: the commit checks that it is absent.
- * 2. After keys that differ only in a rising number, the next numbers follow: one for each step that is left, or more and more of them
- *    within one step.
- * 3. After a key that contains an item of the script's latest long reply, the keys with the next items follow.
+ * 1. If a script built a key from its arguments by the same template in its last two runs, that template predicts a key
+ *    for each of the script's calls in a batch. If no key of that form has ever existed, the key is not read at all:
+ *    the commit checks that it is absent.
+ * 2. If keys differ only in a rising number, the keys with the next numbers are read ahead: one for each remaining
+ *    step, or a growing window of them within one step.
+ * 3. If a key contains an item of the script's latest long reply, the keys with the next items are read ahead.
  *
  * State: the templates of each script, and the last number of each series.
  */
@@ -21,7 +22,7 @@ import { isReadAhead, parseQuery } from '../../data/names.ts';
 interface Template {
   /** Literal text, and the indexes of arguments. */
   readonly parts: readonly (string | number)[];
-  /** Whether two runs in a row have used it. */
+  /** Whether two runs in a row have used the template. */
   isConfirmed: boolean;
   hasExisted: boolean;
 }
@@ -167,7 +168,10 @@ class ItemIndex {
   }
 }
 
-/** Turns a key into the parts of a template. Replaces the longest argument in the key, and likewise in the text after it. */
+/**
+ * Turns a key into the parts of a template. Replaces the longest argument in the key, and likewise in the text after
+ * it.
+ */
 function partsOf(key: string, words: readonly string[], depth: number): Template['parts'] {
   let best = -1;
   for (const [at, word] of words.entries())

@@ -1,6 +1,7 @@
 /**
- * Decides where a batch runs, and reads what it lacks. Scripts have a thread. Other batches run on the event loop, and move to a second
- * thread if they take long or keep lacking reads, so that they neither delay the node nor wait behind a runaway script.
+ * Decides where a batch runs, and loads the keys that it turns out to need. Scripts run in their own thread. Other
+ * batches run on the event loop, and move to a second thread if they take long or keep needing more reads, so that they
+ * neither delay the node nor wait behind a runaway script.
  */
 import type { Worker } from 'node:worker_threads';
 import { KvorumError } from '@kvorum/common';
@@ -16,11 +17,14 @@ import { BatchThread } from './batch-thread.ts';
 import { createPageCache } from './page-cache.ts';
 
 const TURN_MS_MAX = 20;
-/** The runs after which a batch moves to the thread. They are enough for a change of a sorted set, which descends two trees. */
+/**
+ * The number of runs on the event loop after which a batch moves to the thread. That is enough for a change of a sorted
+ * set, which descends two trees.
+ */
 const RUNS_ON_LOOP_MAX = 8;
 /**
- * The most reads that a run on the event loop may lack. With more, the batch moves to the thread, because decoding them cannot be
- * interrupted.
+ * The most reads that a run on the event loop may lack. With more, the batch moves to the thread, because decoding them
+ * cannot be interrupted.
  */
 const PAGES_ON_LOOP_MAX = 256;
 

@@ -1,6 +1,6 @@
 /**
- * The program of a batch thread; batch-thread.ts is its other end. It gets one batch at a time, and shows in shared memory which step is
- * running, so that the right one is blamed when the thread is stopped.
+ * The program of a batch thread; batch-thread.ts is its other end. It gets one batch at a time, and shows in shared
+ * memory which step is running, so that the right one is blamed when the thread is stopped.
  */
 import type { MessagePort } from 'node:worker_threads';
 import { parentPort, receiveMessageOnPort } from 'node:worker_threads';
@@ -21,7 +21,7 @@ const readAhead = new ReadAhead();
 let lua: Lua | undefined;
 let pageCache: DraftHost['pageCache'] | undefined;
 
-// The engine prints why it aborts, which would break the format of the node's log.
+// `console.error` is silenced, because the engine prints why it aborts, which would break the format of the node's log.
 Object.assign(console, { error: () => undefined });
 // An exception ends the thread, and with it an engine that may be broken.
 port.on('message', (task: ThreadTask) => {
@@ -39,7 +39,7 @@ async function run({ batch, mayAssume, shared }: ThreadTask): Promise<ThreadOutc
   const assumptions = mayAssume ? new Assumptions(batch.keysMax) : undefined;
   const outcome = runBatch(batch, {
     pageCache: (pageCache ??= createPageCache(batch.resultBytesMax)),
-    // Many slow steps end the batch between two of them, so that it is split.
+    // A batch that has run out of time ends between two steps, so that the executor splits it.
     hasTime: (index) => {
       const before = Atomics.exchange(shared, STEP, index);
       return before < 0 || before === index || performance.now() < endMs;

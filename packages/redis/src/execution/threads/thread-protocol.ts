@@ -1,4 +1,4 @@
-/** What batch-thread.ts and thread-main.ts send each other. */
+/** The messages and shared memory through which batch-thread.ts and thread-main.ts communicate. */
 import type { Stored } from '../../data/draft-host.ts';
 import type { Batch, Outcome } from '../run-batch.ts';
 
@@ -17,8 +17,8 @@ export interface ThreadTask {
 }
 
 /**
- * A thread's result. After assumptions, `outcome` counts only if `keys` and `expected` are absent, and is undefined if the run was
- * stopped. Only `keys` are worth a read.
+ * A thread's result. After assumptions, `outcome` counts only if `keys` and `expected` are absent, and is undefined if
+ * the run was stopped. The gateway reads only `keys`; the commit or the validation checks `expected`.
  */
 export type ThreadOutcome =
   | Outcome

@@ -4,12 +4,15 @@
  * 1. Read the keys that the steps name.
  * 2. Run the steps on a draft, which reads the other keys and pages that they turn out to need.
  * 3. Commit the changes, with a version check for each key that was used.
- * 4. Any other ending, an error or a stopped script too, counts only if the leaders had all its reads at one instant.
- * 5. A commit includes no withdrawn request, and ends with the first step that fills a key for which a client of this node waits.
+ * 4. Any other ending, including an error or a stopped script, counts only if its reads form a snapshot: the leaders
+ *    held all those values at one instant.
+ * 5. A commit includes no withdrawn request, and ends with the first step that fills a key for which a client of this
+ *    node waits.
  * 6. A large request commits in parts only if `formOf` says so, or the cluster has refused it as one command.
  * 7. The chunks of long values are staged before an undivided commit (staging.ts).
  *
- * State: what was read and changed. Invariant: only an outcome `done` or an error with an unknown outcome can have written.
+ * State: what was read and changed. Invariant: only an outcome `done` or an error with an unknown outcome can have
+ * written.
  */
 import { forEachInSlices, formOf } from '@kvorum/client/internal';
 import type { Committed } from '@kvorum/common';
@@ -47,14 +50,17 @@ export type Outcome =
   | Exclude<Ending, { type: 'failed' }>
   /** A conflict. `reader` has the used keys as they were at a later instant. */
   | (Conflict & { readonly type: 'conflict'; readonly reader?: Reader; readonly wasStopped?: boolean })
-  /** Rule 5: these steps must run instead. */
+  /** The batch was revised under rule 5, and these steps must run instead. */
   | { readonly type: 'revised'; readonly steps: Step[] };
 
 export class Attempt {
   readonly reader: Reader;
   /** What the attempt has tried to commit. */
   changes: readonly Change[] = [];
-  /** Whether the cluster has refused an undivided commit. A refusal ends the reservation, so later attempts must not repeat it. */
+  /**
+   * Whether the cluster has refused an undivided commit. A refusal ends the reservation, so later attempts must not
+   * repeat it.
+   */
   needsParts: boolean;
   /** The chunks that this attempt and the earlier ones have staged. */
   staging: Staging | undefined;
@@ -75,7 +81,10 @@ export class Attempt {
     return this.reader.values.size + this.changes.length > BATCH_KEYS_MAX;
   }
 
-  /** Throws `Oversized` if the time or memory of a large request could help. */
+  /**
+   * Throws `Oversized` if the attempt has many keys, and the higher time and memory limits of a large request could
+   * help.
+   */
   leaveIfManyKeys(): void {
     if (this.hasManyKeys && !this.#host.runners.limits.isLarge) throw new Oversized();
   }
@@ -86,7 +95,8 @@ export class Attempt {
     const known = store.services.cluster.layout;
     const needs = new Set<string>();
     await forEachInSlices(neededBy(this.#steps, expected), (need) => {
-      // The draft refuses such a key to its command alone. A refused read would fail the whole batch.
+      // A key whose long name the cluster does not support yet is not read. A refused read would fail the whole batch,
+      // whereas the draft fails only the command that uses the key.
       if (!awaitsLongNames(need, known)) needs.add(need);
     });
     await this.reader.load([...needs], this.#claims.lock.lastPages);
@@ -121,11 +131,12 @@ export class Attempt {
     metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
     if (changed.length === 0) return done;
     this.#claims.release();
-    // A reservation of a lost chunk would hold back its own staging.
+    // Lost chunks are left out of the conflict, because reserving one would block the write that stages it again.
     changed = changed.filter((key) => idOfChunk(key) === undefined);
-    // A wrong expectation shows no rival.
+    // A key that was wrongly expected to be absent is no evidence of a competing writer.
     if (changed.every((key) => expectedAbsent.has(key))) return { type: 'conflict', changed, used, written: undefined };
-    // Nobody writes a page without its head, and no two transactions share the key of a message.
+    // Pages and messages need no reservation: every writer of a page also writes its head, and no two transactions
+    // share the key of a message.
     const written = changes.map(({ key }) => key).filter((key) => !isPageOrMessage(key));
     return { type: 'conflict', changed, used, written };
   }
@@ -159,7 +170,10 @@ export class Attempt {
     }
   }
 
-  /** Stages the chunks. The first time, others may use the reserved keys meanwhile, since a retry keeps the chunks. */
+  /**
+   * Stages the chunks. The first staging releases the reservation, so that other transactions can use the keys
+   * meanwhile. A retry reuses the staged chunks.
+   */
   #stage(done: Done): Promise<Remainder> {
     if (this.staging === undefined) this.#claims.release();
     this.staging ??= new Staging(this.#host.store);
@@ -169,7 +183,7 @@ export class Attempt {
   /** Confirms the reads of an ending that commits nothing (rule 4). */
   async #validate(ending: Ending): Promise<Outcome> {
     const { reader } = this;
-    // To confirm such a refusal would take as long as the attempt.
+    // A refusal for too many keys is not validated, because that would take as long as the attempt.
     if (ending.type === 'failed' && hasPhrase(ending.message, 'too-many-redis-keys'))
       throw new KvorumError(ending.code, ending.message);
     // A writer has replaced a page of a job queue, and would overtake the validation too.
@@ -178,7 +192,7 @@ export class Attempt {
     const [used, wasStopped] = [ending.used ?? reader.keys, ending.type === 'stopped'];
     if (wasStopped) this.leaveIfManyKeys();
     if (wasStopped && reader.needsChunks && !this.#host.runners.limits.isLarge) throw new Oversized();
-    // A pipeline needs no snapshot as a whole, and is split instead of pausing anybody.
+    // Only a single request may pause writers. A pipeline needs no snapshot as a whole, and is split instead.
     const later = await reader.settle(
       used,
       reader.hasReadTtls && !this.#host.runners.limits.isLarge,
@@ -201,8 +215,8 @@ export class Attempt {
 }
 
 /**
- * Turns a refusal into an ending to validate, because it may stem from values that never existed together. Rethrows other errors,
- * such as an outage.
+ * Turns a refusal into an ending to validate, because it may stem from values that never existed together. Rethrows
+ * other errors, such as an outage.
  */
 function asFailure(cause: unknown): Ending {
   if (!(cause instanceof KvorumError) || cause.outcome !== 'not-applied') throw cause;

@@ -1,14 +1,16 @@
 /**
  * Applies the policy for contended keys, `nextAction`, to one transaction.
  *
- * 1. To queue is to take the script lock. Only scripts that conflict on several keys do that.
- * 2. The first reservation has the keys that have changed, and a later one all that the attempt has used.
- * 3. A later reservation, and one of an attempt with many keys, is prolonged for as long as the attempt takes. So a slow node commits too.
+ * 1. The action `queue` takes the script lock. Only scripts that conflict on several keys do that.
+ * 2. The first reservation covers the keys that have changed. A later one covers all keys that the attempt has used.
+ * 3. A later reservation, and one of an attempt with many keys, is prolonged for as long as the attempt takes, so that
+ *    a slow node can commit too.
  * 4. Hot keys, and the shared keys of a large request, are reserved before the first attempt. A large request with a
  *    long value reserves nothing yet, because it would release the keys to stage its chunks.
  * 5. Until all its keys are reserved, a commit yields to the reservations of others, which counts as a conflict.
  *
- * State: the script lock, the reservation, and the conflicts so far. Invariant: no key is reserved during the wait for the lock.
+ * State: the script lock, the reservation, and the conflicts so far. Invariant: no key is reserved during the wait for
+ * the lock.
  */
 import type { Reservation } from '@kvorum/client/internal';
 import { nextAction } from '@kvorum/client/internal';
@@ -25,13 +27,15 @@ import type { Store } from './store.ts';
 export interface Conflict {
   readonly changed: readonly string[];
   readonly used: readonly string[];
-  /** The keys that the attempt has tried to write; undefined if it has lost no write to a rival. */
+  /**
+   * The keys that the attempt has tried to write; undefined if the attempt did not lose a commit to a competing writer.
+   */
   readonly written: readonly string[] | undefined;
 }
 
 /**
- * The number of conflicting keys from which scripts take the script lock. Those with fewer, such as transfers between accounts, can
- * mostly run in parallel.
+ * The number of conflicting keys from which scripts take the script lock. Those with fewer, such as transfers between
+ * accounts, can mostly run in parallel.
  */
 const LOCKING_KEYS_MIN = 3;
 /** How many keys of each request `sharedKeysOf` looks at. */
@@ -53,7 +57,7 @@ export class Claims {
     this.#steps = steps;
     this.#hasManyKeys = hasManyKeys;
     this.reservation = store.parts.newReservation();
-    // A watched key would change during the wait.
+    // A batch in which every request has a WATCH does not wait, because a watched key would change meanwhile.
     const mayWait = steps.some((step) => isRequest(step) && step.writes) && !isWatchedOnly(steps);
     this.lock = new ScriptLock(store, mayWait ? steps : []);
     if (!mayWait) return;
@@ -67,8 +71,8 @@ export class Claims {
   }
 
   /**
-   * Whether the commit yields to other reservations (rule 5). A WATCH would break during a wait for the keys, so it needs a
-   * reservation gap.
+   * Whether the commit yields to other reservations (rule 5). A WATCH would break during a wait for the keys, so it
+   * needs a reservation gap.
    */
   get mayYield(): boolean {
     return !this.#mustProlong && this.#readOnlyStreak === 0 && !isWatchedOnly(this.#steps);
@@ -79,7 +83,10 @@ export class Claims {
     return changed.length >= LOCKING_KEYS_MIN && this.lock.isAvailable;
   }
 
-  /** Waits for the lock and the reservation, and then adds `moreKeys` to the reservation. Never rejects for a missed deadline. */
+  /**
+   * Waits for the lock and the reservation, and then adds `moreKeys` to the reservation. Never rejects for a missed
+   * deadline.
+   */
   async acquire(timeoutMs: number, onWaited: () => void, moreKeys: readonly string[]): Promise<void> {
     const [{ reservation }, { parts }] = [this, this.#store];
     if (this.lock.isDue) await this.lock.take(timeoutMs, onWaited);
@@ -94,7 +101,7 @@ export class Claims {
       await parts.widen(reservation, moreKeys.slice(Math.max(0, end - BATCH_KEYS_MAX), end).map(toBytes));
   }
 
-  /** Prepares the next attempt. Returns false if there is to be none. */
+  /** Prepares the next attempt. Returns false if the transaction must fail instead. */
   onConflict(conflict: Conflict, mayRepeat: boolean, mayQueue: boolean): boolean {
     const { changed, written } = conflict;
     // A MULTI whose WATCH is broken only reads from now on.
@@ -125,7 +132,8 @@ export class Claims {
   /** Returns the keys to reserve after the conflict (rule 2), and notes the hot ones. */
   #keysAfter({ changed, used, written }: Conflict): readonly string[] {
     if (this.#hasManyKeys()) return [...sharedKeysOf(this.#steps), ...changed];
-    // The rival has yet to learn of the script lock. One reserved key makes it conflict, and so learn.
+    // A conflict under the script lock means that the competing writer does not take the lock yet. Reserving one key
+    // makes that writer conflict, after which it takes the lock too.
     const isOvertaken = changed.length >= LOCKING_KEYS_MIN && this.lock.isTaken;
     if (written !== undefined && !isOvertaken) this.#store.hotKeys.add(changed);
     if (this.reservation.isWanted) return [...new Set([...used, ...(written ?? [])])];
@@ -137,14 +145,17 @@ export class Claims {
   }
 }
 
-/** Whether every request has a WATCH, which one of the `changed` keys breaks if they are given. */
+/** Whether every request has a WATCH. If `changed` is given, each request must watch one of those keys. */
 function isWatchedOnly(steps: readonly Step[], changed?: readonly string[]): boolean {
   return steps
     .filter(isRequest)
     .every(({ watched }) => changed?.some((key) => watched?.has(key)) ?? Boolean(watched?.size));
 }
 
-/** The keys that others are likely to write: all that the steps name if those are few, and otherwise those named again and again. */
+/**
+ * Returns the keys that other transactions are likely to write: all keys that the steps name if they are few, and
+ * otherwise those named more than once.
+ */
 function sharedKeysOf(steps: readonly Step[]): string[] {
   const named = steps.flatMap((step) => (isRequest(step) ? step.needed.slice(0, SAMPLED_KEYS) : []));
   const distinct = new Set<string>();

@@ -1,12 +1,16 @@
 /**
- * The keys at which commits have lately conflicted. A batch reserves them before its first attempt, which would most likely be wasted.
+ * The keys on which commits have recently conflicted. A batch reserves them before its first attempt, which would
+ * otherwise most likely be wasted.
  *
  * State: for each such key, how many more batches reserve it.
  */
 import { LRUCache } from 'lru-cache';
 
 const KEYS_MAX = 256;
-/** The number of batches that reserve a hot key. The next one finds out whether it is still contended. */
+/**
+ * The number of batches that reserve a hot key. The batch after them runs without the reservation, and so finds out
+ * whether the key is still contended.
+ */
 const BATCHES = 32;
 
 export class HotKeys {
@@ -20,7 +24,7 @@ export class HotKeys {
     for (const key of keys) this.#batchesLeft.set(key, BATCHES);
   }
 
-  /** The hot ones among the keys of a new batch. */
+  /** Returns the hot keys among those of a new batch, and counts the batch against each. */
   take(keys: Iterable<string>): string[] {
     const hot = this.isEmpty ? [] : [...keys].filter((key) => this.#batchesLeft.has(key));
     for (const key of hot) {

@@ -1,6 +1,6 @@
 /**
- * Moves collections from their keys into pages, for a request that is too large while they are whole values. Each moves in its own
- * transaction, which changes only its version. Stateless.
+ * Moves collections from their keys into pages, for a request that is too large while they are whole values. Each moves
+ * in its own transaction, which changes only its version. Stateless.
  */
 import type { Version } from '@kvorum/common';
 import { TRANSACTION_READ_BYTES_MAX } from '@kvorum/common';
@@ -20,8 +20,8 @@ interface Whole {
 }
 
 /**
- * Moves the collections that make a request too large. `changes` are those that the request could not commit. Returns whether a
- * collection has moved, so that the request may fit now.
+ * Moves the collections that make a request too large. `changes` are those that the request could not commit. Returns
+ * whether a collection has moved, so that the request may fit now.
  */
 export async function pageOut(
   store: Store,
@@ -46,8 +46,8 @@ export async function pageOut(
 }
 
 /**
- * Returns the collections to move. A move ends a collection's history, so only those move that are too much to read, or without
- * which the writes fit.
+ * Returns the collections to move. A move ends a collection's history, so collections move only if they are too large
+ * to read, or if the writes would fit without them.
  */
 function obstaclesIn(reads: Reads, changes: readonly Change[], budgetBytes: number): Whole[] {
   const whole = [...reads].flatMap(([key, stored]) =>

@@ -1,6 +1,7 @@
 /**
- * Bounds the values that the running transactions of a gateway hold. A value's size is unknown until it arrives, so a large transaction
- * that exceeds the budget drops what it has read, and starts again alone. Tokens share that slot fairly.
+ * Bounds the values that the running transactions of a gateway hold. A value's size is unknown until it arrives, so a
+ * large transaction that exceeds the budget drops what it has read, and starts again alone. The slot for running alone
+ * is shared fairly among access tokens.
  *
  * State: the bytes that are held, and the transactions that wait.
  */
@@ -28,7 +29,10 @@ export class ReadBudget {
     this.bytesMax = bytesMax;
   }
 
-  /** How many reads a transaction may have in flight. Those that exceed the budget still arrive, and are garbage. */
+  /**
+   * How many reads a transaction may have in flight. Reads beyond the budget still arrive, and take memory until they
+   * are garbage-collected.
+   */
   get readsAtOnce(): number {
     return Math.ceil(READS_AT_ONCE * Math.min(1, this.bytesMax / RESULT_BYTES_MAX));
   }
@@ -53,7 +57,7 @@ export class ReadBudget {
       });
     } finally {
       this.#bytes -= own;
-      // The reads that are still in flight count no more.
+      // Reads that are still in flight no longer count against the budget.
       own = Infinity;
     }
   }

@@ -1,6 +1,6 @@
 /**
- * The reads of one attempt of a transaction. They are made at different times, and a resident value or an expected absence may be wrong. So `settle`
- * must confirm an outcome that commits nothing.
+ * The reads of one attempt of a transaction. They are made at different times, and a resident value or an expected
+ * absence may be wrong. So `settle` must confirm an outcome that commits nothing.
  *
  * State: what was read, and the reads in flight. Invariant: a value never changes once it is known.
  */
@@ -23,8 +23,8 @@ import { READ_BYTES } from './store.ts';
 /** How much longer than its own reads a script waits for the guessed ones. */
 const GUESS_WAIT_MS = 20;
 /**
- * The fraction of the budget beyond which guesses are dropped, so that they fail no request. One with many keys would be too slow
- * without them.
+ * The fraction of the budget beyond which guesses are dropped, so that they fail no request. A request with many keys
+ * may use the whole budget, because it would be too slow without guesses.
  */
 const GUESS_SHARE = 1 / 2;
 const MANY_KEYS = 4096;
@@ -32,7 +32,7 @@ const CHUNK_QUERY = queryOf('chunk', '');
 
 export class Reader {
   readonly values = new Map<string, Stored | undefined>();
-  /** The keys of `values`, in their order. */
+  /** The keys of `values`, in order of arrival. */
   readonly arrived: string[] = [];
   /** The keys that count as absent without having been read. */
   readonly expectedAbsent = new Set<string>();
@@ -51,7 +51,7 @@ export class Reader {
   readonly #residents: Residents | undefined;
   /** The keys that were read without their TTLs, which nothing has asked for yet. */
   readonly #withoutTtl: string[] = [];
-  /** Whether a value was not read, or a TTL was read apart from its value. */
+  /** Whether any value was assumed or cached instead of read, or a TTL was read separately from its value. */
   #mayBeStale = false;
   /** The read of each key; undefined if there was none. */
   readonly #records = new Map<string, RecordRead | undefined>();
@@ -67,7 +67,7 @@ export class Reader {
     this.#hold = hold;
     this.#reservation = reservation;
     this.#residents = residents;
-    // Asking for them would make a batch run twice.
+    // The kept prefixes are supplied in advance, because a batch that had to ask for them would run twice.
     const value = store.services.keptPrefixes.current;
     if (value !== undefined) this.#set(KEPT_PREFIXES, { value, version: 0, expiresInMs: undefined });
   }
@@ -80,7 +80,10 @@ export class Reader {
     return [...this.#records.keys()];
   }
 
-  /** Resolves when `values` has the needs. A guess that fails or is slow has no effect. */
+  /**
+   * Reads `needs` and `guesses`, and resolves once `values` has all of `needs`. A guess that fails or is slow has no
+   * effect.
+   */
   async load(needs: readonly string[], guesses: readonly string[] = []): Promise<void> {
     this.#holdChunks(needs);
     const needed = this.#each(needs, (need) => this.#require(need));
@@ -93,7 +96,7 @@ export class Reader {
     await Promise.race([guessed, delay(GUESS_WAIT_MS)]);
   }
 
-  /** Takes the keys for absent. False if one is known to exist. */
+  /** Records the keys as absent without reading them. Returns false if one is known to exist. */
   expectAbsent(keys: readonly string[]): boolean {
     for (const key of keys.filter((each) => !this.values.has(each))) {
       this.expectedAbsent.add(key);
@@ -102,15 +105,15 @@ export class Reader {
     return keys.every((key) => this.values.get(key) === undefined);
   }
 
-  /** Reads the keys as guesses. False if one exists, or could not be read. */
+  /** Reads the keys as guesses. Returns false if one exists, or could not be read. */
   async areAbsent(keys: readonly string[]): Promise<boolean> {
     await this.#each(keys, (key) => this.#guess(key));
     return keys.every((key) => this.values.has(key) && this.values.get(key) === undefined);
   }
 
   /**
-   * Returns undefined if the keys had the values that were read at one instant. Otherwise it returns a reader with their values at a
-   * later instant, and the keys that have changed.
+   * Checks that the reads of these keys form a snapshot, and returns undefined if they do. Otherwise it returns a
+   * reader with their values at a later instant, and the keys that have changed.
    */
   async settle(
     keys: readonly string[],
@@ -126,12 +129,12 @@ export class Reader {
     const next = new Reader(this.#store, withTtl, this.#hold, this.#reservation);
     next.#instant = new Set(keys);
     keys.forEach((key, at) => next.#add(key, next.#storedOf(later[at] as RecordRead), later[at]));
-    // A page with its stamp never changes.
+    // The new reader inherits the pages, because a page with a given stamp never changes.
     for (const [need, stored] of this.values) if (stored && parseQuery(need)?.[0] === 'page') next.#set(need, stored);
     return [next, changed];
   }
 
-  /** Takes the memory for chunks before they are read, because their size is known. */
+  /** Charges chunks to the budget before they are read, because their size is known. */
   #holdChunks(needs: readonly string[]): void {
     let bytes = 0;
     for (const need of needs) if (need.startsWith(CHUNK_QUERY) && !this.values.has(need)) bytes += CHUNK_BYTES;
@@ -168,7 +171,10 @@ export class Reader {
     return this.#bytes + bytes > bytesMax * (this.values.size > MANY_KEYS ? 1 : GUESS_SHARE);
   }
 
-  /** The head of a large collection comes with its key. A guessed hash also brings its small pages. */
+  /**
+   * Reads a key or answers a query. For a large collection it also reads the head, and for a guessed hash the small
+   * pages.
+   */
   async #read(need: string, isGuess: boolean): Promise<void> {
     const query = parseQuery(need);
     if (query?.[0] === 'ttl') {
@@ -200,7 +206,7 @@ export class Reader {
     if (kind === 'receivers') return String(await store.services.subscribers.receiversOf(argument, this.#tables));
     if (kind === 'keys') return store.list(argument, (bytes) => this.#hold(this.#bytes + bytes));
     if (kind === 'command') {
-      // Unlike a key, this query can be long.
+      // The query itself counts against the budget because, unlike a key, it can be long.
       this.#bytes += argument.length;
       return JSON.stringify(await store.answerCommand(store.client, parseItems(argument) as string[]));
     }

@@ -1,8 +1,9 @@
 /**
- * Keeps the keys of the scripts that have just committed, so that the next scripts of a job queue need not read them again.
+ * Caches the keys of the scripts that have just committed, so that the next scripts of a job queue need not read them
+ * again.
  *
- * State: the values and versions, each with the store of its caller. Invariants: a caller gets only its own values; a resident value
- * is a guess, which the commit or `Reader.settle` validates at the leader.
+ * State: the values and versions, each with the store of its caller. Invariants: a caller gets only its own values; a
+ * resident value is a guess, which the commit or `Reader.settle` validates at the leader.
  */
 import type { Committed } from '@kvorum/common';
 import { LRUCache } from 'lru-cache';
@@ -15,7 +16,7 @@ export interface Resident {
   readonly stored: Stored | undefined;
 }
 
-/** How long a value stays. An older one has probably changed, which would cost an attempt. */
+/** How long a value stays cached. An older one has probably changed, which would cost an attempt. */
 const RESIDENT_MS = 1000;
 const ENTRY_BYTES = 256;
 /** The residents' share of `redisResultBytesMax`. */

@@ -1,9 +1,11 @@
 /**
- * A lock that the scripts of a job queue share across nodes. They share a dozen keys in as many partitions, and reserving those takes a
- * round trip each. So after a conflict they reserve one key, which need not exist: the stem of their keys, such as `bull:mail:`,
- * with a zero byte. The stem itself may be among their keys, and a transaction that reserved it twice would wait for itself.
+ * A lock that the scripts of a job queue share across nodes. They share a dozen keys in as many partitions, and
+ * reserving those takes a round trip each. So after a conflict they reserve one key, which need not exist: the stem of
+ * their keys, such as `bull:mail:`, with a zero byte. The stem itself may be among their keys, and a transaction that
+ * reserved it twice would wait for itself.
  *
- * That reservation holds back no write, so it is renewed for as long as the transaction runs. The commit still checks every read.
+ * That reservation holds back no write, so it is renewed for as long as the transaction runs. The commit still checks
+ * every read.
  */
 import type { Reservation } from '@kvorum/client/internal';
 import { hiddenKinds, NAMED_PREFIX_BYTES, RESERVATION_MS } from '@kvorum/common/internal';
@@ -41,7 +43,10 @@ export class ScriptLock {
     return this.#reservation !== undefined;
   }
 
-  /** The pages that this gateway last wrote under the lock. The other holders have probably rewritten them, as the ends of a queue. */
+  /**
+   * The pages that this gateway last wrote under the lock. Other holders of the lock have probably rewritten them,
+   * because they are the ends of a queue.
+   */
   get lastPages(): readonly string[] {
     return (this.#stem !== undefined && this.#store.lockedPages.get(this.#stem)) || [];
   }
@@ -63,7 +68,7 @@ export class ScriptLock {
     return this.#stem === undefined && script !== undefined && stemOf(script) !== undefined;
   }
 
-  /** Makes the lock due, also for later scripts on the same keys. It must be available. */
+  /** Makes the lock due, also for later scripts on the same keys. Requires `isAvailable`. */
   want(): void {
     const script = scriptOf(this.#steps) as Request;
     this.#stem = stemOf(script);

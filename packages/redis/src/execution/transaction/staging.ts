@@ -1,5 +1,5 @@
 /**
- * Writes the chunks of a transaction before its commit. The commit then fits one command, and takes no turn among the
+ * Writes the chunks of a transaction before its commit. The commit then fits one command, and does not queue behind the
  * cluster's large transactions.
  *
  * 1. A staged chunk has a TTL, which the commit removes. So the chunks of a gateway that has failed expire.
@@ -8,7 +8,7 @@
  * 4. A later attempt keeps the chunks of an id if it writes the same ones. Otherwise they are deleted.
  * 5. A write with an unknown outcome ends the transaction, because it could still give a committed chunk a TTL.
  *
- * State: the staged chunks by id. Invariant: it holds no chunk that a commit may have linked.
+ * State: the staged chunks by id. Invariant: the state holds no chunk that a commit may have linked.
  */
 import type { TransactionCheck, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
@@ -24,7 +24,7 @@ import type { Store } from './store.ts';
 import { operationOf } from './store.ts';
 
 export const STAGED_TTL_MS = 60_000;
-/** The chunks of one write. A commit with no more than these carries them itself. */
+/** The number of chunks per staging write. A commit with at most this many carries them itself, without staging. */
 const CHUNKS_AT_ONCE = BATCH_BYTES_MAX / CHUNK_BYTES;
 
 type Put = Extract<Change, { type: 'put' }>;
@@ -37,7 +37,7 @@ interface Staged {
   version?: Version | undefined;
 }
 
-/** What a commit sends, and the further versions that it checks. */
+/** The changes that remain for the commit after staging, and the additional versions that it must check. */
 export interface Remainder {
   readonly changes: readonly Change[];
   readonly versions: readonly (readonly [string, Version])[];
@@ -53,7 +53,10 @@ export class Staging {
     this.#store = store;
   }
 
-  /** Stages the chunks among the changes, or else leaves them to the commit. Rejects only with errors that are `not-applied`. */
+  /**
+   * Stages the chunks among the changes, or else leaves them to the commit. Rejects only with errors that are
+   * `not-applied`.
+   */
   async stage(done: Done): Promise<Remainder> {
     const { changes } = done;
     const wanted = chunksById(done);
@@ -74,17 +77,22 @@ export class Staging {
     return { changes: withoutChunks(changes), versions };
   }
 
-  /** Must be called when a commit of these changes was applied, or may have been. */
+  /**
+   * Forgets the chunks of these changes, so that `end` does not delete them. Must be called when a commit of these
+   * changes was applied, or may have been.
+   */
   onLinked(changes: readonly Change[]): void {
     for (const { key } of changes.filter(isChunkPut)) this.#staged.delete(idOfChunk(key) as string);
   }
 
-  /** Notes the chunks that a commit has missed (rule 3). */
+  /** Marks the chunks whose check failed in the commit (rule 3), so that the next attempt stages them again. */
   onConflict(changed: readonly string[]): void {
     for (const staged of this.#staged.values()) if (changed.includes(staged.chunks[0].key)) staged.version = undefined;
   }
 
-  /** Deletes the chunks that no commit has linked, so that they leave their quota before they expire. */
+  /**
+   * Deletes the chunks that no commit has linked, so that they stop counting against their quota before they expire.
+   */
   end(): Promise<unknown> {
     return this.#discardAll().catch(ignoreOutage);
   }
@@ -106,7 +114,7 @@ export class Staging {
     );
   }
 
-  /** Returns false if an existing id loses or changes its owner. */
+  /** Writes the chunks of one id. Returns false if an existing id loses or changes its owner. */
   async #write(id: string, staged: Staged): Promise<boolean> {
     const { chunks } = staged;
     const checks: TransactionCheck[] = [];
@@ -130,7 +138,7 @@ export class Staging {
     return true;
   }
 
-  /** Returns the version of the changes; undefined if a check has failed. */
+  /** Commits the changes and returns their version, or undefined if a check has failed. */
   async #send(checks: readonly TransactionCheck[], changes: readonly Change[]): Promise<Version | undefined> {
     const { parts } = this.#store;
     try {
@@ -138,7 +146,7 @@ export class Staging {
       return verdict.type === 'committed' ? verdict.version : undefined;
     } catch (cause) {
       if (!(cause instanceof KvorumError) || isSpaceRefusal(cause)) throw cause;
-      // A delete would fail too, after another long wait.
+      // The staged chunks are left to expire, because a delete would fail too, after another long wait.
       this.#staged.clear();
       if (cause.outcome === 'not-applied') throw cause;
       throw new KvorumError('unavailable', `a long value was not stored: ${cause.detail}`, {

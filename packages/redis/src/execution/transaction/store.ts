@@ -1,4 +1,6 @@
-/** The cluster as the gateway's transactions use it, with one caller's rights. State: the keys that have had conflicts. */
+/**
+ * The cluster as the gateway's transactions use it, with one caller's rights. State: the keys that have had conflicts.
+ */
 import type { Client } from '@kvorum/client';
 import type { KeyStep, RecordRead, Reservation, TransactionParts } from '@kvorum/client/internal';
 import { forEachInSlices, Gate, transactionPartsOf } from '@kvorum/client/internal';
@@ -18,10 +20,13 @@ import type { Services } from '../../services/services.ts';
 import { HotKeys } from './hot-keys.ts';
 import type { Hold, ReadBudget } from './read-budget.ts';
 
-/** About the memory of a read, besides its value. */
+/** The approximate memory of a read, excluding its value. */
 export const READ_BYTES = 256;
 const LOCKED_KEYS_MAX = 1024;
-/** How long scripts take their lock after a conflict. It is long, because a gateway that stops makes the others conflict. */
+/**
+ * How long scripts keep using the script lock after a conflict. The period is long, because a gateway that stops using
+ * the lock makes the others conflict.
+ */
 const LOCKING_MS = 600_000;
 const LOCKS_MAX = 64;
 const LISTINGS_MAX = 8;
@@ -36,7 +41,10 @@ export class Store {
   readonly parts: TransactionParts;
   readonly services: Services;
   readonly answerCommand: CommandAnswerer;
-  /** The gates of the commands that read many keys. The nodes cannot tell this caller's connections apart, so those wait for slots here. */
+  /**
+   * The gates of the commands that read many keys. The nodes cannot tell this caller's connections apart, so the
+   * connections wait for slots here.
+   */
   readonly listings = {
     dbsize: new Gate(LISTINGS_MAX, 'DBSIZE commands'),
     keys: new Gate(LISTINGS_MAX, 'KEYS commands'),
@@ -68,7 +76,7 @@ export class Store {
     return this.#read(keys.map(toBytes), false, hold);
   }
 
-  /** Reads all keys at one instant. `earlier` has a read of each key, which saves a round. */
+  /** Reads all keys at one instant. If given, `earlier` holds a read of each key, which saves one round of reads. */
   snapshot(
     keys: readonly string[],
     earlier: RecordRead[] | undefined,
@@ -102,8 +110,8 @@ export class Store {
   }
 
   /**
-   * Commits the changes if the checks hold. Returns the keys that do not have these versions, or all of them if the commit has
-   * yielded. If there is one, nothing has changed.
+   * Commits the changes if the checks hold. Returns the keys that do not have these versions, or all of them if the
+   * commit has yielded. If any key is returned, nothing was written.
    */
   async commit(
     versions: readonly (readonly [string, Version])[],
@@ -144,7 +152,7 @@ export class Store {
         operation,
       });
     });
-    // A written key blocks its readers, and a message all later ones, so those are locked last.
+    // Written keys are locked last, because a written key blocks its readers, and a message blocks all later messages.
     function* steps(): Iterable<KeyStep> {
       for (const key of unwritten) yield { key: toBytes(key), version: versionOf(key) };
       yield* written;
@@ -169,8 +177,8 @@ export class Store {
 }
 
 /**
- * Returns the prefix to list for a pattern. A token that is limited to prefixes may use the patterns that begin with one. No name of
- * database 0 is hidden.
+ * Returns the prefix to list for a pattern. A token that is limited to prefixes may use the patterns that begin with
+ * one. No name of database 0 is hidden.
  */
 export function listedPrefix(database: number, { prefix }: Glob, cluster: ClusterVersioned | undefined): Buffer {
   if (database === 0 && isHiddenKey(prefix)) return toBytes(prefix.slice(0, 1));
@@ -182,7 +190,10 @@ function hasShortTtl(change: Change): boolean {
   return 'ttl' in change && typeof change.ttl === 'number' && change.ttl < KEY_TTL_MS_MIN;
 }
 
-/** Whether the error may be the refusal of a short TTL. Short TTLs need cluster version 4. A node of release 0.3 takes them for invalid. */
+/**
+ * Whether the error may be the refusal of a short TTL. Short TTLs need cluster version 4. A node of release 0.3 rejects
+ * them as invalid.
+ */
 function mayRefuseShortTtl(cause: unknown): boolean {
   if (!(cause instanceof KvorumError) || cause.outcome !== 'not-applied') return false;
   return cause.code === 'unsupported-version' || cause.code === 'bad-request';

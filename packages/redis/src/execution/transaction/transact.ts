@@ -1,13 +1,15 @@
 /**
- * Runs steps as one optimistic transaction: it repeats attempts (attempt.ts) until one counts.
+ * Runs steps as one optimistic transaction: it repeats attempts (attempt.ts) until one commits or passes validation.
  *
  * 1. The first attempt of a script uses resident values, unless its keys are known to be contended.
  * 2. After a conflict, claims.ts decides whether to retry, queue, reserve or fail.
  * 3. A stopped script gets an error, and the other steps run again.
- * 4. A read of an overdue key's TTL waits briefly for the key's removal. A client could otherwise write that TTL back without end.
- * 5. A lone request that is too large because it touches collections that are whole values moves those into pages, and starts again.
- * 6. If it is still too large, it fails as `Oversized`, and runs again as a large request. So does one with many keys that runs out
- *    of time or memory, or keeps conflicting.
+ * 4. A read of an overdue key's TTL waits briefly for the key's removal. A client could otherwise write that TTL back
+ *    without end.
+ * 5. A lone request that is too large because it touches collections that are whole values moves those into pages, and
+ *    starts again.
+ * 6. If it is still too large, it fails as `Oversized`, and runs again as a large request. So does one with many keys
+ *    that runs out of time or memory, or keeps conflicting.
  *
  * Invariant: the steps run again only after an attempt that certainly wrote nothing.
  */
@@ -37,12 +39,12 @@ type Conflict = Extract<Outcome, { type: 'conflict' }>;
 const WITHOUT_TTL = /^(?:m?get|exists|ping)$/;
 const OVERDUE_WAIT_MS = 10;
 const OVERDUE_WAITS_MAX = 10;
-/** The conflicts after which rule 6 applies, and a stopped script gets no further time. */
+/** The number of conflicts after which rule 6 applies, and a stopped script gets no further time. */
 const CONFLICTS_MAX = 4;
 
 /**
- * Resolves with one encoded reply per step that it has run. Rejects with a `KvorumError`. `onWaited` is called while an attempt waits for its keys,
- * and may append to `steps`.
+ * Resolves with one encoded reply per step that it has run. Rejects with a `KvorumError`. `onWaited` is called while an
+ * attempt waits for its keys, and may append to `steps`.
  */
 export function transact(
   host: TransactionHost,
@@ -118,7 +120,8 @@ class Transaction {
     const reader = (isContended ? undefined : conflict?.reader) ?? this.#newReader(isContended);
     const attempt = new Attempt(this.#host, this.#steps, this.#claims, reader, this.#latest);
     this.#latest = attempt;
-    // A large script may need few of its keys after a conflict.
+    // A large request does not prefetch the keys of its last attempt, because a large script may need few of them after
+    // a conflict.
     const expected = this.#limits.isLarge ? [] : used;
     return attempt.run(expected, this.#deadlineMs).catch((cause: unknown) => this.#makeSmaller(attempt, cause));
   }
@@ -126,13 +129,15 @@ class Transaction {
   async #acquireClaims(used: readonly string[]): Promise<void> {
     const leftMs = this.#deadlineMs - performance.now();
     await this.#claims.acquire(leftMs, this.#onWaited, this.#limits.isLarge ? used : []);
-    // The wait does not count, because a large request may have held the keys.
+    // The wait does not count against the deadline, because a large request may have held the keys.
     this.#deadlineMs = Math.min(performance.now() + leftMs, this.#startMs + 2 * LARGE_RETRY_MS_MAX);
     this.#onWaited();
     this.#steps.push(...this.#given.slice(this.#steps.length));
   }
 
-  /** Creates the reader of an attempt (rule 1). Few scripts look at a TTL, so they read one only when they ask for it. */
+  /**
+   * Creates the reader of an attempt (rule 1). Few scripts look at a TTL, so they read one only when they ask for it.
+   */
   #newReader(isContended: boolean): Reader {
     const [{ store, residents }, { isLarge }, isScript] = [this.#host, this.#limits, hasScript(this.#steps)];
     const withTtl = !isLarge && !isScript && hasCommand(this.#steps, (name) => !WITHOUT_TTL.test(name));
@@ -148,7 +153,7 @@ class Transaction {
   /** Records the conflict, and returns whether another attempt follows (rule 2). */
   #mayRepeatAfter(conflict: Conflict, conflicts: number): boolean {
     for (const key of conflict.changed) this.#host.residents.drop(key);
-    // A stopped script has used up much of the time.
+    // The deadline restarts, because a stopped script has used up much of the time.
     if (conflict.wasStopped === true && conflicts <= CONFLICTS_MAX) this.#restartDeadline();
     const hasTime = performance.now() < this.#deadlineMs;
     if (!hasTime || (conflicts > CONFLICTS_MAX && conflict.written !== undefined)) this.#latest?.leaveIfManyKeys();
