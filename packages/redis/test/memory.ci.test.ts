@@ -61,7 +61,7 @@ it('limitGarbage collects garbage once memory has grown beyond its limit', async
 });
 
 it('releases a delivered reply while the rest of its split batch still runs', async () => {
-  const doneWith = (reply: string) => ({ replies: [reply, ''], filled: new Map() });
+  const doneWith = (reply: string) => ({ replies: [reply, ''], filled: new Map(), groupReads: [] });
   const run = vi
     .fn()
     .mockResolvedValueOnce(doneWith('first'))
@@ -70,7 +70,7 @@ it('releases a delivered reply while the rest of its split batch still runs', as
     .mockImplementation(() => new Promise((resolve) => (finish = resolve)));
   let finish: ((done: object) => void) | undefined;
   const executor = new Executor({
-    store: { budget: { run } },
+    store: { budget: { run }, services: { blocked: { onGroupReads: vi.fn() } } },
     runners: { limits: {} },
   } as unknown as ExecutorHost);
   const execute = () => executor.execute([{ writes: true, keys: ['k'], bytes: 1 } as unknown as Step, '']);
