@@ -8,7 +8,7 @@ import type { Client, TokenRequest } from '@kvorum/client';
 import { recordBackup } from '@kvorum/client/internal';
 import type { Browser, Page } from 'puppeteer-core';
 import { launch } from 'puppeteer-core';
-import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { blockStorage, CHROMIUM, describePage } from '@kvorum/test-support/browser/chromium';
 import { sharedBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
@@ -517,7 +517,14 @@ describePage('the dashboard', () => {
     await shows('.health.bad', '1 of 3');
     await shows(HEALTH, /quorum|majority/);
     await press('Show table');
-    await shows('.groups tbody', 'no majority');
+    // On a busy machine, the survivor may have handed over all of its groups before the kills.
+    async function expectStateOfEachGroup(): Promise<void> {
+      const survivor = await cluster.server(0).status();
+      const groups = survivor.groups.toSorted((a, b) => a.group - b.group);
+      const states = groups.map(({ leading }) => (leading ? 'no majority' : 'no leader'));
+      expect((await texts('.groups tbody')).join().match(/no majority|no leader/g)).toEqual(states);
+    }
+    await vi.waitFor(expectStateOfEachGroup, { timeout: 60_000 });
     await shows('.groups tbody', 'of 3 in sync');
     await expectAccessible();
   });
