@@ -48,6 +48,21 @@ it('gives a new entry to the blocked consumer, not to an XREADGROUP pipelined af
   expect(await reply).toContain('1-0');
 });
 
+it('leaves an entry to each blocked consumer when a newcomer asks for the whole backlog', async () => {
+  await run('xgroup create share g $ mkstream');
+  const line = [await block('share', 'g'), await block('share', 'g')];
+  // The watch reports the entries only after the newcomer has read.
+  const wake = vi.spyOn(Place.prototype, 'wake').mockReturnValue();
+  onTestFinished(() => wake.mockRestore());
+  await run('xadd share 1 a b, xadd share 2 a b, xadd share 3 a b');
+  const [late] = await run('xreadgroup group g late block 0 streams share >');
+  expect(late.match(/\d-0/g)).toEqual(['1-0']);
+  wake.mockRestore();
+  line[0].place.wake();
+  expect(await line[0].reply).toContain('2-0');
+  expect(await line[1].reply).toContain('3-0');
+});
+
 it.each([
   ['del gone', 'UNBLOCKED'],
   ['pexpire gone 1', 'UNBLOCKED'],

@@ -175,7 +175,8 @@ function deliverNew(draft: Draft, key: string, read: Read, portion: Portion): En
   if (start === undefined) return [];
   const storedKey = draft.keyOf(key);
   const ahead = draft.consumersAhead?.get(storedKey) ?? 0;
-  const end = stream.entries.size - start > ahead ? endOfRead(stream, start, read.count, portion) : start;
+  const spare = Math.max(0, stream.entries.size - start - ahead);
+  const end = endOfRead(stream, start, Math.min(read.count, spare), portion);
   draft.host.expectWork?.(DELIVERY_COST * (end - start));
   const entries = stream.entries.slice(start, end);
   const ids = entries.map(([id]) => id);
