@@ -146,7 +146,7 @@ function withEarliestMoment(error: unknown, { prefix, goal }: PrefixRevert, cont
 }
 
 function valueText(value: Uint8Array): string {
-  if (linkOf(value) !== undefined) return '(a large Redis collection)';
+  if (linkOf(value) !== undefined) return '(a large Redis value)';
   return `${showBytes(value.subarray(0, SHOWN_VALUE_BYTES_MAX))}${value.length > SHOWN_VALUE_BYTES_MAX ? '...' : ''}`;
 }
 

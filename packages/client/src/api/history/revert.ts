@@ -104,7 +104,7 @@ export async function revert(
   if (!result.failed.some(isOfKey))
     throw new KvorumError(
       'conflict',
-      'the pages of the collection have moved, so nothing was reverted; revert again, with a new idempotency key if you gave one',
+      'the pages of the Redis value have moved, so nothing was reverted; revert again, with a new idempotency key if you gave one',
     );
   const found = result.failed[0]?.version ?? 0;
   const state = found === 0 ? 'is absent' : `has version ${found}`;
@@ -144,7 +144,7 @@ async function intactHead(
 }
 
 function pagesGone(version: Version): KvorumError {
-  const cause = `version ${version} is a large Redis collection that was edited or renamed since, or is no longer retained`;
+  const cause = `version ${version} is a large Redis value that was edited or renamed since, or is no longer retained`;
   return new KvorumError('not-in-history', `${cause}; restore it with "kvorum client restore BACKUP --prefix KEY"`);
 }
 
