@@ -292,7 +292,7 @@ const query = fc.oneof(
     key: bytes,
     end: expected,
     reverse: fc.boolean(),
-    detail: fc.constantFrom('values' as const, 'keys' as const, 'count' as const),
+    detail: fc.constantFrom('values' as const, 'keys' as const, 'count' as const, 'ttl-count' as const),
     keysMax: uint,
   }),
 );

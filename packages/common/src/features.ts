@@ -90,6 +90,8 @@ export const SINCE = {
   consumerGroups: 6,
   /** Restores and imports write the Redis forms of this version, which `hasRedisFormat3` recognizes. */
   redisFormat3: 6,
+  /** A count of keys can summarize their TTLs, for Redis's INFO. */
+  ttlCounts: 6,
 } as const;
 
 /** @internal */

@@ -4,6 +4,10 @@ import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { KeyCounts } from '../src/services/key-counts.ts';
+import { MemberReports } from '../src/services/member-reports.ts';
+import { OwnCluster } from '../src/services/own-cluster.ts';
+import { Revisions } from '../src/services/revisions.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 1 });
 const gateway = await serveRedis(cluster);
@@ -75,4 +79,52 @@ it("the server section has the connection's port, the system and whole days of u
     uptime_in_seconds: '250000',
     uptime_in_days: '2',
   });
+});
+
+/** Returns the gateway's key counts, which INFO reads. */
+async function keyCounts(): Promise<KeyCounts> {
+  const read = vi.spyOn(KeyCounts.prototype, 'read');
+  await redis.call('info', 'keyspace');
+  return read.mock.contexts[0] as KeyCounts;
+}
+
+/** Polls a database's line, without the pause between counts. */
+function pollLine(counts: KeyCounts, name: string) {
+  const line = async () => {
+    await counts.tick(Number.MAX_VALUE);
+    return (await fieldsOf('keyspace'))[name];
+  };
+  return expect.poll(line, { timeout: WAIT_MS_MAX });
+}
+
+it('`expires` counts each key with a TTL once across pages, and `avg_ttl` falls without a new count', async () => {
+  using writer = await gateway.open();
+  // A page ends once it has read 1 MiB.
+  const value = 'x'.repeat(360_000);
+  const sets = [0, 1, 2, 3].map((at) => ['set', at, value, 'ex', at % 2 === 0 ? 4000 : 8000]);
+  await writer.pipeline([['select', 3], ...sets, ['set', 'lasting', 1]]);
+  const counts = await keyCounts();
+  await pollLine(counts, 'db3').toMatch(/^keys=5,expires=4,avg_ttl=(59|60)\d{5}$/);
+  expect(counts.ttlsOf(3, 0).meanMs - counts.ttlsOf(3, 60_000).meanMs).toBe(60_000);
+  await writer.call('persist', 0);
+  await pollLine(counts, 'db3').toContain('keys=5,expires=3,');
+});
+
+it('TTLs are counted only after the finalize, even if no key has changed since', async () => {
+  using writer = await gateway.open();
+  await writer.pipeline([
+    ['select', 4],
+    ['set', 'session', 1, 'ex', 4000],
+  ]);
+  const { client } = cluster;
+  let layout = { ...client.layout!, clusterVersion: 5 };
+  const own = new OwnCluster({ layout: () => layout, connect: () => client });
+  const counts = new KeyCounts(own, new Revisions(own, new MemberReports(own)));
+  const keysAndTtls = async () => {
+    await counts.tick(Number.MAX_VALUE);
+    return [counts.read()[4], counts.ttlsOf(4, 0).count];
+  };
+  await expect.poll(keysAndTtls, { timeout: WAIT_MS_MAX }).toEqual([1, 0]);
+  layout = { ...layout, clusterVersion: 6 };
+  expect(await keysAndTtls()).toEqual([1, 1]);
 });

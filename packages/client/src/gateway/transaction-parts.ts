@@ -3,6 +3,7 @@ import type {
   AtomicCommand,
   GroupId,
   KeyRange,
+  Page,
   ScanDetail,
   TransactionCheck,
   TransactionOperation,
@@ -30,7 +31,7 @@ import { PageStore } from '../api/history/page-store.ts';
 import { filterOf } from '../api/history/read-history.ts';
 import { resultIn, unexpected } from '../api/calls/results.ts';
 import type { Scanned } from '../api/reads/scan.ts';
-import { countGroups, scanGroups } from '../api/reads/scan.ts';
+import { countGroups, countWithTtls, scanGroups } from '../api/reads/scan.ts';
 import { runReads } from '../api/reads/snapshot-reads.ts';
 import { readVersions } from '../api/reads/versions.ts';
 import type { Verdict } from '../api/writes/commit.ts';
@@ -124,6 +125,12 @@ export class TransactionParts {
   async countIn(group: GroupId, range: KeyRange): Promise<number> {
     const { ask } = await sourceOf(this.#context, NO_OPTIONS);
     return countGroups([group], ask, { range, reverse: false, limit: Infinity });
+  }
+
+  /** Like `countIn`, page by page and with a summary of the TTLs. It needs the feature `ttlCounts`. */
+  async *countWithTtlsIn(group: GroupId, range: KeyRange): AsyncIterable<Page> {
+    const { ask } = await sourceOf(this.#context, NO_OPTIONS);
+    yield* countWithTtls(group, ask, range);
   }
 
   /** The current versions of ascending keys that have few others between them; undefined for an absent key. */

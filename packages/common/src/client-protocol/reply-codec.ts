@@ -20,6 +20,7 @@ import { readCommandResult, writeCommandResult } from '../key-value/commands.ts'
 import { hasExpiringKeys, readExpiringPage, writeExpiringPage } from '../key-value/export-page.ts';
 import { readFound, readKind, writeFound } from '../key-value/fields.ts';
 import { definitionOfAnswer } from '../key-value/queries.ts';
+import { readPage, writePage } from '../key-value/scan.ts';
 import { readLayout, writeLayout } from '../layout/layout-codec.ts';
 import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX } from '../limits.ts';
 import { readWatchReply, writeWatchReply } from '../watch/watch-codec.ts';
@@ -54,6 +55,7 @@ const replyKinds = [
   'clients',
   'usage',
   'quota-use',
+  'ttl-count-page',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {
@@ -115,6 +117,12 @@ export function decodeReplies(frame: Uint8Array): Reply[] {
 }
 
 export function writeGroupReply(writer: Writer, reply: GroupReply): void {
+  if (reply.type === 'page' && reply.ttls !== undefined) {
+    writePage(writer.u8(replyKinds.indexOf('ttl-count-page')), reply);
+    writer.uint(reply.ttls.count).uint(reply.ttls.meanMs);
+    writeServed(writer, reply.served);
+    return;
+  }
   if (reply.type === 'page' && hasExpiringKeys(reply)) {
     writeExpiringPage(writer.u8(replyKinds.indexOf('expiring-page')), reply);
     writeServed(writer, reply.served);
@@ -177,6 +185,11 @@ function readReplyBody(reader: Reader): ReplyBody {
       return { type, found: readFound(reader), served: readServed(reader) };
     case 'values':
       return { type, found: reader.list(COMMANDS_PER_REQUEST_MAX, readFound), served: readServed(reader) };
+    case 'ttl-count-page': {
+      const page = readPage(reader);
+      const ttls = { count: reader.uint(), meanMs: reader.uint() };
+      return { type: 'page', ...page, ttls, served: readServed(reader) };
+    }
     case 'expiring-page':
       return { type: 'page', ...readExpiringPage(reader), served: readServed(reader) };
     case 'revision':

@@ -1,5 +1,6 @@
 /** The query for a page of a group's keys in order, and the encoding of pages. */
 import type { Reader, Writer } from '../codec.ts';
+import { SINCE } from '../features.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { rangeProblem, rangeScope } from './definitions.ts';
 import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from './fields.ts';
@@ -16,8 +17,11 @@ export interface ScanQuery {
   readonly keysMax: number;
 }
 
-/** What a page returns: keys with versions and values, keys with versions, or only the number of keys. */
-const scanDetails = ['values', 'keys', 'count'] as const;
+/**
+ * What a page returns: keys with versions and values, keys with versions, only the number of keys, or that number with
+ * a summary of their TTLs.
+ */
+const scanDetails = ['values', 'keys', 'count', 'ttl-count'] as const;
 export type ScanDetail = (typeof scanDetails)[number];
 
 export const PAGE_KEYS_MAX = 1000;
@@ -42,7 +46,11 @@ export interface Page {
   readonly count: number;
   /** The start of the next page, or its end in a reverse scan. Undefined on the last page. Even an empty page may have a successor. */
   readonly next: Uint8Array | undefined;
+  /** Only for `ttl-count`, outside a snapshot: the number of keys with a TTL or lease, and their mean remaining time. */
+  readonly ttls?: { readonly count: number; readonly meanMs: number };
 }
+
+const TTL_COUNTS = { clusterVersion: SINCE.ttlCounts, displayName: 'a count of TTLs', isNegotiated: true } as const;
 
 export const scanQuery: Definition<ScanQuery> = {
   tag: 1,
@@ -62,6 +70,7 @@ export const scanQuery: Definition<ScanQuery> = {
     detail: readKind(reader, scanDetails),
     keysMax: reader.uint(),
   }),
+  newerOption: ({ detail }) => (detail === 'ttl-count' ? TTL_COUNTS : undefined),
   problem: rangeProblem,
 };
 
@@ -106,7 +115,7 @@ export function pageOf(records: OrderedRecords, { key: start, end, reverse, deta
     count += 1;
     bytesRead += value.length;
     last = key;
-    if (detail === 'count') continue;
+    if (detail === 'count' || detail === 'ttl-count') continue;
     entries.push({ key, version, value: detail === 'values' ? value : undefined });
     bytes += key.length + (detail === 'values' ? value.length : 0);
   }

@@ -7,7 +7,7 @@
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Version } from '@kvorum/common';
 import { keysWith } from '@kvorum/common';
-import { hiddenKinds } from '@kvorum/common/internal';
+import { hiddenKinds, supports } from '@kvorum/common/internal';
 import { databasePrefix, DATABASES } from '../data/names.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
 import type { OwnCluster } from './own-cluster.ts';
@@ -21,13 +21,24 @@ const PAUSE_MS_PER_KEY = 0.5;
 const UNREAD_DELAY_MS = 60_000;
 const NAMED_KEYS = keysWith(toBytes(hiddenKinds.named));
 
+interface Count {
+  readonly keys: number;
+  /** The number of keys with a TTL or lease. */
+  readonly expiring: number;
+  /** The sum of their deadlines on the clock of `performance.now`, so that the mean TTL falls without a new count. */
+  readonly deadlineSumMs: number;
+}
+
+const NO_KEYS: Count = { keys: 0, expiring: 0, deadlineSumMs: 0 };
+
 export class KeyCounts {
   readonly #cluster: OwnCluster;
   readonly #revisions: Revisions;
-  readonly #counts = new Map<GroupId, readonly number[]>();
+  readonly #counts = new Map<GroupId, readonly Count[]>();
   readonly #seen = new Map<GroupId, Version>();
   readonly #seenHidden = new Map<GroupId, Version>();
-  #totals: readonly number[] = [];
+  #totals: readonly Count[] = [];
+  #countsTtls = false;
   #wasRead = false;
   /** When the next count starts; Infinity during a count. */
   #dueMs = 0;
@@ -40,7 +51,14 @@ export class KeyCounts {
   /** Returns the number of keys, by database. Empty until the first count has ended. */
   read(): readonly number[] {
     this.#wasRead = true;
-    return this.#totals;
+    return this.#totals.map(({ keys }) => keys);
+  }
+
+  /** Returns the number of the database's keys that expire, and their mean remaining time. */
+  ttlsOf(database: number, nowMs: number): { readonly count: number; readonly meanMs: number } {
+    const { expiring, deadlineSumMs } = this.#totals[database] ?? NO_KEYS;
+    const meanMs = expiring === 0 ? 0 : Math.max(0, Math.round(deadlineSumMs / expiring - nowMs));
+    return { count: expiring, meanMs };
   }
 
   async tick(nowMs: number): Promise<void> {
@@ -48,11 +66,19 @@ export class KeyCounts {
     this.#dueMs = Infinity;
     await this.#countChanged().catch(ignoreOutage);
     const partitions = [...this.#counts.values()];
-    this.#totals = Array.from({ length: DATABASES }, (_, at) => sumOf(partitions.map((counts) => counts[at] ?? 0)));
-    this.#dueMs = performance.now() + Math.max(PAUSE_MS_MIN, PAUSE_MS_PER_KEY * sumOf(this.#totals));
+    this.#totals = Array.from({ length: DATABASES }, (_, at) =>
+      sumOf(partitions.map((counts) => counts[at] ?? NO_KEYS)),
+    );
+    this.#dueMs = performance.now() + Math.max(PAUSE_MS_MIN, PAUSE_MS_PER_KEY * sumOf(this.#totals).keys);
   }
 
   async #countChanged(): Promise<void> {
+    if (!this.#countsTtls && supports(this.#cluster.shape, 'ttlCounts')) {
+      // The counts from before the finalize lack the TTLs.
+      this.#countsTtls = true;
+      this.#seen.clear();
+      this.#seenHidden.clear();
+    }
     const ageMsMax = this.#wasRead ? 0 : UNREAD_DELAY_MS;
     this.#wasRead = false;
     await this.#revisions.refresh(ageMsMax);
@@ -72,15 +98,23 @@ export class KeyCounts {
     if (hiddenRevision !== undefined) this.#seenHidden.set(group, hiddenRevision);
   }
 
-  async #countAll(group: GroupId): Promise<number[]> {
-    const counts = Array<number>(DATABASES).fill(0);
+  async #countAll(group: GroupId): Promise<Count[]> {
+    const counts = Array<Count>(DATABASES).fill(NO_KEYS);
     for (let database = 0; database < DATABASES; database = await this.#firstInUse(group, database + 1))
       counts[database] = await this.#countDatabase(group, database);
     return counts;
   }
 
-  #countDatabase(group: GroupId, database: number): Promise<number> {
-    return transactionPartsOf(this.#cluster.client).countIn(group, keysWith(toBytes(databasePrefix(database))));
+  async #countDatabase(group: GroupId, database: number): Promise<Count> {
+    const parts = transactionPartsOf(this.#cluster.client);
+    const range = keysWith(toBytes(databasePrefix(database)));
+    if (!this.#countsTtls) return { ...NO_KEYS, keys: await parts.countIn(group, range) };
+    let total = NO_KEYS;
+    for await (const { count, ttls = { count: 0, meanMs: 0 } } of parts.countWithTtlsIn(group, range)) {
+      const deadlineSumMs = ttls.count * (performance.now() + ttls.meanMs);
+      total = add(total, { keys: count, expiring: ttls.count, deadlineSumMs });
+    }
+    return total;
   }
 
   /** Returns the first database from this one on that has a key, or else `DATABASES`. It takes one read. */
@@ -93,6 +127,10 @@ export class KeyCounts {
   }
 }
 
-function sumOf(numbers: readonly number[]): number {
-  return numbers.reduce((sum, each) => sum + each, 0);
+function sumOf(counts: readonly Count[]): Count {
+  return counts.reduce(add, NO_KEYS);
+}
+
+function add(a: Count, b: Count): Count {
+  return { keys: a.keys + b.keys, expiring: a.expiring + b.expiring, deadlineSumMs: a.deadlineSumMs + b.deadlineSumMs };
 }

@@ -58,9 +58,12 @@ function serverFields({ shared, peer }: CallerContext): Fields {
 }
 
 function keyspaceFields({ shared, seesAllKeys }: CallerContext): Fields {
-  const counts = seesAllKeys ? shared.services.keyCounts.read() : [];
-  // Keys with a TTL are not counted apart, but exporters skip a line without those fields.
-  return Object.fromEntries(
-    counts.flatMap((keys, at) => (keys > 0 ? [[`db${at}`, `keys=${keys},expires=0,avg_ttl=0`] as const] : [])),
-  );
+  if (!seesAllKeys) return {};
+  const { keyCounts } = shared.services;
+  const fields: Record<string, string> = {};
+  for (const [database, keys] of keyCounts.read().entries()) {
+    const { count, meanMs } = keyCounts.ttlsOf(database, performance.now());
+    if (keys > 0) fields[`db${database}`] = `keys=${keys},expires=${count},avg_ttl=${meanMs}`;
+  }
+  return fields;
 }

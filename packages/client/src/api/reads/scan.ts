@@ -47,7 +47,8 @@ class Part {
     this.#wanted = wanted;
     this.#detail = detail;
     this.#left = wanted.range;
-    this.#keysMax = Math.min(wanted.limit, detail === 'count' ? PAGE_KEYS_MAX : FIRST_PAGE_KEYS);
+    const isCount = detail === 'count' || detail === 'ttl-count';
+    this.#keysMax = Math.min(wanted.limit, isCount ? PAGE_KEYS_MAX : FIRST_PAGE_KEYS);
   }
 
   /** Whether the next page must be fetched before `first` is meaningful. */
@@ -125,4 +126,10 @@ export async function countGroups(groups: readonly GroupId[], ask: AskForPage, w
     return count;
   });
   return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);
+}
+
+/** Yields the pages that count one group's keys in the range, and summarize their TTLs. */
+export async function* countWithTtls(group: GroupId, ask: AskForPage, range: KeyRange): AsyncIterable<Page> {
+  const part = new Part(group, ask, { range, reverse: false, limit: Infinity }, 'ttl-count');
+  for (let page = await part.nextPage(); page !== undefined; page = await part.nextPage()) yield page;
 }

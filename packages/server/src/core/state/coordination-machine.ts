@@ -26,6 +26,7 @@ import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
 import type { Blocked } from './commands/conflicts.ts';
 import { conflictOfRead, locksOfSteps } from './commands/conflicts.ts';
+import { countTtls } from './commands/count-ttls.ts';
 import { answer, execute, executorOf } from './commands/executors.ts';
 import { DiscardTable } from './discard-table.ts';
 import { OverdueTable } from './overdue.ts';
@@ -316,6 +317,7 @@ export class CoordinationMachine implements StateMachine {
   }
 
   query(query: Query, now: QueryTime): Answer {
+    if (query.type === 'scan' && query.detail === 'ttl-count') return countTtls(this.#tables, query, now);
     return answer(this.#tables, query, now);
   }
 
