@@ -12,6 +12,7 @@ export {
 export type { SkippedToken } from './access/tokens.ts';
 export type { Failed } from './key-value/failure.ts';
 export { breachText } from './key-value/failure.ts';
+export { needsAliases, withoutAlias } from './client-protocol/key-aliases.ts';
 export { featureAfterProtocol11 } from './client-protocol/protocol-11.ts';
 export type {
   ClientAccount,

@@ -9,7 +9,7 @@ import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import type { Bytes } from '@kvorum/client';
 import { defaultLimits } from '@kvorum/common';
-import { hasRedisFormat3, isHidden, limitsFor } from '@kvorum/common/internal';
+import { hasRedisFormat3, isHidden, isOfKind, limitsFor, withoutAlias } from '@kvorum/common/internal';
 import { failToSpool, openSpoolFile } from '../input/spool.ts';
 import type { Entry } from './entry.ts';
 import { BadInput, quote } from './entry.ts';
@@ -50,7 +50,8 @@ export class EntrySpool {
   }
 
   /** Throws a BadInput for an entry that no cluster would accept. */
-  readonly add = ({ line, key, value, ttlMs, isVoid = false }: Entry): void => {
+  readonly add = (entry: Entry): void => {
+    const { line, key, value, ttlMs, isVoid = false } = withoutAliases(entry);
     const { keyBytesMax, valueBytesMax } = typeof key === 'string' ? defaultLimits : limitsFor(key, defaultLimits);
     const keyBytes = this.#prefix.length + Buffer.byteLength(key);
     const valueBytes = Buffer.byteLength(value);
@@ -145,6 +146,15 @@ export class EntrySpool {
   async close(): Promise<void> {
     await this.#file?.close();
   }
+}
+
+/** An export by a client of 0.4 or 0.5 has aliases for long named keys, also in the values of owner records. */
+function withoutAliases(entry: Entry): Entry {
+  const { key, value } = entry;
+  if (typeof key === 'string' || !isOfKind(key, 'owner')) return entry;
+  const stored = withoutAlias(key);
+  if (stored !== key) return { ...entry, key: stored };
+  return typeof value === 'string' ? entry : { ...entry, value: withoutAlias(value) };
 }
 
 function put(block: Buffer, at: number, data: Bytes): void {

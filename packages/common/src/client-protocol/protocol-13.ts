@@ -1,5 +1,6 @@
 /** The dialect of client protocol 13, spoken by release 0.4. It knows no quotas. A node that joins with it supports cluster version 4 at most. */
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
+import { withAliases, withStoredBounds } from './key-aliases.ts';
 
 export const protocol13 = {
   importsOwnersLast: true,
@@ -7,7 +8,9 @@ export const protocol13 = {
   supports: (body: RequestBody): boolean => body.type !== 'scrub',
 
   upgradeRequest: (request: RequestBody): RequestBody =>
-    request.type === 'check-in' ? { ...request, clusterVersionMax: 4 } : request,
+    request.type === 'check-in' ? { ...request, clusterVersionMax: 4 } : withStoredBounds(request),
+
+  translateReply: withAliases,
 
   downgradeReply: (reply: ReplyBody): ReplyBody => {
     if (reply.type === 'watched' && reply.parts.some((part) => 'largeCommits' in part))

@@ -12,9 +12,9 @@ import { outputOf, Release } from '@kvorum/test-support/servers/release';
 
 vi.setConfig({ testTimeout: 300_000 });
 
-async function startNode(release = Release.current) {
+async function startNode(release = Release.current, clusterSize = 1) {
   const bench = testBench();
-  const { cluster, ports } = await formRedisCluster(bench, 1, { partitions: 2, program: release.server });
+  const { cluster, ports } = await formRedisCluster(bench, clusterSize, { partitions: 2, program: release.server });
   const runAs = (program: Release, ...words: string[]) =>
     program.kvorum('client', '-s', cluster.endpoints[0], ...words);
   return {
@@ -53,14 +53,50 @@ it.each(['0.4', '0.5'] as const)(
     await target.redis.flushall();
     await outputOf(target.run('import', await source.export(release, '--snapshot')));
     await expectFormat3(target.redis, '');
-
-    // Without a snapshot, the client asks for each key's TTL, and itself refuses the long keys of database 3.
-    const { status, output } = await source.runAs(release, 'export');
-    expect([status, output.slice(-300)]).toEqual([1, expect.stringContaining('the key has 1035 bytes')]);
-    await source.redis.pipeline().select(3).flushdb().exec();
-    await target.redis.flushdb();
+    await target.redis.flushall();
     await outputOf(target.run('import', await source.export(release)));
     await expectFormat3(target.redis, '');
+  },
+);
+
+it.each(['0.4', '0.5'] as const)(
+  'a client of %s copies many pages of long keys that differ only in their last bytes, with their TTLs',
+  async (name) => {
+    const release = await Release.of(name);
+    const source = await startNode(Release.current, 3);
+    const longKey = (end: string, length = 1024) => end.padStart(length, 'k');
+    const strings = Array.from({ length: 600 }, (_, at) => longKey(`${at}`, at < 300 ? 1024 : 1010 + (at % 15)));
+    // The attachments of the last list exceed one page of a scan, so a plain export rereads its key in a snapshot.
+    const lists = [2, 300, 5000].map((length) => ({ key: longKey(`list-${length}`), length }));
+    const keys = [...strings, ...lists.map(({ key }) => key), longKey('long')];
+    const writes = source.redis.pipeline().select(15).set(longKey('long'), 'v'.repeat(1_500_000));
+    for (const key of strings) writes.set(key, key.slice(-4));
+    for (const { key, length } of lists) writes.rpush(key, ...Array.from({ length }, (_, at) => `${at}`.padEnd(40)));
+    for (const [at, key] of keys.entries()) if (at % 4 > 0) writes.expire(key, at * 3600);
+    await writes.exec();
+    const contentOf = async ({ redis }: typeof source) => ({
+      count: await redis.dbsize(),
+      strings: await Promise.all([...strings, longKey('long')].map((key) => redis.get(key))),
+      lists: await Promise.all(lists.map(({ key }) => redis.lrange(key, 0, -1))),
+      hours: await Promise.all(keys.map(async (key) => Math.round((await redis.ttl(key)) / 3600))),
+    });
+    const expected = await contentOf(source);
+    expect([expected.count, expected.hours.at(-1)]).toEqual([604, 603]);
+
+    await outputOf(source.runAs(release, 'verify'));
+    const target = await startNode();
+    await target.redis.select(15);
+    await outputOf(target.run('restore', await source.backUp(release)));
+    expect(await contentOf(target)).toEqual(expected);
+    for (const file of [
+      await source.export(release),
+      await source.export(release, '--snapshot'),
+      await source.export(),
+    ]) {
+      await target.redis.flushall();
+      await outputOf(target.run('import', file));
+      expect(await contentOf(target)).toEqual(expected);
+    }
   },
 );
 

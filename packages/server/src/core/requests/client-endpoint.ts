@@ -255,7 +255,8 @@ export class ClientEndpoint {
       }
       if (body.type !== 'refused') this.#servedInMs = this.#repliesMs - cameInMs;
     }
-    this.#reply(link, { id, body: this.#withHint(body) });
+    const translated = link.dialect.translateReply?.(asked, body) ?? body;
+    this.#reply(link, { id, body: this.#withHint(translated) });
   }
 
   #stream(link: ClientLink, id: number, credit: number, count: number): Responder {

@@ -3,12 +3,10 @@
  *
  * State: a view of the storage, a copy of the unflushed changes, and the intents, commit records and overdue leases of that moment.
  */
-import type { GroupReply, OrderedRecords, Served } from '@kvorum/common';
-import { answerQuery } from '@kvorum/common';
+import type { GroupReply, Served } from '@kvorum/common';
 import { refusal } from '../replies.ts';
 import type { CoordinationView } from '../state/coordination-machine.ts';
-import type { KeyRecord } from '../state/key-value/key-record.ts';
-import { withLifetime } from '../state/key-value/key-record.ts';
+import { answerWithLifetimes } from '../state/key-value/answer-with-lifetimes.ts';
 import type { PinnedTables } from '../state/tables.ts';
 import { overlap } from '../storage/cold-read.ts';
 import type { PinnedState } from '../storage/storage-ports.ts';
@@ -55,21 +53,8 @@ export class PinnedGroup {
     const { served } = this;
     if (query.type !== 'get' && query.type !== 'scan')
       return refusal('bad-request', 'a snapshot answers only gets and scans');
-    const lifetimes: KeyRecord[] = [];
     const keys = this.#copy.keys.without(this.#copy.overdue);
-    const records: OrderedRecords = {
-      get: (key) => keys.get(key),
-      *inOrder(range, reverse, onPause) {
-        for (const record of keys.inOrder(range, reverse, onPause)) {
-          lifetimes.push(record);
-          yield record;
-        }
-      },
-    };
-    const answer = answerQuery(records, query);
-    if (answer.type === 'value') return { ...answer, served };
-    const entries = answer.entries.map((entry, place) => withLifetime(entry, lifetimes[place], this.#logMs));
-    return { ...answer, entries, served };
+    return { ...answerWithLifetimes(keys, query, this.#logMs), served };
   }
 
   close(): void {

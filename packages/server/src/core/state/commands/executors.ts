@@ -1,7 +1,7 @@
 /** What each command and query does with the tables of a group. The compiler demands an entry for every type. Stateless. */
 import type { Answer, Command, FenceCommand, KeyLifetime, Query, Version } from '@kvorum/common';
 import { answerQuery, applyCommand, FENCE_REVISION_JUMP } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import { needsAliases, supports } from '@kvorum/common/internal';
 import { resultName } from '../idempotency/result-records.ts';
 import type { Footprint } from './footprints.ts';
 import { onGroup, onIntents, onKey, onLease, onLock, onRange, onSteps } from './footprints.ts';
@@ -10,6 +10,7 @@ import { executeOnce } from './execute-once.ts';
 import { CONFLICT, conflictOfCommand } from './conflicts.ts';
 import { decide, decideParts, ENDED, finish, forget, prepareShare, resolve } from './two-phase-commands.ts';
 import { compareVersion, deleteRange, hasKeys, updateKey } from './key-commands.ts';
+import { answerWithLifetimes } from '../key-value/answer-with-lifetimes.ts';
 import type { KeyRecord } from '../key-value/key-record.ts';
 import { commit, prepare } from './transaction.ts';
 import { grant, link, list, renew, revoke } from './lease-commands.ts';
@@ -138,8 +139,12 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
     case 'get':
       if (query.key.length === 0) return { type: 'value', found: keys.restore.marker };
       return answerQuery(live ?? keys.table.forQueries, query);
-    case 'scan':
-      return answerQuery(live ?? keys.table.forQueries, query);
+    case 'scan': {
+      const page = answerQuery(live ?? keys.table.forQueries, query);
+      if (page.type !== 'page' || !needsAliases(query, page)) return page;
+      // A forwarded read does not tell the client's version, so every client gets these lifetimes.
+      return answerWithLifetimes(keys.table.without(overdue), query, now.logMs);
+    }
     case 'ttl':
       return { type: 'ttl', found: lifetimeOf(leases, (live ?? keys).get(query.key), now) };
     case 'record': {
