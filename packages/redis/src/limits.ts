@@ -85,3 +85,8 @@ export function largeLimits(resultBytesMax: number): RunLimits {
     retryMs: LARGE_RETRY_MS_MAX,
   };
 }
+
+/** Adds a second remedy to a refusal that ends with one, if a small memory budget has lowered the limit. */
+export function withMemoryRemedy(refusal: string, resultBytesMax: number): string {
+  return resultBytesMax < RESULT_BYTES_MAX ? `${refusal}, or raise --memory` : refusal;
+}

@@ -26,3 +26,15 @@ it.each([32, 13])('runs scripts on job hashes with 8 MiB fields under a result l
   const repeats = "local all, text = {}, string.rep('x', 2e6) for at = 1, 1e4 do all[at] = text end return all";
   expect(await redis.call('eval', repeats, 0)).toMatch(/^-ERR the request reads or returns more than/);
 });
+
+it('names --memory and writes nothing if a small budget cannot hold the data or result of a job', async () => {
+  await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
+  await using gateway = await serveRedis(cluster, { redisResultBytesMax: 4 * MIB });
+  using redis = await gateway.open();
+  const refusal = /^-ERR .* \d+ bytes; .*, or raise --memory/;
+  for (const mebibytes of [3, 5, 8])
+    expect(await redis.call('eval', FINISH, 1, 'job', textOf(1, mebibytes * MIB))).toMatch(refusal);
+  expect(await redis.call('exists', 'done', 'events')).toBe(':0\r\n');
+  await redis.call('hset', 'job', 'data', textOf(2, 8 * MIB));
+  expect(await redis.call('eval', FETCH, 1, 'job')).toMatch(refusal);
+});

@@ -6,7 +6,7 @@
  */
 import { KvorumError } from '@kvorum/common';
 import { SINCE, supports } from '@kvorum/common/internal';
-import { RESULT_BYTES_MAX, TEXT_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts';
+import { RESULT_BYTES_MAX, TEXT_BYTES_MAX, VALUE_BYTES_MAX, withMemoryRemedy } from '../limits.ts';
 import type { Reference } from './chunks.ts';
 import { chunkKeyOf, chunkNameOf, chunksOf, decodeReference } from './chunks.ts';
 import type { Change, DraftHost, Shape } from './draft-host.ts';
@@ -84,8 +84,10 @@ export class DraftChunks implements ChunkSource {
   #put(id: string, value: string): string {
     const bytesMax = Math.max(this.#host.resultBytesMax, TEXT_BYTES_MAX);
     this.#writtenBytes += value.length;
-    if (this.#writtenBytes > bytesMax)
-      throw new KvorumError('too-large', `the request writes more than ${bytesMax} bytes of long values; split it`);
+    if (this.#writtenBytes > bytesMax) {
+      const refusal = `the request writes more than ${bytesMax} bytes of long values; split it`;
+      throw new KvorumError('too-large', withMemoryRemedy(refusal, bytesMax));
+    }
     const ordinal = this.#counts.get(id) ?? 0;
     this.#counts.set(id, ordinal + 1);
     const name = chunkNameOf(this.#nonce, ordinal);

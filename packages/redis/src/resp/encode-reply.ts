@@ -1,6 +1,6 @@
 /** Encodes replies in RESP2 and RESP3. Stateless. */
 import { KvorumError } from '@kvorum/common';
-import { RESULT_BYTES_MAX } from '../limits.ts';
+import { RESULT_BYTES_MAX, withMemoryRemedy } from '../limits.ts';
 import { formatDouble } from './format-double.ts';
 import type { Reply } from './reply.ts';
 
@@ -57,7 +57,7 @@ export function unpaired<Item>(pairs: readonly (readonly [Item, Item])[]): Item[
 export function checkResultBytes(bytes: number, bytesMax = RESULT_BYTES_MAX): void {
   if (bytes <= bytesMax) return;
   const message = `the request reads or returns more than ${bytesMax} bytes; ask for less at a time`;
-  throw new KvorumError('too-large', message);
+  throw new KvorumError('too-large', withMemoryRemedy(message, bytesMax));
 }
 
 /** The text may quote a user's, which must not end the line. */

@@ -11,7 +11,13 @@ import type { Arguments } from '../../commands/command.ts';
 import type { Script } from '../../commands/scripts.ts';
 import { splitScriptArguments } from '../../commands/scripts.ts';
 import type { Draft } from '../../data/draft.ts';
-import { ARGUMENT_BYTES, BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESULT_BYTES_MAX } from '../../limits.ts';
+import {
+  ARGUMENT_BYTES,
+  BATCH_BYTES_MAX,
+  REQUEST_BYTES_MAX,
+  RESULT_BYTES_MAX,
+  withMemoryRemedy,
+} from '../../limits.ts';
 import type { Protocol } from '../../resp/encode-reply.ts';
 import { checkResultBytes } from '../../resp/encode-reply.ts';
 import { formatDouble } from '../../resp/format-double.ts';
@@ -240,7 +246,10 @@ export class Lua {
       bytes += ARGUMENT_BYTES + word.length;
       words.push(word);
     }
-    if (bytes > this.#resultBytesMax) throw new RangeError('it passed too much data to commands');
+    if (bytes > this.#resultBytesMax) {
+      const refusal = `it passed too much data to commands, more than ${this.#resultBytesMax} bytes; pass less`;
+      throw new RangeError(withMemoryRemedy(refusal, this.#resultBytesMax));
+    }
     this.#running.argumentBytes = bytes;
     return words;
   }
