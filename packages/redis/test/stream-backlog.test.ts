@@ -37,6 +37,14 @@ it('gives a blocking XREAD an oversized backlog in parts', async () => {
   expect(await drain((id) => ['xread', 'block', 1, 'streams', 'log', id])).toEqual(IDS);
 });
 
+it('answers a blocking XREAD whole if it just fits the limit', async () => {
+  const read = ['xread', 'block', 1, 'count', 9, 'streams', 'log', 0];
+  expect(await idsOf(...read)).toEqual(IDS.slice(0, 9));
+  await redis.call('multi');
+  await redis.call(...read);
+  expect(await idsOf('exec')).toEqual(IDS.slice(0, 9));
+});
+
 it('refuses an oversized XREAD without BLOCK, and does not shorten it', async () => {
   expect(await redis.call('xread', 'streams', 'log', 0)).toMatch(/^-ERR .*ask for less/);
 });

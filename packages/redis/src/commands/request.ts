@@ -39,6 +39,8 @@ export interface Request extends RequestContext {
    * other gateways have the next turns at the key, so they could take every entry.
    */
   readonly readsAgain?: boolean;
+  /** Whether this blocking XREAD was refused, and now returns only a `Portion` of its entries. */
+  readonly readsPart?: true;
   /** Whether its client has gone, so that it must not commit. */
   isWithdrawn?: true;
 }

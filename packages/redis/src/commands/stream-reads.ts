@@ -119,9 +119,8 @@ function streamsReply(items: Reply[]): Reply {
 }
 
 function readStreams(draft: Draft, args: Arguments): Reply {
-  const { names, ids, count, timeoutMs } = parseRead(args, false);
-  // A reader that does not block may take a short reply for the end of the stream.
-  const portion = timeoutMs === undefined ? undefined : new Portion(draft.host);
+  const { names, ids, count } = parseRead(args, false);
+  const portion = draft.readsPart ? new Portion(draft.host) : undefined;
   const sources = names.map((name, at) => {
     const stream = draft.collection(name, 'stream');
     const id = ids[at] as string;

@@ -42,6 +42,8 @@ export class Draft {
   database = 0;
   /** Whether this is a retry of a blocked command. As in Redis, a retry ignores a key whose type has changed. */
   isWoken = false;
+  /** See `Request.readsPart`. */
+  readsPart = false;
   /** See `Request.consumersAhead`. */
   consumersAhead: ReadonlyMap<string, number> | undefined;
   readonly groupReads: GroupRead[] = [];

@@ -135,6 +135,7 @@ function runRequest(draft: Draft, request: Request, runner: Runner, index: numbe
   for (const [key, version] of watched ?? []) if (!draft.isAt(key, version)) return encodeReply(NO_ARRAY, protocol);
   let encoded = watched === undefined ? '' : `*${commands.length}\r\n`;
   [draft.database, draft.isWoken] = [request.database, request.isWoken === true];
+  draft.readsPart = request.readsPart === true;
   draft.consumersAhead = request.consumersAhead;
   for (const words of commands) {
     if (!runner.hasTime(index)) return undefined;

@@ -49,7 +49,9 @@ export class Blocking {
     const place = (this.#place = this.#blocked.enter(type, keys, account, group));
     this.heldBytes = bytesOf(given) + KEY_BYTES * keys.length;
     try {
-      const words = type === 'stream' && group === undefined ? await this.#withLastIds(given, names, context) : given;
+      const isXread = type === 'stream' && group === undefined;
+      const execute: Execute = isXread ? (attempt) => this.#readWholeOrPart(attempt) : this.#execute;
+      const words = isXread ? await this.#withLastIds(given, names, context) : given;
       const request = requestOf([words], context);
       const isBehind = place.isBehind && !this.#isInterrupted;
       const first = isBehind && group !== undefined ? { ...request, consumersAhead: place.countWaiting() } : request;
@@ -58,14 +60,14 @@ export class Blocking {
       const lengths = isBehind && group === undefined ? await this.#lengthsOf(type, names, context) : undefined;
       const yields = lengths !== undefined && place.yields(lengths);
       let hasSeenEmpty = yields ? lengths.every((length) => length === 0) : first.consumersAhead === undefined;
-      let reply = yields ? undefined : await this.#execute(first);
+      let reply = yields ? undefined : await execute(first);
       while (reply === undefined || isNullReply(reply)) {
         const isDue = !this.#isInterrupted && (await place.wait(deadlineMs));
         if (this.#isInterrupted || place.isCancelled) return undefined;
         if (!isDue && hasSeenEmpty) return encodeReply(NO_ARRAY, protocol);
         this.#attempt = { ...request, isWoken: true, readsAgain: place.isOvertaken };
         this.#blocked.attempts.set(this.#attempt, place);
-        reply = await this.#execute(this.#attempt);
+        reply = await execute(this.#attempt);
         hasSeenEmpty = true;
       }
       return reply || undefined;
@@ -80,6 +82,15 @@ export class Blocking {
     this.#isInterrupted = true;
     if (this.#attempt !== undefined) this.#attempt.isWithdrawn = true;
     this.#place?.cancel();
+  }
+
+  /**
+   * Runs an XREAD, and asks for a part of the backlog only if the whole is refused. Several limits can refuse it, so no
+   * estimate could tell exactly. An error with another cause just recurs.
+   */
+  async #readWholeOrPart(request: Request): Promise<string> {
+    const reply = await this.#execute(request);
+    return reply.startsWith('-ERR ') && !this.#isInterrupted ? this.#execute({ ...request, readsPart: true }) : reply;
   }
 
   /** Reads the lengths of the keys in one MULTI. Returns undefined after an error, which the command itself then reports. */
