@@ -166,10 +166,8 @@ export class ConsumerGroup {
       return this.putPending(ids.map((id) => ({ id, ...delivery })));
     // The records differ only in the id that ends their keys.
     const [[prefix, value], [ownedPrefix]] = encodePending(this.#number, { id: '', ...delivery });
-    for (const id of ids) {
-      this.stream.pending.put(prefix + id, value);
-      this.stream.pendingByConsumer.put(ownedPrefix + id, '');
-    }
+    this.stream.pending.putAll(ids.map((id) => [prefix + id, value]));
+    this.stream.pendingByConsumer.putAll(ids.map((id) => [ownedPrefix + id, '']));
   }
 
   /** Adds or replaces pending entries. Their ids must differ. */

@@ -128,6 +128,17 @@ export class Tree {
     this.#divideLeaf(place.path);
   }
 
+  /** Puts entries with ascending keys. If they all belong between the same two neighbours, that takes one insertion. */
+  putAll(ascending: readonly Entry[]): void {
+    const [first, last] = [ascending[0], ascending.at(-1)];
+    if (first === undefined || last === undefined) return;
+    const [start, end] = [this.#placeOf(first[0]), this.#placeOf(`${last[0]}\0`)];
+    if (start.entries === end.entries && start.index === end.index) {
+      splice(start, 0, ascending);
+      this.#divideLeaf(start.path);
+    } else for (const [key, value] of ascending) this.put(key, value);
+  }
+
   delete(key: string): boolean {
     const { entries, index, rank } = this.#placeOf(key);
     const exists = entries[index]?.[0] === key;
