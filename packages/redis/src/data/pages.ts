@@ -28,6 +28,8 @@ const CHILD_BYTES = 28;
 /** About the memory of a decoded entry, besides its text. */
 export const DECODED_ENTRY_BYTES = 48;
 const FEW_PAGES = 4;
+/** The most leaves of a tree of consumer groups that is read as a whole. They hold a few hundred records. */
+const GROUP_LEAVES_MAX = 16;
 /** What a commit deletes itself at most, if it can leave the rest to the sweeper. A delete reads the stored value. */
 const FREED_PAGES_MAX = 2048;
 const FREED_CHUNKS_MAX = 64;
@@ -86,6 +88,11 @@ export class Pages implements NodeSource {
   readonly #pageBytes = new Map<number, number>();
   /** An upper bound on what the writes so far add to the size of the pages. */
   #growthBytes = 0;
+  /**
+   * The leaves of a stream's small group trees, until the first use of one reads all. A delivery or an XACK visits the
+   * three trees in turn, and would otherwise hold the key for a round of reads in each.
+   */
+  #groupLeaves: readonly Node[] = [];
 
   constructor(id: string, host: PageHost) {
     this.id = id;
@@ -109,6 +116,7 @@ export class Pages implements NodeSource {
     if (type === 'zset') return new SortedSet(new Dictionary(first), second ?? incomplete());
     if (type === 'hash' || type === 'set') return { type, fields: new Dictionary(first) };
     if (type === 'list') return { type, entries: first };
+    this.#groupLeaves = trees.slice(1).flatMap(leavesIfFew);
     return trees.length === treeCountOf(header) ? streamOf(header, trees) : incomplete();
   }
 
@@ -167,7 +175,13 @@ export class Pages implements NodeSource {
   }
 
   #read(nodes: readonly Node[]): (Entry[] | Node[])[] {
-    const texts = this.#host.readPages(nodes.map(({ page, stamp }) => [pageKeyOf(this.id, page), stamp]));
+    const readsGroups = this.#groupLeaves.some((leaf) => nodes.includes(leaf));
+    // A leaf without a stamp was deleted unread.
+    const ahead = readsGroups ? this.#groupLeaves.filter((leaf) => leaf.stamp !== '' && !nodes.includes(leaf)) : [];
+    const texts = this.#host.readPages(
+      [...nodes, ...ahead].map(({ page, stamp }) => [pageKeyOf(this.id, page), stamp]),
+    );
+    if (readsGroups) this.#groupLeaves = [];
     if (this.#host.hasQuotas) nodes.forEach(({ page }, at) => this.#pageBytes.set(page, this.#sizeOf(page, texts[at])));
     return nodes.map((node, at) => this.#decode(node, texts[at] ?? incomplete()));
   }
@@ -222,6 +236,11 @@ export function treesOf(collection: Collection): Tree[] {
   if (collection.type === 'zset') return [collection.scores.tree, collection.order];
   if (collection.type === 'stream') return treesOfStream(collection);
   return ['fields' in collection ? collection.fields.tree : collection.entries];
+}
+
+function leavesIfFew({ top }: Tree): Node[] {
+  const leaves = top.height === 1 ? (top.items as Node[]) : [];
+  return leaves.length > GROUP_LEAVES_MAX ? [] : leaves.filter(({ bytes }) => bytes <= PAGE_BYTES);
 }
 
 export function bytesOfItem(item: Entry | Node): number {

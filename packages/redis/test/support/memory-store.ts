@@ -18,6 +18,8 @@ export const FINALIZED: Shape = { routing: 'tag', partitions: 4, clusterVersion:
 export class MemoryStore {
   readonly keys: Map<string, string>;
   layout = FINALIZED;
+  /** The rounds of reads so far. */
+  rounds = 0;
   readonly #cursors = new Map<string, string>();
 
   constructor(keys: Iterable<readonly [string, string]> = []) {
@@ -33,7 +35,10 @@ export class MemoryStore {
       layout: this.layout,
       resultBytesMax: RESULT_BYTES_MAX,
       pageCache: new Map<string, string>(),
-      fetch: (needs) => needs.forEach((need) => reads.set(need, this.#read(need))),
+      fetch: (needs) => {
+        this.rounds += 1;
+        for (const need of needs) reads.set(need, this.#read(need));
+      },
     });
     const reply = runCommand(draft, commandOf(words), argumentsOf(words));
     const changes = draft.changes();
