@@ -1,5 +1,6 @@
 /** Consumer groups whose records fill several pages. */
 import { expect, it } from 'vitest';
+import { PAGE_BYTES } from '../src/data/pages.ts';
 import { FINALIZED, MemoryStore } from './support/memory-store.ts';
 
 const IDS = Array.from({ length: 150 }, (_, at) => `${at + 1}-0`);
@@ -34,4 +35,13 @@ it('finds every pending entry after a delivery into a gap that spans pages', () 
     expect(store.call('xpending', 'log', group, '-', '+', '999', 'first')).toHaveLength(IDS.length);
     expect(store.call('xack', 'log', group, ...IDS)).toBe(IDS.length);
   }
+});
+
+it('fills the pages of a long delivery to more than 85 %', () => {
+  const store = storeWithGroups('g');
+  for (let id = 151; id <= 800; id += 1) store.call('xadd', 'log', String(id), 'a', 'b');
+  const before = new Set(store.keys.keys());
+  store.call('xreadgroup', 'group', 'g', 'first', 'streams', 'log', '>');
+  const pages = [...store.keys].flatMap(([key, text]) => (before.has(key) ? [] : text));
+  expect(pages.join('').length / pages.length).toBeGreaterThan(0.85 * PAGE_BYTES);
 });

@@ -27,6 +27,8 @@ export const STAMP_BYTES = 6;
 const CHILD_BYTES = 28;
 /** About the memory of a decoded entry, besides its text. */
 export const DECODED_ENTRY_BYTES = 48;
+/** The size that a dense split aims at. The margin is for cuts that miss their target by an entry. */
+const DENSE_PAGE_BYTES = 1950;
 const FEW_PAGES = 4;
 /** The most leaves of a tree of consumer groups that is read as a whole. They hold a few hundred records. */
 const GROUP_LEAVES_MAX = 16;
@@ -122,8 +124,9 @@ export class Pages implements NodeSource {
 
   /** Writes the head and the changed pages. */
   store(collection: Collection, owner: string): void {
-    const tops = treesOf(collection).flatMap(({ top }) => {
-      let nodes = this.#settle(top);
+    const tops = treesOf(collection).flatMap(({ top }, at) => {
+      // Pending entries are appended, so their pages need no room for insertions.
+      let nodes = this.#settle(top, collection.type === 'stream' && at > 0);
       // A large entry gets a page of its own, so that the head stays small.
       while (nodes.length > 1 || (nodes[0]?.height === 0 && nodes[0].bytes > PAGE_BYTES))
         nodes = split(nodeOf((nodes[0] as Node).height + 1, nodes.map(this.#write)));
@@ -216,12 +219,12 @@ export class Pages implements NodeSource {
   }
 
   /** Writes the changed nodes below this one, and returns the nodes that take its place. */
-  #settle(node: Node): Node[] {
+  #settle(node: Node, isDense: boolean): Node[] {
     if (node.height > 0)
       node.items = (node.items as Node[]).flatMap((child) =>
-        child.stamp === '' ? this.#settle(child).map(this.#write) : child,
+        child.stamp === '' ? this.#settle(child, isDense).map(this.#write) : child,
       );
-    return split(node);
+    return split(node, isDense);
   }
 
   readonly #write = (node: Node): Node => {
@@ -247,21 +250,27 @@ export function bytesOfItem(item: Entry | Node): number {
   return 'count' in item ? CHILD_BYTES + item.separator.length : bytesOfEntry(item);
 }
 
-/** Halves a node until each part fits into a page. An inner part keeps two children, so that long separators cannot stop the tree. */
-function split(node: Node): Node[] {
+/**
+ * Halves a node until each part fits into a page. A dense split cuts at a whole number of pages, which leaves them
+ * nearly full. An inner part keeps two children, so that long separators cannot stop the tree.
+ */
+function split(node: Node, isDense = false): Node[] {
   const { height, separator, page } = node;
   const items = node.items as (Entry | Node)[];
   const least = height === 0 ? 1 : 2;
   const sizes = items.map(bytesOfItem);
   const bytes = sizes.reduce((sum, size) => sum + size, 0);
   if (bytes <= PAGE_BYTES || items.length < 2 * least) return [node];
-  let half = bytes / 2;
+  const parts = isDense ? Math.ceil(bytes / DENSE_PAGE_BYTES) : 2;
+  let half = (bytes * Math.floor(parts / 2)) / parts;
   const middle = sizes.findIndex((size) => (half -= size) < 0);
   const cut = Math.min(Math.max(middle, least), items.length - least);
   const [last, first] = [items[cut - 1], items[cut]] as [Entry, Entry | Node];
   const between = 'count' in first ? first.separator : shortestBetween(last[0], first[0]);
   const part = (start: number, end?: number) => items.slice(start, end) as Entry[] | Node[];
-  return [nodeOf(height, part(0, cut), separator, page), nodeOf(height, part(cut), between)].flatMap(split);
+  return [nodeOf(height, part(0, cut), separator, page), nodeOf(height, part(cut), between)].flatMap((each) =>
+    split(each, isDense),
+  );
 }
 
 export function encodeNode({ height, items }: Node): string {
