@@ -74,6 +74,8 @@ export default tseslint.config(
     languageOptions: { parserOptions: { projectService: true } },
     rules: {
       eqeqeq: 'error',
+      // Prettier wraps the code, but not the comments. The pattern skips every line that does not begin as a comment.
+      'max-len': ['error', { code: 120, ignorePattern: String.raw`^(?!\s*(//|/?\*))` }],
       'no-console': 'error',
       '@typescript-eslint/consistent-type-imports': 'error',
       '@typescript-eslint/no-floating-promises': 'error',
@@ -148,7 +150,8 @@ export default tseslint.config(
     rules: forbidImports(...outsideServerCore),
   },
   {
-    // The lab's protocols are injected. Only the entry point and the exported Node, which defaults to them, may name them.
+    // The lab's protocols are injected. Only the entry point and the exported Node, which defaults to them, may name
+    // them.
     files: ['packages/server/src/core/**/*.ts'],
     ignores: ['packages/server/src/core/lab/**', 'packages/server/src/core/{index,default-node}.ts'],
     rules: forbidImports(...outsideServerCore, '**/lab/**'),

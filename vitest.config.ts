@@ -14,8 +14,8 @@ const conditions = ['kvorum-source'];
 const FROM_SOURCE = { ssr: { resolve: { conditions } }, resolve: { conditions } };
 
 /**
- * Leaves the product's source to Node.js. Vitest's own loader turns every use of an import into a call of a getter, which slows
- * simulations down. They also make much short-lived garbage, hence the larger young generation.
+ * Leaves the product's source to Node.js. Vitest's own loader turns every use of an import into a call of a getter,
+ * which slows simulations down. They also make much short-lived garbage, hence the larger young generation.
  */
 const STRIP_TYPES = new URL('scripts/register-strip-types.js', import.meta.url).href;
 const nativeSource = {
@@ -23,8 +23,8 @@ const nativeSource = {
   execArgv: ['--import', STRIP_TYPES, '--enable-source-maps', '--max-semi-space-size=64'],
 };
 
-// With this variable, Node.js parses all root certificates at every start, which takes longer than the rest of the start. The tests
-// start many processes, and bring their own certificates. Only the project `registry` needs it.
+// With this variable, Node.js parses all root certificates at every start, which takes longer than the rest of the
+// start. The tests start many processes, and bring their own certificates. Only the project `registry` needs it.
 const { NODE_EXTRA_CA_CERTS } = process.env;
 delete process.env['NODE_EXTRA_CA_CERTS'];
 
@@ -42,8 +42,8 @@ const projects = [
     exclude: ['**/test/{mocked,process,exclusive,install,upgrade}/**'],
     ...nativeSource,
   },
-  // These run alone, after the others: they saturate the processors, and their calls have deadlines. `kvorum local` also belongs
-  // here, because it gives each server a session, and Linux shares the processors out by session.
+  // These run alone, after the others: they saturate the processors, and their calls have deadlines. `kvorum local`
+  // also belongs here, because it gives each server a session, and Linux shares the processors out by session.
   { name: 'exclusive', include: filesIn('exclusive'), maxWorkers: 1, sequence: { groupOrder: 1 } },
 ];
 

@@ -1,6 +1,7 @@
 /**
- * What the return of a server that missed many writes costs the others. Three servers take puts at a fixed rate; one is killed, misses
- * `--missed-mib` of values, and is restarted. Prints the latencies in each phase, and the duration and cost of the catch-up.
+ * What the return of a server that missed many writes costs the others. Three servers take puts at a fixed rate; one is
+ * killed, misses `--missed-mib` of values, and is restarted. Prints the latencies in each phase, and the duration and
+ * cost of the catch-up.
  */
 import { Cluster } from './lib/cluster.js';
 import { benchmark, positiveInteger } from './lib/flags.js';

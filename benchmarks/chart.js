@@ -1,4 +1,7 @@
-/** Draws the README's chart from the tables of docs/benchmarks.md, so that both show the same figures. It measures nothing. */
+/**
+ * Draws the README's chart from the tables of docs/benchmarks.md, so that both show the same figures. It measures
+ * nothing.
+ */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { benchmark, outputFile } from './lib/flags.js';
@@ -36,7 +39,10 @@ writeRatioChart(flags.out ?? path.join(docs, 'figures/performance.svg'), {
   ]),
 });
 
-/** Returns the rows of a section's first table. `figures` gives a row's numbers in the columns whose titles begin with `title`. */
+/**
+ * Returns the rows of a section's first table. `figures` gives a row's numbers in the columns whose titles begin with
+ * `title`.
+ */
 function rowsOf(heading) {
   const section = sections.find((text) => text.split(/\r?\n/, 1)[0] === heading);
   const table = section?.match(/^(?:\|.*\r?\n)+/m)?.[0];

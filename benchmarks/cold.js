@@ -1,6 +1,6 @@
 /**
- * Reads of data that exceeds the caches, on a slow disk. One client reads random keys, while a bystander gets cached keys and puts.
- * cold/slow-disk.c delays the servers' reads of their state.
+ * Reads of data that exceeds the caches, on a slow disk. One client reads random keys, while a bystander gets cached
+ * keys and puts. cold/slow-disk.c delays the servers' reads of their state.
  */
 import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';

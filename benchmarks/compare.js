@@ -1,4 +1,6 @@
-/** CPU time per operation of this checkout and of others, in lockstep. Rates on a shared machine hide a loss of a fifth. */
+/**
+ * CPU time per operation of this checkout and of others, in lockstep. Rates on a shared machine hide a loss of a fifth.
+ */
 import path from 'node:path';
 import { Driver } from './lib/driver.js';
 import { benchmark, builtCheckouts, numbers, positiveInteger } from './lib/flags.js';

@@ -1,5 +1,6 @@
 /**
- * Whether contenders for the same keys get equal turns: clients with `transaction()`, and MULTIs through one Redis port or three.
+ * Whether contenders for the same keys get equal turns: clients with `transaction()`, and MULTIs through one Redis port
+ * or three.
  */
 import { Redis } from 'ioredis';
 import { Cluster } from './lib/cluster.js';

@@ -1,6 +1,7 @@
 /**
- * Watches, locks, transactions, TTLs and leases. Three servers of each store run with their defaults, so both acknowledge a write once a
- * quorum has synced it. The stores take alternating turns; a figure is the median of the turns, and a ratio is taken within each turn.
+ * Watches, locks, transactions, TTLs and leases. Three servers of each store run with their defaults, so both
+ * acknowledge a write once a quorum has synced it. The stores take alternating turns; a figure is the median of the
+ * turns, and a ratio is taken within each turn.
  */
 import { Argument } from 'commander';
 import { backup } from './coordination/backup.js';

@@ -1,6 +1,6 @@
 /**
- * The CPU time of each node of an idle cluster, in alternating periods with and without a dashboard viewer, who polls the first node and
- * follows its keys as the page does. Also how soon the viewer learns that a node was killed.
+ * The CPU time of each node of an idle cluster, in alternating periods with and without a dashboard viewer, who polls
+ * the first node and follows its keys as the page does. Also how soon the viewer learns that a node was killed.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Cluster } from './lib/cluster.js';

@@ -1,6 +1,6 @@
 /**
- * How soon a cluster forms, and how long writes wait when a leader fails. A write outage is the longest gap between two acknowledged
- * writes of any group, under a light load on every group.
+ * How soon a cluster forms, and how long writes wait when a leader fails. A write outage is the longest gap between two
+ * acknowledged writes of any group, under a light load on every group.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { NODES_MAX } from '@kvorum/common';
@@ -21,8 +21,8 @@ const THINK_MS = 5;
 const WRITES_PER_PHASE = 100;
 
 /**
- * The partial partitions of Ng, Haridi and Carbone, "Omni-Paxos" (EuroSys 2023). Each is a list of stages, and a stage tells whether the link
- * between two roles is cut. Role 0 is the leader, and role 1 is the node that must take over.
+ * The partial partitions of Ng, Haridi and Carbone, "Omni-Paxos" (EuroSys 2023). Each is a list of stages, and a stage
+ * tells whether the link between two roles is cut. Role 0 is the leader, and role 1 is the node that must take over.
  */
 const partialPartitions = {
   'quorum loss': [(a, b) => a !== 1 && b !== 1],
@@ -99,7 +99,10 @@ async function cutLinks(nodes, name, stages) {
   });
 }
 
-/** Calls `use(outageOf)` under load, and then stops the cluster. `outageOf(fault)` causes the fault and returns its write outage. */
+/**
+ * Calls `use(outageOf)` under load, and then stops the cluster. `outageOf(fault)` causes the fault and returns its
+ * write outage.
+ */
 async function underLoad(cluster, use) {
   const client = await cluster.connect({ timeoutMs: 20_000 });
   // Each writer stays in one group, so that no group is without load while another one is unavailable.

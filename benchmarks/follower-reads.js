@@ -1,7 +1,7 @@
 /**
- * How many reads three servers could answer if each had a machine of its own. Clients read the keys of one partition, at a level that only
- * its leader answers and at one that any member does. The busiest server is the limit, so its CPU time per read predicts the rate on
- * separate machines.
+ * How many reads three servers could answer if each had a machine of its own. Clients read the keys of one partition,
+ * at a level that only its leader answers and at one that any member does. The busiest server is the limit, so its CPU
+ * time per read predicts the rate on separate machines.
  */
 import { Cluster } from './lib/cluster.js';
 import { benchmark, positiveInteger } from './lib/flags.js';

@@ -1,6 +1,6 @@
 /**
- * The headline table: `npm run bench`. Independent clients load Kvorum, etcd and the limit of replication in alternating turns. Every figure
- * is the median of the turns, and a ratio is taken within each turn.
+ * The headline table: `npm run bench`. Independent clients load Kvorum, etcd and the limit of replication in
+ * alternating turns. Every figure is the median of the turns, and a ratio is taken within each turn.
  */
 import { spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
@@ -14,7 +14,10 @@ import * as etcd from './stores/etcd.js';
 import * as kvorum from './stores/kvorum.js';
 import * as limit from './stores/limit.js';
 
-/** The JIT compiler is busy for most of the first ten seconds of load, so the first row warms up this many times as long. */
+/**
+ * The JIT compiler is busy for most of the first ten seconds of load, so the first row warms up this many times as
+ * long.
+ */
 const FIRST_WARM_UP_FACTOR = 4;
 
 const flags = benchmark('headline', 'Measures Kvorum beside etcd, if that is installed, and the limit of replication.')

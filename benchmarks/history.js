@@ -1,6 +1,7 @@
 /**
- * Fills the history to its budget with small puts. Then restarts all servers, resumes a watch from near the oldest retained change, and
- * lists the history of single keys. Last, overwrites a few keys with several times the budget, and samples the size of the state on disk.
+ * Fills the history to its budget with small puts. Then restarts all servers, resumes a watch from near the oldest
+ * retained change, and lists the history of single keys. Last, overwrites a few keys with several times the budget, and
+ * samples the size of the state on disk.
  */
 import path from 'node:path';
 import { Cluster, ELECTIONS } from './lib/cluster.js';

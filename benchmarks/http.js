@@ -1,6 +1,6 @@
 /**
- * The HTTP API beside etcd's HTTP gateway, loaded by wrk in alternating turns. Three servers of each store run with their defaults. wrk
- * talks to one server: any node of Kvorum, and the leader of etcd, which is its fastest.
+ * The HTTP API beside etcd's HTTP gateway, loaded by wrk in alternating turns. Three servers of each store run with
+ * their defaults. wrk talks to one server: any node of Kvorum, and the leader of etcd, which is its fastest.
  */
 import { execFile } from 'node:child_process';
 import path from 'node:path';

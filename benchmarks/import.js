@@ -1,6 +1,7 @@
 /**
- * The rate and memory of `kvorum client import`, beside pipelined puts of the same keys: `npm run bench -- import`. Each measurement has
- * three new servers on this machine. The time of an import includes starting the program and checking the file.
+ * The rate and memory of `kvorum client import`, beside pipelined puts of the same keys: `npm run bench -- import`.
+ * Each measurement has three new servers on this machine. The time of an import includes starting the program and
+ * checking the file.
  */
 import { execFile } from 'node:child_process';
 import { open } from 'node:fs/promises';

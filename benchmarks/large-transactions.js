@@ -1,5 +1,6 @@
 /**
- * Large requests on the Redis port of three nodes: their time, the latency of a client of other keys, the elections, and the peak RSS.
+ * Large requests on the Redis port of three nodes: their time, the latency of a client of other keys, the elections,
+ * and the peak RSS.
  */
 import Bull from 'bull';
 import { FlowProducer, Queue, Worker } from 'bullmq';

@@ -1,6 +1,6 @@
 /**
- * Loads much data into three servers and reports their memory as the data grows, then measures random gets. With `--baseline`, another
- * checkout gets the same data, and the two take turns at the gets.
+ * Loads much data into three servers and reports their memory as the data grows, then measures random gets. With
+ * `--baseline`, another checkout gets the same data, and the two take turns at the gets.
  */
 import { createReadStream, readdirSync } from 'node:fs';
 import path from 'node:path';
@@ -47,7 +47,10 @@ async function load(name, checkout) {
   return driver;
 }
 
-/** Reads the tables and value files once. Otherwise the checkout that was loaded last has more of its data in the page cache. */
+/**
+ * Reads the tables and value files once. Otherwise the checkout that was loaded last has more of its data in the page
+ * cache.
+ */
 async function cacheTables(directory) {
   for (const name of readdirSync(directory, { recursive: true })) {
     if (!/^(?:table|values)-/.test(path.basename(name))) continue;

@@ -1,4 +1,7 @@
-/** Whether servers stay within `--memory` while their state grows. The exit status is 1 if a server exceeded its budget or a trial failed. */
+/**
+ * Whether servers stay within `--memory` while their state grows. The exit status is 1 if a server exceeded its budget
+ * or a trial failed.
+ */
 import { on } from 'node:events';
 import { Cluster } from './lib/cluster.js';
 import { benchmark, names, numbers, positiveInteger } from './lib/flags.js';

@@ -1,7 +1,7 @@
 /**
- * Whether servers stay within `--memory`. Greedy clients of all three protocols load three servers at once, while a backup runs and a
- * fourth server is added. The exit status is 1 if a server exceeded its budget, an acknowledged write was lost, or a modest bystander
- * saw an error.
+ * Whether servers stay within `--memory`. Greedy clients of all three protocols load three servers at once, while a
+ * backup runs and a fourth server is added. The exit status is 1 if a server exceeded its budget, an acknowledged write
+ * was lost, or a modest bystander saw an error.
  */
 import { once } from 'node:events';
 import { constants, setPriority } from 'node:os';

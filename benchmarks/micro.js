@@ -1,9 +1,10 @@
 /**
- * What the parts cost by themselves: `npm run bench -- micro`. Prints for a put of 100 bytes, of which 100 travel together, how many of them each part
- * does in a second, and the bytes that one leaves for the garbage collector. Times differ from machine to machine; bytes hardly do, and with `--check`
- * more of them than the figures below is an error.
+ * What the parts cost by themselves: `npm run bench -- micro`. Prints for a put of 100 bytes, of which 100 travel
+ * together, how many of them each part does in a second, and the bytes that one leaves for the garbage collector. Times
+ * differ from machine to machine; bytes hardly do, and with `--check` more of them than the figures below is an error.
  *
- * It needs `--expose-gc`, and room for all that a case leaves, so that nothing is collected while it is counted: see package.json.
+ * It needs `--expose-gc`, and room for all that a case leaves, so that nothing is collected while it is counted: see
+ * package.json.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -50,8 +51,8 @@ const cases = {
   'replies, encoded and decoded': { bytes: 130, round: replies() },
   'through endpoint and router, and answered': { bytes: 60, round: endpoint() },
   'consensus of three members': { bytes: 160, round: consensus() },
-  // The history copies each change into a segment, and notes what it replaces. Every flush writes the open segment again,
-  // and its previous values.
+  // The history copies each change into a segment, and notes what it replaces. Every flush writes the open segment
+  // again, and its previous values.
   'applied to the state': { bytes: 380, round: applied(() => undefined) },
   'applied, and made records of': { bytes: 2400, round: applied(takeRecords) },
   'synced to the log': { bytes: 200, round: await log() },

@@ -1,8 +1,10 @@
 /**
- * The cost of moving replicas. Three servers are filled and their capacity is measured. A fourth is then added with `kvorum cluster add`,
- * under an open loop at a share of that capacity. The control is a fresh cluster that gets the same load for the same time, and no change.
+ * The cost of moving replicas. Three servers are filled and their capacity is measured. A fourth is then added with
+ * `kvorum cluster add`, under an open loop at a share of that capacity. The control is a fresh cluster that gets the
+ * same load for the same time, and no change.
  *
- * Invariant: after the fill, every put overwrites a key with a value of the same size, so the size of each group is constant.
+ * Invariant: after the fill, every put overwrites a key with a value of the same size, so the size of each group is
+ * constant.
  */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';

@@ -1,6 +1,7 @@
 /**
- * What one misbehaving client costs another. Each load runs against three servers, while a bystander reads, writes and opens new
- * connections. The exit status is 1 if an operation failed, a node started an election, or a server's memory exceeded its bound.
+ * What one misbehaving client costs another. Each load runs against three servers, while a bystander reads, writes and
+ * opens new connections. The exit status is 1 if an operation failed, a node started an election, or a server's memory
+ * exceeded its bound.
  */
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';

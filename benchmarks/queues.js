@@ -1,6 +1,6 @@
 /**
- * BullMQ on the Redis port of three nodes, beside one Redis that syncs every write. In each turn the jobs are added first, and then one
- * worker at each of the queue's ports processes them.
+ * BullMQ on the Redis port of three nodes, beside one Redis that syncs every write. In each turn the jobs are added
+ * first, and then one worker at each of the queue's ports processes them.
  */
 import { Queue, Worker } from 'bullmq';
 import { Cluster } from './lib/cluster.js';

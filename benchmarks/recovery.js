@@ -1,7 +1,7 @@
 /**
  * The time and memory of each way to save data and get it back. One cluster is filled, with the history off, and every
- * step is a process of the command line. The salvage reads the directories of killed servers, and the full restore loads
- * its file into a new cluster.
+ * step is a process of the command line. The salvage reads the directories of killed servers, and the full restore
+ * loads its file into a new cluster.
  *
  * Every rate counts all values, because a partial restore reads the whole backup too.
  */

@@ -1,6 +1,7 @@
 /**
- * The Redis port, loaded by redis-benchmark, beside the native client with as many calls in flight, and beside one Redis that syncs every
- * write. The three take alternating turns. redis-benchmark talks to one node; the native client talks to each key's leader.
+ * The Redis port, loaded by redis-benchmark, beside the native client with as many calls in flight, and beside one
+ * Redis that syncs every write. The three take alternating turns. redis-benchmark talks to one node; the native client
+ * talks to each key's leader.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';

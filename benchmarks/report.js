@@ -1,4 +1,7 @@
-/** How responsive the simulator's report page is with many messages in view, in a headless Chromium (`CHROMIUM`, or Debian's). */
+/**
+ * How responsive the simulator's report page is with many messages in view, in a headless Chromium (`CHROMIUM`, or
+ * Debian's).
+ */
 import { execFileSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import path from 'node:path';

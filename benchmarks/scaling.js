@@ -1,6 +1,6 @@
 /**
- * What more nodes give. On separate machines the busiest main thread limits a cluster, so the inverse of its CPU time per operation
- * projects the capacity. Clusters of several sizes run in lockstep, with equally many callers per node.
+ * What more nodes give. On separate machines the busiest main thread limits a cluster, so the inverse of its CPU time
+ * per operation projects the capacity. Clusters of several sizes run in lockstep, with equally many callers per node.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { PARTITIONS_MAX } from '@kvorum/common';
@@ -82,7 +82,8 @@ async function measure({ operation, connected, callers }) {
   const after = await syncs();
   const idle = await idleShares();
   return results.map(({ count, tookMs, mainUs }, index) => {
-    // Heartbeats cost time per second, not per operation. Here they are spread over far fewer operations than on a machine of its own.
+    // Heartbeats cost time per second, not per operation. Here they are spread over far fewer operations than on a
+    // machine of its own.
     const idleShare = idle[index];
     const perOperation = mainUs.map((us) => (us - idleShare * tookMs * 1000) / count / (1 - idleShare));
     return {

@@ -1,4 +1,7 @@
-/** The cost of TLS and tokens. An open and a secured cluster take alternating turns, and a ratio is taken within each turn. */
+/**
+ * The cost of TLS and tokens. An open and a secured cluster take alternating turns, and a ratio is taken within each
+ * turn.
+ */
 import { compare, Driver } from './lib/driver.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
 import { withoutFailures } from './lib/load.js';

@@ -1,6 +1,7 @@
 /**
- * Write latency by number of servers and protocol. Each client writes sequentially, to keys of its own, and each repetition is a row. With
- * `--simulated` the same load runs on simulated time, where CPU time is free, so that only the protocol counts.
+ * Write latency by number of servers and protocol. Each client writes sequentially, to keys of its own, and each
+ * repetition is a row. With `--simulated` the same load runs on simulated time, where CPU time is free, so that only
+ * the protocol counts.
  */
 import { writeFile } from 'node:fs/promises';
 import { NODES_MAX, protocolNames } from '@kvorum/common';

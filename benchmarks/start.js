@@ -1,9 +1,9 @@
 /**
- * How soon servers with much data serve again after SIGKILL. Fills a cluster, then kills and restarts one server, and all at once. Servers
- * of other checkouts start on the same data in alternating turns.
+ * How soon servers with much data serve again after SIGKILL. Fills a cluster, then kills and restarts one server, and
+ * all at once. Servers of other checkouts start on the same data in alternating turns.
  *
- * Figures are the median and the worst, counted from the start of the processes: when the last of them was ready, when the last group had
- * acknowledged a write, and what a server had used until it was ready.
+ * Figures are the median and the worst, counted from the start of the processes: when the last of them was ready, when
+ * the last group had acknowledged a write, and what a server had used until it was ready.
  */
 import path from 'node:path';
 import { Cluster } from './lib/cluster.js';

@@ -1,4 +1,7 @@
-/** Whether three servers are stable under sustained puts to random keys. Prints a row per minute; costs are per put and server. */
+/**
+ * Whether three servers are stable under sustained puts to random keys. Prints a row per minute; costs are per put and
+ * server.
+ */
 import { Cluster } from './lib/cluster.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
 import { closedLoop, during, randomKey, summarize, withoutFailures } from './lib/load.js';

@@ -1,6 +1,6 @@
 /**
- * What a cluster on this machine can do, also beside other stores. Every flag that takes a list is a dimension, and each combination is a
- * row. The stores take alternating turns, and a figure is the median of the turns.
+ * What a cluster on this machine can do, also beside other stores. Every flag that takes a list is a dimension, and
+ * each combination is a row. The stores take alternating turns, and a figure is the median of the turns.
  */
 import { writeFile } from 'node:fs/promises';
 import { Option } from 'commander';

@@ -1,7 +1,7 @@
 /**
- * Gives a package, before it is packed, its declarations a second time as those of a CommonJS module: below dist/cjs, where
- * a package.json says so. There is one implementation, which `require` loads as it stands; TypeScript's "node16" wants to be
- * told that it may.
+ * Gives a package, before it is packed, its declarations a second time as those of a CommonJS module: below dist/cjs,
+ * where a package.json says so. There is one implementation, which `require` loads as it stands; TypeScript's "node16"
+ * wants to be told that it may.
  */
 import { cpSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -1,5 +1,6 @@
 /**
- * Builds Kvorum after `npm ci`, and when a package manager installs it from git. `prepare` is the only hook that all of them run.
+ * Builds Kvorum after `npm ci`, and when a package manager installs it from git. `prepare` is the only hook that all of
+ * them run.
  */
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync } from 'node:fs';

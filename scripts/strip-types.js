@@ -1,4 +1,7 @@
-/** A module hook that lets Node.js import TypeScript files. The tests load the product's source with it: see vitest.config.ts. */
+/**
+ * A module hook that lets Node.js import TypeScript files. The tests load the product's source with it: see
+ * vitest.config.ts.
+ */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { transformSync } from 'rolldown/utils';

@@ -1,4 +1,7 @@
-/** Lets a test on the in-process cluster pass a timeout without waiting for it. Fake timers cannot do that: `SystemClock` ignores them. */
+/**
+ * Lets a test on the in-process cluster pass a timeout without waiting for it. Fake timers cannot do that:
+ * `SystemClock` ignores them.
+ */
 import { setImmediate } from 'node:timers/promises';
 import { SystemClock } from '@kvorum/client';
 import { afterAll } from 'vitest';

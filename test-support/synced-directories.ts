@@ -3,7 +3,9 @@ import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import { onTestFinished, vi } from 'vitest';
 
-/** Records the fsyncs of this thread until the test ends. Returns whether a path was in its parent when that was synced. */
+/**
+ * Records the fsyncs of this thread until the test ends. Returns whether a path was in its parent when that was synced.
+ */
 export function watchSyncs(): (entry: string) => boolean {
   const durable = new Set<string>();
   const { fsyncSync } = fs;

@@ -1,6 +1,6 @@
 /**
- * The tiers of tests: see docs/testing/tests.md. A file's name gives its tier, and the variable TIER gives that of a run.
- * The tiers `quick` and `ci` run their own files. `release`, the default, runs all files with all seeds.
+ * The tiers of tests: see docs/testing/tests.md. A file's name gives its tier, and the variable TIER gives that of a
+ * run. The tiers `quick` and `ci` run their own files. `release`, the default, runs all files with all seeds.
  */
 
 const TIERS = ['quick', 'ci', 'release'] as const;

@@ -1,6 +1,6 @@
 /**
- * The pause that a backup of one instant causes, as writers see it: the longest gap between two acknowledged writes of a group during the
- * backup. An interval of the same length after each backup shows what the gaps are without one.
+ * The pause that a backup of one instant causes, as writers see it: the longest gap between two acknowledged writes of
+ * a group during the backup. An interval of the same length after each backup shows what the gaps are without one.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

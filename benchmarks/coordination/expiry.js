@@ -1,7 +1,8 @@
 /**
- * Many keys whose TTLs end at the same moment. A watcher sees them expire while another client writes one put at a time. Lateness
- * counts from the earliest moment at which a key may expire, so it includes the latency of the key's put and of its event.
- * As a control, the same client then writes for as long again, with nothing to expire. With `--idle`, nobody writes.
+ * Many keys whose TTLs end at the same moment. A watcher sees them expire while another client writes one put at a
+ * time. Lateness counts from the earliest moment at which a key may expire, so it includes the latency of the key's put
+ * and of its event. As a control, the same client then writes for as long again, with nothing to expire. With `--idle`,
+ * nobody writes.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ELECTIONS } from '../lib/cluster.js';

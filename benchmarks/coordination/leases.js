@@ -1,6 +1,6 @@
 /**
- * Many leases, each with a key, while the server that leads the most groups is killed. They are counted after more than one TTL, so a
- * lease survives only if it was renewed under the new leaders.
+ * Many leases, each with a key, while the server that leads the most groups is killed. They are counted after more than
+ * one TTL, so a lease survives only if it was renewed under the new leaders.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { inParallel, millisecondsOf } from '../lib/load.js';

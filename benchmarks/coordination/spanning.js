@@ -1,6 +1,6 @@
 /**
- * The latency of a transaction over two partitions against that of a put, with one call in flight. Without a pause between calls, a
- * transaction also competes with the second phase of the one before.
+ * The latency of a transaction over two partitions against that of a put, with one call in flight. Without a pause
+ * between calls, a transaction also competes with the second phase of the one before.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { encodeUtf8, groupOfKey } from '@kvorum/common';

@@ -1,4 +1,7 @@
-/** Transfers among a few accounts in several partitions, so that nearly all transactions conflict. The total must not change. */
+/**
+ * Transfers among a few accounts in several partitions, so that nearly all transactions conflict. The total must not
+ * change.
+ */
 import { closedLoop, summarize } from '../lib/load.js';
 import { sum } from '../lib/statistics.js';
 import { showFailures, table } from '../lib/table.js';

@@ -1,6 +1,6 @@
 /**
- * Links between servers that can be cut. The servers advertise another loopback address, where a proxy in front of each learns the
- * caller from its handshake. A cut link drops data without closing the connection.
+ * Links between servers that can be cut. The servers advertise another loopback address, where a proxy in front of each
+ * learns the caller from its handshake. A cut link drops data without closing the connection.
  */
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';

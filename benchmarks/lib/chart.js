@@ -12,10 +12,11 @@ const [LETTER_WIDTH, LINE_HEIGHT] = [7.2, 20];
 const TICKS_MAX = 6;
 
 /**
- * Draws panels above each other, over one x axis. `panels` maps a title to lines, and lines map a name to points `[x, y]`.
+ * Draws panels above each other, over one x axis. `panels` maps a title to lines, and lines map a name to points
+ * `[x, y]`.
  *
- * With `shaded`, an interval `[from, to]`, the axis is a linear time scale. Otherwise the values of x are evenly spaced, each point is a
- * dot, and a line goes through the means of the points that share an x.
+ * With `shaded`, an interval `[from, to]`, the axis is a linear time scale. Otherwise the values of x are evenly
+ * spaced, each point is a dot, and a line goes through the means of the points that share an x.
  */
 export function writeChart(file, { panels, axis, shaded }) {
   const lines = Object.values(panels).flatMap(Object.entries);

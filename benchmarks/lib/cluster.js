@@ -36,8 +36,9 @@ export class Cluster {
   }
 
   /**
-   * Chooses the addresses and starts nothing. `flags` are further flags of the founders and `commonFlags` of all servers, `secured` turns on TLS and tokens, `checkout` has
-   * the program, and `environmentOf(index)` returns further environment variables of a server.
+   * Chooses the addresses and starts nothing. `flags` are further flags of the founders and `commonFlags` of all
+   * servers, `secured` turns on TLS and tokens, `checkout` has the program, and `environmentOf(index)` returns further
+   * environment variables of a server.
    */
   static async plan({
     nodes = 3,
@@ -124,7 +125,10 @@ export class Cluster {
     return Promise.all(this.founders.map(count));
   }
 
-  /** Scrapes the servers. Returns a function that sums all series whose name and labels match a pattern, without `kvorum_`. */
+  /**
+   * Scrapes the servers. Returns a function that sums all series whose name and labels match a pattern, without
+   * `kvorum_`.
+   */
   async metrics(indexes = this.founders) {
     const pages = (await Promise.all(indexes.map((index) => this.get(index, '/metrics')))).join('\n');
     const seriesOf = (pattern) => [...pages.matchAll(new RegExp(`^kvorum_${pattern} (.*)$`, 'gm'))];

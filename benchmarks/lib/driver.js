@@ -1,9 +1,10 @@
 /**
  * Loads a store from other processes, and measures what that costs.
  *
- * A store, as the modules in stores/ start it, has `pids`, `clients` and `stop()`. It may have `counts()`, which returns its counters;
- * `tidy()`, which runs before a series of turns; and `postponesMs`, for which it postpones background work. A client has a `name` and
- * the `command` of its load process, which reads a load as a line of JSON and answers with a line of JSON.
+ * A store, as the modules in stores/ start it, has `pids`, `clients` and `stop()`. It may have `counts()`, which
+ * returns its counters; `tidy()`, which runs before a series of turns; and `postponesMs`, for which it postpones
+ * background work. A client has a `name` and the `command` of its load process, which reads a load as a line of JSON
+ * and answers with a line of JSON.
  */
 import path from 'node:path';
 import { createInterface } from 'node:readline';
@@ -46,7 +47,9 @@ export class Driver {
     };
   }
 
-  /** With `settles`, the background work that the load causes counts too, and is over before another store has its turn. */
+  /**
+   * With `settles`, the background work that the load causes counts too, and is over before another store has its turn.
+   */
   async measure(load, settles = true) {
     const { pids, postponesMs, counts = () => ({}) } = this.store;
     const [before, wireBefore, used, peakBytes] = [await counts(), loopbackBytes(), meter(pids), watchMemory(pids)];
@@ -76,7 +79,10 @@ export class Driver {
   }
 }
 
-/** Alternating turns of one load. Returns for each driver its medians, its `turns`, and the first driver's rate divided by its own in each turn. */
+/**
+ * Alternating turns of one load. Returns for each driver its medians, its `turns`, and the first driver's rate divided
+ * by its own in each turn.
+ */
 export async function compare(drivers, turnCount, load) {
   const results = await alternate(drivers, turnCount, (driver) => driver.measure(load, drivers.length > 1));
   return results.map((turns, index) => ({

@@ -1,7 +1,7 @@
 /**
- * The ways to offer load. A closed loop keeps a number of operations in flight. An open loop starts operations at a fixed rate, whether or
- * not earlier ones were answered, and counts a latency from when the operation was due, so that a pause of the store is not hidden
- * (coordinated omission).
+ * The ways to offer load. A closed loop keeps a number of operations in flight. An open loop starts operations at a
+ * fixed rate, whether or not earlier ones were answered, and counts a latency from when the operation was due, so that
+ * a pause of the store is not hidden (coordinated omission).
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { quantile } from './statistics.js';
@@ -38,7 +38,10 @@ export async function until(what, probe, pollMs = POLL_MS) {
   throw new Error(`timed out waiting for ${what}`, { cause });
 }
 
-/** Calls `each` with 0, 1, 2 and so on while `hasMore` allows it, with `outstanding` calls in flight. Returns the number of calls. */
+/**
+ * Calls `each` with 0, 1, 2 and so on while `hasMore` allows it, with `outstanding` calls in flight. Returns the number
+ * of calls.
+ */
 export async function inParallel(outstanding, hasMore, each) {
   let next = 0;
   const loop = async () => {
@@ -117,7 +120,9 @@ class Results {
     this.#failures[code] = (this.#failures[code] ?? 0) + 1;
   }
 
-  /** The number of operations that succeeded, their latencies in milliseconds, and the number of failures by error code. */
+  /**
+   * The number of operations that succeeded, their latencies in milliseconds, and the number of failures by error code.
+   */
   finish() {
     const tookMs = performance.now() - this.#startMs;
     return { count: this.#latencies.length, tookMs, latencies: this.#latencies, failures: this.#failures };
@@ -144,7 +149,10 @@ export function summarize({ count, tookMs, latencies }) {
   return { perSecond: (count / tookMs) * 1000, medianMs, p99Ms, longestMs };
 }
 
-/** The gaps between the acknowledged writes of each group, as a client sees them. Times are those of `performance.now()`. */
+/**
+ * The gaps between the acknowledged writes of each group, as a client sees them. Times are those of
+ * `performance.now()`.
+ */
 export class Pauses {
   #lastMs = [];
   #pauses = [];

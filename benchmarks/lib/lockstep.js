@@ -1,6 +1,7 @@
 /**
- * Loads several stores at the same time, in rounds that end when every store has finished. All then work at the same pace on a machine
- * in the same state, and differ only in the CPU time that the work costs them. This says nothing about waiting.
+ * Loads several stores at the same time, in rounds that end when every store has finished. All then work at the same
+ * pace on a machine in the same state, and differ only in the CPU time that the work costs them. This says nothing
+ * about waiting.
  */
 import { during } from './load.js';
 import { meter } from './processes.js';
@@ -10,7 +11,10 @@ import { sum } from './statistics.js';
 export const TIMEOUT_MS = 120_000;
 const CALLS_PER_ROUND = 10;
 
-/** A side is a `driver` and its `load`. Returns for each its operations, the duration, and the CPU time of each server and main thread. */
+/**
+ * A side is a `driver` and its `load`. Returns for each its operations, the duration, and the CPU time of each server
+ * and main thread.
+ */
 export async function inLockstep(sides, seconds) {
   const meters = sides.map(({ driver }) => meter(driver.store.pids));
   const counts = sides.map(() => 0);

@@ -101,7 +101,10 @@ export function watchMemory(pids) {
   };
 }
 
-/** Waits for `atLeastMs`, and then until the processes use less than a fifth of a core together, for five seconds at most. */
+/**
+ * Waits for `atLeastMs`, and then until the processes use less than a fifth of a core together, for five seconds at
+ * most.
+ */
 export async function untilQuiet(pids, atLeastMs = 0) {
   await delay(atLeastMs);
   for (let polls = 0; polls < 25; polls += 1) {

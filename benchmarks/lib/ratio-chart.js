@@ -8,7 +8,10 @@ const STYLE = `svg { color: #1f2328 } text { fill: currentColor } path { stroke:
 .page { fill: #fff } .gain { fill: #2f7fd8 } .loss { fill: #dd6b20 }
 @media (prefers-color-scheme: dark) { svg { color: #e6edf3 } .page { fill: #0d1117 } }`;
 
-/** Draws panels above each other, on one scale. `panels` maps a title to bars `[label, ratio]`; a ratio above 1 is a gain. */
+/**
+ * Draws panels above each other, on one scale. `panels` maps a title to bars `[label, ratio]`; a ratio above 1 is a
+ * gain.
+ */
 export function writeRatioChart(file, panels) {
   const powers = Object.values(panels).flatMap((bars) => bars.map(([, ratio]) => Math.log2(ratio)));
   const [low, high] = [Math.floor(Math.min(-1, ...powers)), Math.ceil(Math.max(1, ...powers))];

@@ -1,4 +1,6 @@
-/** For `node --import`: writes the process's peak RSS in bytes to descriptor 3 at its exit, which samples could miss. */
+/**
+ * For `node --import`: writes the process's peak RSS in bytes to descriptor 3 at its exit, which samples could miss.
+ */
 import { readFileSync, writeSync } from 'node:fs';
 import { isMainThread } from 'node:worker_threads';
 

@@ -1,6 +1,8 @@
 /** Statistics of measurements, and the alternating turns that make two measurements comparable. */
 
-/** `share` is 0 for the minimum and 1 for the maximum. Interpolates between neighbours, and returns NaN without values. */
+/**
+ * `share` is 0 for the minimum and 1 for the maximum. Interpolates between neighbours, and returns NaN without values.
+ */
 export function quantile(values, share) {
   const [sorted, rank] = [Float64Array.from(values).sort(), (values.length - 1) * share];
   const [below, above] = [sorted[Math.floor(rank)], sorted[Math.ceil(rank)]];
@@ -20,8 +22,8 @@ export function mean(values) {
 }
 
 /**
- * Calls `measure(side, turn)` for every side in each turn, and reverses the order after each turn, so that a machine whose speed drifts is
- * as fast for one side as for the others. Returns the results of each side, by turn.
+ * Calls `measure(side, turn)` for every side in each turn, and reverses the order after each turn, so that a machine
+ * whose speed drifts is as fast for one side as for the others. Returns the results of each side, by turn.
  */
 export async function alternate(sides, turns, measure) {
   const results = sides.map(() => []);

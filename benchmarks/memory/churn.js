@@ -1,4 +1,6 @@
-/** Clients, leases, locks and watches come and go at a fixed rate, always under new names. The live heap must level off. */
+/**
+ * Clients, leases, locks and watches come and go at a fixed rate, always under new names. The live heap must level off.
+ */
 import assert from 'node:assert/strict';
 import { connect } from '@kvorum/client';
 import { during, openLoop } from '../lib/load.js';

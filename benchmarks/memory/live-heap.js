@@ -1,4 +1,7 @@
-/** Preloaded into a server. It answers the message `live-heap` with the size of the main thread's heap and buffers, without garbage. */
+/**
+ * Preloaded into a server. It answers the message `live-heap` with the size of the main thread's heap and buffers,
+ * without garbage.
+ */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 

@@ -1,6 +1,7 @@
 /**
- * The loads of the memory benchmark, which run together in a process of their own. Each is called again when it has ended, and calls
- * `count` for what it has completed: calls, or MiB of scans and backups. Slow readers all use the first server.
+ * The loads of the memory benchmark, which run together in a process of their own. Each is called again when it has
+ * ended, and calls `count` for what it has completed: calls, or MiB of scans and backups. Slow readers all use the
+ * first server.
  */
 import { connect as connectTcp } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';

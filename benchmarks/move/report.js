@@ -1,4 +1,6 @@
-/** Turns one run of the move benchmark into tables and a chart. Servers 0 to 2 are the founders, and 3 is the new node. */
+/**
+ * Turns one run of the move benchmark into tables and a chart. Servers 0 to 2 are the founders, and 3 is the new node.
+ */
 import { ELECTIONS } from '../lib/cluster.js';
 import { quantile, sum } from '../lib/statistics.js';
 import { showFailures, table } from '../lib/table.js';

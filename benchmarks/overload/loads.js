@@ -1,6 +1,6 @@
 /**
- * The loads of the overload benchmark. Each takes the options of `connect` and a duration, and returns its outcome. A load runs in a process
- * of its own, so that its CPU time and its sockets are not the bystander's.
+ * The loads of the overload benchmark. Each takes the options of `connect` and a duration, and returns its outcome. A
+ * load runs in a process of its own, so that its CPU time and its sockets are not the bystander's.
  */
 import { once } from 'node:events';
 import { connect as connectTcp } from 'node:net';

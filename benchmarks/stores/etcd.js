@@ -1,7 +1,7 @@
 /**
- * etcd as a store for a driver: the program on the PATH, with a larger quota and otherwise its defaults, so a write is acknowledged once a
- * quorum has synced it. With Go and etcd's Go sources, etcd's own client loads all members or only the leader. A minimal gRPC client in
- * Node.js is always available.
+ * etcd as a store for a driver: the program on the PATH, with a larger quota and otherwise its defaults, so a write is
+ * acknowledged once a quorum has synced it. With Go and etcd's Go sources, etcd's own client loads all members or only
+ * the leader. A minimal gRPC client in Node.js is always available.
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -110,7 +110,10 @@ export async function connect(urls) {
   };
 }
 
-/** A message of protocol buffers whose fields 1, 2, ... are bytes, as gRPC frames it. Kvorum's codec has the same varints. */
+/**
+ * A message of protocol buffers whose fields 1, 2, ... are bytes, as gRPC frames it. Kvorum's codec has the same
+ * varints.
+ */
 function message(fields) {
   const writer = new Writer().raw(new Uint8Array(GRPC_HEAD_BYTES));
   fields.forEach((bytes, index) => writer.uint(((index + 1) << 3) | 2).bytes(bytes));

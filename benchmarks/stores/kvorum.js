@@ -1,4 +1,7 @@
-/** Kvorum as a store for a driver: the servers and the client library of one checkout, and the loads of watches and locks. */
+/**
+ * Kvorum as a store for a driver: the servers and the client library of one checkout, and the loads of watches and
+ * locks.
+ */
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { defaultLimits, defaultTimings } from '@kvorum/common';
@@ -38,8 +41,8 @@ export async function connect({ access, checkout }) {
 export const loads = { watch, lock };
 
 /**
- * The first client writes, and every watcher must get every put. With a rate, puts start on schedule and each event is timed; otherwise
- * they run in a closed loop. Watches are opened before the clock starts.
+ * The first client writes, and every watcher must get every put. With a rate, puts start on schedule and each event is
+ * timed; otherwise they run in a closed loop. Watches are opened before the clock starts.
  */
 async function watch([writer, ...clients], { watchers, puts, outstanding, rate, valueBytes }) {
   const watches = Array.from({ length: watchers }, (_, n) => clients[n % clients.length].watch({ prefix: WATCHED }));

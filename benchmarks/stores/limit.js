@@ -1,10 +1,10 @@
 /**
- * The limit of a replicated store in Node.js: three processes that only replicate and fsync, with `ws` and nothing else. They have no
- * elections, sessions, checksums or state.
+ * The limit of a replicated store in Node.js: three processes that only replicate and fsync, with `ws` and nothing
+ * else. They have no elections, sessions, checksums or state.
  *
- * A leader sends the requests of a turn to both followers as one round. It answers puts when two of the three have synced them, and gets
- * when one follower has confirmed the round. A client sends the calls of a turn as one request per leader. Every server can lead, and the
- * store has two clients, because either one leader or three can be faster.
+ * A leader sends the requests of a turn to both followers as one round. It answers puts when two of the three have
+ * synced them, and gets when one follower has confirmed the round. A client sends the calls of a turn as one request
+ * per leader. Every server can lead, and the store has two clients, because either one leader or three can be faster.
  */
 import { once } from 'node:events';
 import { constants, fsyncSync, openSync, write, writeFileSync } from 'node:fs';
@@ -18,7 +18,10 @@ const [NODES, QUORUM] = [3, 2];
 const LOG_BYTES = 64 * MIB;
 const VALUE_BYTES = 100;
 
-/** A message is its kind, a number and a body. The number counts the calls of a request, and identifies a round between servers. */
+/**
+ * A message is its kind, a number and a body. The number counts the calls of a request, and identifies a round between
+ * servers.
+ */
 const [PUT, GET, ACCEPT, CONFIRM, VOTE, REPLY] = [1, 2, 3, 4, 5, 6];
 const HEADER_BYTES = 5;
 const numberOf = (message) => message.readUInt32LE(1);
@@ -131,7 +134,10 @@ export async function start() {
   return { ...servers, clients };
 }
 
-/** A client with a connection to each of these leaders. Its calls in flight must be all puts or all gets, whose replies come in order. */
+/**
+ * A client with a connection to each of these leaders. Its calls in flight must be all puts or all gets, whose replies
+ * come in order.
+ */
 export async function connect(ports) {
   const leaders = await Promise.all(ports.map(connectLeader));
   const call = (kind, ...parts) => leaders[Math.floor(Math.random() * leaders.length)].call(kind, parts);

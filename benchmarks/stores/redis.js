@@ -1,6 +1,7 @@
 /**
- * A server of Redis and one replica (Debian's package redis-server), as a reference with weaker guarantees: a write is answered once it is synced here and the
- * replica has it in memory (`appendfsync always`, `WAIT 1`); when the server dies nobody takes over, and reads come from it alone.
+ * A server of Redis and one replica (Debian's package redis-server), as a reference with weaker guarantees: a write is
+ * answered once it is synced here and the replica has it in memory (`appendfsync always`, `WAIT 1`); when the server
+ * dies nobody takes over, and reads come from it alone.
  */
 import { once } from 'node:events';
 import { connect as connectTcp } from 'node:net';
@@ -33,7 +34,10 @@ export async function connect(port) {
   };
 }
 
-/** The commands of one turn of the event loop leave together, and one WAIT confirms all their writes. Strings hold bytes, as Latin-1. */
+/**
+ * The commands of one turn of the event loop leave together, and one WAIT confirms all their writes. Strings hold
+ * bytes, as Latin-1.
+ */
 async function openPipeline(port) {
   const socket = connectTcp({ host: HOST, port, noDelay: true }).setEncoding('latin1');
   await once(socket, 'connect');

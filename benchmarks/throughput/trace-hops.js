@@ -1,6 +1,7 @@
 /**
- * Loaded into a process before its program (`node --import`), this notes when bytes come from others, when they leave, and when a write to a file
- * begins and ends. At the end of the process the notes are in the file that BENCH_TRACE names. The program does not know of it.
+ * Loaded into a process before its program (`node --import`), this notes when bytes come from others, when they leave,
+ * and when a write to a file begins and ends. At the end of the process the notes are in the file that BENCH_TRACE
+ * names. The program does not know of it.
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';

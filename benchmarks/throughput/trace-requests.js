@@ -1,6 +1,7 @@
 /**
- * Where the time of a lone put goes: `npm run bench -- --trace-requests`. Three servers and a client note every frame and every write (trace-hops.js);
- * of each put the way that decided it is put together from that: to the leader, to the follower that answered first, and back.
+ * Where the time of a lone put goes: `npm run bench -- --trace-requests`. Three servers and a client note every frame
+ * and every write (trace-hops.js); of each put the way that decided it is put together from that: to the leader, to the
+ * follower that answered first, and back.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -54,7 +55,9 @@ export async function traceRequests({ partitions, valueBytes, keys, warmUpMs, ms
 function wholePuts(notes) {
   const owner = new Map(notes.map(({ here, there, process }) => [`${here} ${there}`, process]));
   const other = ({ here, there }) => owner.get(`${there} ${here}`);
-  /** The first place from that one on where the process notes such a thing, of its connection to `end` if that is given. */
+  /**
+   * The first place from that one on where the process notes such a thing, of its connection to `end` if that is given.
+   */
   const find = (from, process, what, end) => {
     for (let place = from; place < notes.length; place += 1) {
       const note = notes[place];

@@ -1,6 +1,6 @@
 /**
- * A job that runs in one process at a time. Start several copies, and stop or pause the one that works: another takes over,
- * and continues from the last step that was recorded.
+ * A job that runs in one process at a time. Start several copies, and stop or pause the one that works: another takes
+ * over, and continues from the last step that was recorded.
  *
  *     node examples/dist/singleton-job.js HOST:PORT NAME
  */

@@ -10,7 +10,10 @@ import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@
 import type { CallTrace } from 'kvorum';
 import { connect } from 'kvorum';
 
-/** The part to copy into an application. `start` is published in the caller's context, so the active span becomes the parent. */
+/**
+ * The part to copy into an application. `start` is published in the caller's context, so the active span becomes the
+ * parent.
+ */
 function instrumentKvorum(): void {
   const tracer = trace.getTracer('kvorum');
   const spans = new WeakMap<CallTrace, Span>();

@@ -1,6 +1,7 @@
 /**
- * Shrinks the scripts of the `kvorum` package by a third: it drops comments and most spaces, and shortens the names of variables.
- * Functions and classes keep their names and each statement keeps a line, so that stack traces stay readable.
+ * Shrinks the scripts of the `kvorum` package by a third: it drops comments and most spaces, and shortens the names of
+ * variables. Functions and classes keep their names and each statement keeps a line, so that stack traces stay
+ * readable.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -25,7 +26,10 @@ export function compactScripts(directory) {
   }
 }
 
-/** Drops the indentation and the spaces around punctuation, except in literals. The minifier's option would also join all lines. */
+/**
+ * Drops the indentation and the spaces around punctuation, except in literals. The minifier's option would also join
+ * all lines.
+ */
 function withoutSpaces(name, code) {
   const literals = [];
   const keep = (node) => literals.push(node);

@@ -1,6 +1,6 @@
 /**
- * Gives the `kvorum` package type declarations that need no other package of ours. It copies the declaration files that the
- * entry points reach, and makes the imports between packages relative.
+ * Gives the `kvorum` package type declarations that need no other package of ours. It copies the declaration files that
+ * the entry points reach, and makes the imports between packages relative.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

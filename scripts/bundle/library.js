@@ -1,6 +1,6 @@
 /**
- * Builds the entry points of a package twice: as CommonJS for Jest, whose `require` cannot load ES modules, and as ES modules
- * without any `require` call for bundlers, since esbuild's ESM output cannot run the calls in `ws`.
+ * Builds the entry points of a package twice: as CommonJS for Jest, whose `require` cannot load ES modules, and as ES
+ * modules without any `require` call for bundlers, since esbuild's ESM output cannot run the calls in `ws`.
  */
 import { builtinModules } from 'node:module';
 import { esmExternalRequirePlugin } from 'rolldown/plugins';

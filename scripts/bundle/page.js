@@ -1,6 +1,6 @@
 /**
- * Builds a page for the browser: the dashboard's index.html with one script and one style sheet. Assets get the hash of their
- * content in their name, and every file is also stored compressed, so that a node only has to copy bytes.
+ * Builds a page for the browser: the dashboard's index.html with one script and one style sheet. Assets get the hash of
+ * their content in their name, and every file is also stored compressed, so that a node only has to copy bytes.
  */
 import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,7 @@
 /**
- * Turns the private methods and accessors of a server's classes into plain ones. V8 in Node.js 20 calls its runtime for each private
- * accessor, and checks a brand at each private call. The new names are unique per class and not enumerable, so no behaviour changes.
+ * Turns the private methods and accessors of a server's classes into plain ones. V8 in Node.js 20 calls its runtime for
+ * each private accessor, and checks a brand at each private call. The new names are unique per class and not
+ * enumerable, so no behaviour changes.
  */
 import { parseSync, Visitor } from 'rolldown/utils';
 

@@ -1,4 +1,7 @@
-/** Builds the playground as one HTML file, whose content security policy allows no request. Its worker is a string in its script. */
+/**
+ * Builds the playground as one HTML file, whose content security policy allows no request. Its worker is a string in
+ * its script.
+ */
 import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { build } from 'rolldown';

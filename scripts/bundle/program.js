@@ -1,6 +1,6 @@
 /**
- * Bundles the `kvorum` program into a few files, because finding and reading hundreds of modules takes longer than running
- * them. Each file gets a V8 code cache, which load-bundle.ts reads.
+ * Bundles the `kvorum` program into a few files, because finding and reading hundreds of modules takes longer than
+ * running them. Each file gets a V8 code cache, which load-bundle.ts reads.
  */
 import { cpSync, readdirSync } from 'node:fs';
 import path from 'node:path';
@@ -10,7 +10,10 @@ import { REDIS_THREAD, TREE_THREAD } from './threads.js';
 import { fromRoot, relocate, writeBundle } from './write-bundle.js';
 
 const SERVER = '@kvorum/server/dist/main.js';
-/** The server has its own bundle, with the request path in one file: V8 does not inline calls through another file's exports. */
+/**
+ * The server has its own bundle, with the request path in one file: V8 does not inline calls through another file's
+ * exports.
+ */
 const REQUEST_PATH =
   /packages[\\/](?:(?:common|consensus)[\\/]dist|server[\\/]dist[\\/](?:core|adapters[\\/]storage))[\\/]/;
 /** Salvage shares a few modules with the gateways, whose request paths would otherwise be split around those. */
@@ -62,8 +65,9 @@ export async function bundleProgram(dir) {
 }
 
 /**
- * Writes the code caches of the program's scripts. A cache holds a file's top-level code and spares V8 the parsing. Functions are
- * compiled at their first call, because their bytecode would make the caches four times as large. Worker threads take no cache.
+ * Writes the code caches of the program's scripts. A cache holds a file's top-level code and spares V8 the parsing.
+ * Functions are compiled at their first call, because their bytecode would make the caches four times as large. Worker
+ * threads take no cache.
  */
 export function cacheProgram(dir) {
   const names = readdirSync(dir).filter((name) => /^(?:main|server)\b.*\.cjs$/.test(name));

@@ -1,4 +1,7 @@
-/** Bundles `kvorum simulate`, `lab`, `levels` and `playground`, their worker process, and the scripts of the report page. */
+/**
+ * Bundles `kvorum simulate`, `lab`, `levels` and `playground`, their worker process, and the scripts of the report
+ * page.
+ */
 import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { sourceNow } from '../../simulations/dist/cli/source.js';

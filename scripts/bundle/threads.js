@@ -1,6 +1,7 @@
 /**
- * Bundles the programs of the server's threads. As one small CommonJS file each starts in a fraction of the time and memory that its
- * modules would take, and needs no loader for TypeScript. They are made from source, so that Vitest can renew them without a build.
+ * Bundles the programs of the server's threads. As one small CommonJS file each starts in a fraction of the time and
+ * memory that its modules would take, and needs no loader for TypeScript. They are made from source, so that Vitest can
+ * renew them without a build.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -37,8 +38,8 @@ async function bundleThread(source, file, plugins = []) {
 }
 
 /**
- * Writes the file only if its text differs. Every test run bundles the threads. Servers may be reading the file, and a new timestamp
- * would make the next build replace all bundles.
+ * Writes the file only if its text differs. Every test run bundles the threads. Servers may be reading the file, and a
+ * new timestamp would make the next build replace all bundles.
  */
 function writeIfChanged(file, text) {
   if (existsSync(file) && readFileSync(file, 'utf8') === text) return;
@@ -46,7 +47,10 @@ function writeIfChanged(file, text) {
   writeFileSync(file, text);
 }
 
-/** The Lua engine loads its WebAssembly and its glue code from files beside itself. A thread's program is text, and has no such place. */
+/**
+ * The Lua engine loads its WebAssembly and its glue code from files beside itself. A thread's program is text, and has
+ * no such place.
+ */
 function embedLua() {
   const folder = path.dirname(createRequire(fromRoot('packages/redis/')).resolve('lua-redis-wasm'));
   const wasm = withStackPages(readFileSync(path.join(folder, 'redis_lua.wasm'))).toString('base64');
@@ -76,7 +80,10 @@ function embedLua() {
   };
 }
 
-/** Raises the module's fixed memory from 1,024 to 1,048 pages, so that the stack of lua-stack.ts takes nothing from the scripts. */
+/**
+ * Raises the module's fixed memory from 1,024 to 1,048 pages, so that the stack of lua-stack.ts takes nothing from the
+ * scripts.
+ */
 function withStackPages(wasm) {
   const start = wasm.indexOf('0506010180088008', 0, 'hex');
   if (start === -1) throw new Error('the Lua engine has another memory section; update scripts/bundle/threads.js');

@@ -1,6 +1,6 @@
 /**
- * Skips the bundling when neither its inputs nor its outputs have changed since the last time. Most npm scripts build first, and
- * `npm run check` runs several of them at once, so a build without changes must leave the bundles alone.
+ * Skips the bundling when neither its inputs nor its outputs have changed since the last time. Most npm scripts build
+ * first, and `npm run check` runs several of them at once, so a build without changes must leave the bundles alone.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';

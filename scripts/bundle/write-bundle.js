@@ -17,8 +17,8 @@ export async function writeBundle(input, output) {
 }
 
 /**
- * A plugin for a path that the code resolves at run time and that is different in the bundle. It replaces the string literal
- * `from` with `to`, and fails the build if no module contains that literal.
+ * A plugin for a path that the code resolves at run time and that is different in the bundle. It replaces the string
+ * literal `from` with `to`, and fails the build if no module contains that literal.
  */
 export function relocate(from, to) {
   const literal = `'${from}'`;

@@ -1,6 +1,6 @@
 /**
- * What a replicated store must do whatever protocol it runs: the seven expectations of a student project that had Raft (docs/lab/comparison.md),
- * of each protocol.
+ * What a replicated store must do whatever protocol it runs: the seven expectations of a student project that had Raft
+ * (docs/lab/comparison.md), of each protocol.
  */
 import type { ReplicationProtocol } from '@kvorum/server/core';
 import { protocols } from '@kvorum/server/core';

@@ -13,7 +13,9 @@ function scenario(name: string): Scenario {
   return found;
 }
 
-/** How many seeds give a matching complaint, counted up to `enough`. Which seeds do changes with the order of events. */
+/**
+ * How many seeds give a matching complaint, counted up to `enough`. Which seeds do changes with the order of events.
+ */
 function seedsThatComplain(complaintsOf: (seed: number) => readonly string[], pattern: RegExp, enough: number): number {
   let count = 0;
   for (const seed of SEEDS) if (count < enough && pattern.test(complaintsOf(seed).join('\n'))) count += 1;

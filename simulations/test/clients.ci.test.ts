@@ -86,7 +86,8 @@ describe('a client', () => {
     },
   );
 
-  // Each node had stood still before, and nothing had been asked of it since: only the silent one seemed to be in reach.
+  // Each node had stood still before, and nothing had been asked of it since: only the silent one seemed to be in
+  // reach.
   it.each(SEEDS)('finds the new leader among nodes that were unresponsive earlier (seed %i)', (seed) => {
     const world = formed(seed);
     const { core } = world.client();

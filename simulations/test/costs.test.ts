@@ -1,6 +1,6 @@
 /**
- * What operations cost, counted: as few frames and commits as the protocol needs, and a hundred of one turn cost what one does. Who has to change
- * a figure here says why. That a commit is synced once is tested with real servers.
+ * What operations cost, counted: as few frames and commits as the protocol needs, and a hundred of one turn cost what
+ * one does. Who has to change a figure here says why. That a commit is synced once is tested with real servers.
  */
 import type { Operation } from '@kvorum/client/core';
 import { encodeUtf8, KvorumError } from '@kvorum/common';

@@ -1,4 +1,7 @@
-/** Checks the documentation against the repository: links, named files and scripts, and the protocol rules that tests cite. */
+/**
+ * Checks the documentation against the repository: links, named files and scripts, and the protocol rules that tests
+ * cite.
+ */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';

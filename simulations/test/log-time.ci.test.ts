@@ -1,6 +1,7 @@
 /**
- * Log time is what has passed by the monotonic clocks of those who propose. It used to be the highest wall clock of a leader: one
- * entry of a leader an hour ahead expired every session, and then time stood still until the true hour had passed.
+ * Log time is what has passed by the monotonic clocks of those who propose. It used to be the highest wall clock of a
+ * leader: one entry of a leader an hour ahead expired every session, and then time stood still until the true hour had
+ * passed.
  */
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import type { ClientCore } from '@kvorum/client/core';

@@ -1,4 +1,7 @@
-/** An older copy of a node's data that nobody was there to notice: members have acknowledged different things, and must not go on as if not. */
+/**
+ * An older copy of a node's data that nobody was there to notice: members have acknowledged different things, and must
+ * not go on as if not.
+ */
 import { encodeUtf8 } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { World } from '../src/world/world.ts';

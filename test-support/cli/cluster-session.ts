@@ -53,7 +53,10 @@ export function useCluster() {
   };
 }
 
-/** An empty cluster for one test. It has one partition, so versions count log entries: 1 opens the session, and 2 is the first write. */
+/**
+ * An empty cluster for one test. It has one partition, so versions count log entries: 1 opens the session, and 2 is the
+ * first write.
+ */
 export async function newCluster(nodes = 1): Promise<TestCluster> {
   const cluster = await startTestCluster({ nodes, partitions: 1 });
   onTestFinished(() => cluster.close());

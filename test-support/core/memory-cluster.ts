@@ -1,4 +1,7 @@
-/** Whole nodes on in-memory ports and one manual clock. Servers are named by their ports, and a server keeps its disk when it is killed. */
+/**
+ * Whole nodes on in-memory ports and one manual clock. Servers are named by their ports, and a server keeps its disk
+ * when it is killed.
+ */
 import type {
   Address,
   Clock,
@@ -242,7 +245,10 @@ export class MemoryCluster {
     }
   }
 
-  /** Sends the request at once, and returns the function that waits for its reply. A server with certificates sees a node's. */
+  /**
+   * Sends the request at once, and returns the function that waits for its reply. A server with certificates sees a
+   * node's.
+   */
   send(port: number, body: RequestBody): () => ReplyBody | undefined {
     const { node, hasTls } = this.server(port);
     const connection = Object.assign(new FakeConnection(), { isEncrypted: hasTls, credential: NODE_CERTIFICATE });

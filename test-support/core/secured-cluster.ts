@@ -1,4 +1,7 @@
-/** Tokens, callers and requests for clusters in memory. A token is known by its secret, which is its name unless a test says otherwise. */
+/**
+ * Tokens, callers and requests for clusters in memory. A token is known by its secret, which is its name unless a test
+ * says otherwise.
+ */
 import { createHash } from 'node:crypto';
 import type {
   AccessRequest,

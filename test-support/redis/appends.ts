@@ -1,8 +1,9 @@
 /**
  * MULTI, WATCH, scripts and pipelines, as a history for the serializability checker.
  *
- * The checker needs the order of each key's writes. A watch cannot give it, because commands share commits. So every write appends a
- * unique token to its key, and the final values are that order. A read is that of the last token, and its version is the number of tokens.
+ * The checker needs the order of each key's writes. A watch cannot give it, because commands share commits. So every
+ * write appends a unique token to its key, and the final values are that order. A read is that of the last token, and
+ * its version is the number of tokens.
  */
 import { serializabilityComplaints } from '../../simulations/src/checkers/serializability.ts';
 import type { Transaction } from '../../simulations/src/checkers/transaction-history.ts';
@@ -26,7 +27,10 @@ const READ = `
 export class Appends {
   readonly #history: Transaction[] = [];
   readonly #seen: { readonly name: string; readonly key: string; readonly text: string }[] = [];
-  /** For each pipeline a key that exists only here. Its commands write it in turn, which makes the checker demand their order. */
+  /**
+   * For each pipeline a key that exists only here. Its commands write it in turn, which makes the checker demand their
+   * order.
+   */
   readonly #pipelines = new Map<string, string>();
   #tokens = 0;
 

@@ -1,4 +1,7 @@
-/** One writer pipelines SET data, SET flag. Whoever pipelines GET flag, GET data must find the data at least as new as the flag. */
+/**
+ * One writer pipelines SET data, SET flag. Whoever pipelines GET flag, GET data must find the data at least as new as
+ * the flag.
+ */
 import type { Answer, Send } from './caller.ts';
 
 type KeysOf = (generation: number) => readonly [data: string, flag: string];

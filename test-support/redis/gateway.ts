@@ -11,7 +11,10 @@ import { RedisGateway } from '../../packages/redis/src/index.ts';
 import { RespClient } from './resp-client.ts';
 import { prepareRedisThread } from '../../packages/server/src/adapters/process/v8-flags.ts';
 
-/** Each call stands for another node, which may see an earlier cluster version. Closing it throws the unexpected errors that it has had. */
+/**
+ * Each call stands for another node, which may see an earlier cluster version. Closing it throws the unexpected errors
+ * that it has had.
+ */
 export async function serveRedis(
   cluster: TestCluster,
   limits: Partial<Limits> = {},

@@ -1,4 +1,7 @@
-/** Clients of every gateway that record histories of strings, transactions, scripts, paged collections and blocking pops. */
+/**
+ * Clients of every gateway that record histories of strings, transactions, scripts, paged collections and blocking
+ * pops.
+ */
 import { Noise } from '@kvorum/testing';
 import { expect } from 'vitest';
 import { seedsUpTo } from '../sample.ts';

@@ -1,4 +1,7 @@
-/** The appends of a history, on lists and sorted sets that are stored in pages. A token is one element, behind the filler. */
+/**
+ * The appends of a history, on lists and sorted sets that are stored in pages. A token is one element, behind the
+ * filler.
+ */
 import { expect } from 'vitest';
 import type { Appends, Keys } from './appends.ts';
 import type { Answer, Eval, Send } from './caller.ts';

@@ -1,6 +1,6 @@
 /**
- * Pushes and blocking pops on one list, checked as a queue: no element is invented, repeated, lost or overtaken, and a pop times out
- * only if the list can have been empty.
+ * Pushes and blocking pops on one list, checked as a queue: no element is invented, repeated, lost or overtaken, and a
+ * pop times out only if the list can have been empty.
  */
 import type { Answer, Send } from './caller.ts';
 

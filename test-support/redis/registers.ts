@@ -41,7 +41,10 @@ export class Registers {
     ];
   }
 
-  /** The sums that nobody was told go to the unknown increments, earliest first. If that does not explain them, nothing does. */
+  /**
+   * The sums that nobody was told go to the unknown increments, earliest first. If that does not explain them, nothing
+   * does.
+   */
   #guessedIncrements(): Call[] {
     const taken = new Set(this.#calls.flatMap((call) => (call.kind === 'cas' ? [`${call.key}=${call.next}`] : [])));
     return this.#unknownIncrements

@@ -1,4 +1,7 @@
-/** Transfers between accounts in every partition. Each snapshot must have the bank's total, and two ordered writes in their order. */
+/**
+ * Transfers between accounts in every partition. Each snapshot must have the bank's total, and two ordered writes in
+ * their order.
+ */
 import type { Client } from '@kvorum/client';
 import { groupOfKey, KvorumError } from '@kvorum/common';
 import { expect } from 'vitest';
@@ -22,7 +25,9 @@ export async function contentsOf(entries: ReturnType<Client['scan']>): Promise<C
   return contents;
 }
 
-/** A snapshot is lost with a node that holds it, and none can be taken while a leader is paused. Nothing else may fail. */
+/**
+ * A snapshot is lost with a node that holds it, and none can be taken while a leader is paused. Nothing else may fail.
+ */
 export function unlessSnapshotFails<T>(read: () => Promise<T>, attempts = 20): Promise<T> {
   return read().catch((error: unknown) => {
     if (attempts === 1 || !(error instanceof KvorumError) || !['snapshot-expired', 'conflict'].includes(error.code))
@@ -32,7 +37,9 @@ export function unlessSnapshotFails<T>(read: () => Promise<T>, attempts = 20): P
   });
 }
 
-/** Also counts the transfer under the teller's name, so that a lost or repeated one shows although it keeps the total. */
+/**
+ * Also counts the transfer under the teller's name, so that a lost or repeated one shows although it keeps the total.
+ */
 function transfer(client: Client, teller: number, n: number): Promise<unknown> {
   const first = n * 7 + teller * 5;
   const places = [first, first + 1 + (n % (ACCOUNTS.length - 1))];

@@ -83,9 +83,9 @@ export function sharedBench(): Bench {
 }
 
 /**
- * Ports for servers that must come back where they were. Below the range that the system takes for outgoing connections,
- * so that none of those can sit on the port of a server that is down. Each process has a range of its own: the one whose first
- * port it listens on.
+ * Ports for servers that must come back where they were. Below the range that the system takes for outgoing
+ * connections, so that none of those can sit on the port of a server that is down. Each process has a range of its own:
+ * the one whose first port it listens on.
  */
 const PORTS_FIRST = 20_000;
 const RANGES = 48;

@@ -4,10 +4,16 @@ import { expect } from 'vitest';
 
 const BULK_VALUE_BYTES = 64 * 1024;
 const BULK_PUTS_IN_FLIGHT = 16;
-/** Every partition outgrows its retained log, so a newcomer needs a snapshot. The rate limit makes that last about half a second. */
+/**
+ * Every partition outgrows its retained log, so a newcomer needs a snapshot. The rate limit makes that last about half
+ * a second.
+ */
 export const SNAPSHOT_BULK_MIB = 9;
 
-/** Writes this much data twice, so that the logs grow faster than the state. Returns a check that a client reads all of it back. */
+/**
+ * Writes this much data twice, so that the logs grow faster than the state. Returns a check that a client reads all of
+ * it back.
+ */
 export async function writeBulk(writer: Client, mib: number): Promise<(reader: Client) => Promise<void>> {
   const keys = Array.from({ length: (mib * 2 ** 20) / BULK_VALUE_BYTES }, (_, index) => `bulk-${index}`);
   const valueOf = (key: string) => key.padEnd(BULK_VALUE_BYTES, '.');

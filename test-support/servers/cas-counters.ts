@@ -1,4 +1,7 @@
-/** Counters that two clients each increment with get and cas. No acknowledged increment may be lost, and none applied twice. */
+/**
+ * Counters that two clients each increment with get and cas. No acknowledged increment may be lost, and none applied
+ * twice.
+ */
 import type { KvorumError } from '@kvorum/common';
 import { expect } from 'vitest';
 import { runsOf } from '../sample.ts';

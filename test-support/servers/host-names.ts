@@ -17,7 +17,10 @@ export function underHostNames(settings?: Record<string, string>): ClusterOption
   return { seeds: true, advertise: (port) => `${hostOf(port)}:${port}`, nodeOptions: mockServerDns(settings) };
 }
 
-/** Replaces the resolver of the test process until the test ends. `answer` calls `resolve` with whether the name is known. */
+/**
+ * Replaces the resolver of the test process until the test ends. `answer` calls `resolve` with whether the name is
+ * known.
+ */
 export function mockClientDns(answer: (resolve: (isKnown: boolean) => void) => void): void {
   const lookup = (host: string, _options: unknown, done: (error: Error | null, found: dns.LookupAddress[]) => void) =>
     answer((isKnown) => {

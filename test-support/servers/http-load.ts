@@ -1,6 +1,6 @@
 /**
- * HTTP clients that use the nodes in turn. The history of their reads and writes must be linearizable, and an `add` that is retried
- * at another node with its Idempotency-Key must count once.
+ * HTTP clients that use the nodes in turn. The history of their reads and writes must be linearizable, and an `add`
+ * that is retried at another node with its Idempotency-Key must count once.
  */
 import { expect } from 'vitest';
 import type { Cluster } from './cluster.ts';

@@ -1,6 +1,7 @@
 /**
- * The network between real servers: a proxy in front of each one, where the others reach it, and which knows from their handshake who they are.
- * A direction that is cut holds what comes until it is healed, as if packets were lost: neither side is told. Clients are not held up.
+ * The network between real servers: a proxy in front of each one, where the others reach it, and which knows from their
+ * handshake who they are. A direction that is cut holds what comes until it is healed, as if packets were lost: neither
+ * side is told. Clients are not held up.
  */
 import type { Socket } from 'node:net';
 import { connect, createServer } from 'node:net';

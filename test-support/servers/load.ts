@@ -1,8 +1,8 @@
 /**
  * Clients that read and write until they are stopped, and the history of all they did.
  *
- * A worker has one operation in flight. It either alternates puts and gets, which the history records, or increments a counter that no
- * other worker touches, so that a lost or repeated write shows in the sums.
+ * A worker has one operation in flight. It either alternates puts and gets, which the history records, or increments a
+ * counter that no other worker touches, so that a lost or repeated write shows in the sums.
  */
 import type { Client } from '@kvorum/client';
 import type { Call } from '@kvorum/linearizability';

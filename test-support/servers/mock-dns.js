@@ -1,7 +1,8 @@
 /**
- * Preloaded into a server: resolves names that end in `.test` to the loopback address without asking a DNS server. Like libuv, it runs two
- * lookups at a time. The query of the import URL has `delayMs`, and `dead`, a directory: a name that has a file there never resolves.
- * A name that ends in `.invalid` does not exist. With `records`, a file, `peers.test` has the addresses that the file lists at each lookup.
+ * Preloaded into a server: resolves names that end in `.test` to the loopback address without asking a DNS server. Like
+ * libuv, it runs two lookups at a time. The query of the import URL has `delayMs`, and `dead`, a directory: a name that
+ * has a file there never resolves. A name that ends in `.invalid` does not exist. With `records`, a file, `peers.test`
+ * has the addresses that the file lists at each lookup.
  */
 import dns from 'node:dns';
 import { existsSync, readFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * Defects for a server that is about to start. Each is a module that Node.js preloads and that wraps a public method or a function of
- * Node.js, so it does not depend on source text or private names.
+ * Defects for a server that is about to start. Each is a module that Node.js preloads and that wraps a public method or
+ * a function of Node.js, so it does not depend on source text or private names.
  */
 
 import type { Launch } from './server-process.ts';
@@ -52,7 +52,10 @@ export function earlyCommits(period: number): PlantedBug {
   return { nodeOptions: preload(source), program: UNBUNDLED };
 }
 
-/** What Node.js is started with, so that it is killed before so many changes to files and their names are made. Zeros are no change. */
+/**
+ * What Node.js is started with, so that it is killed before so many changes to files and their names are made. Zeros
+ * are no change.
+ */
 export function killedAtChange(change: number): readonly string[] {
   const source = `
     import fs from 'node:fs';

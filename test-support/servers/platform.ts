@@ -9,7 +9,9 @@ export const isLinux = process.platform === 'linux';
 /** Has a POSIX shell, signals, FIFOs and permission bits. */
 export const isPosix = process.platform !== 'win32';
 
-/** Node.js options under which a program sees that platform. As on Windows, fsync of a directory then fails for `win32`. */
+/**
+ * Node.js options under which a program sees that platform. As on Windows, fsync of a directory then fails for `win32`.
+ */
 export function asPlatform(platform: NodeJS.Platform): readonly string[] {
   const source = `
     import fs from 'node:fs';

@@ -17,7 +17,10 @@ export function printRss(server: ServerProcess, what: string): void {
   expect(server.rssBytesMax).toBeLessThan(RSS_BYTES_MAX);
 }
 
-/** For a test that checks more than memory, and so runs everywhere. Prints that the check is skipped where there is no /proc. */
+/**
+ * For a test that checks more than memory, and so runs everywhere. Prints that the check is skipped where there is no
+ * /proc.
+ */
 export function canMeasureRss(): boolean {
   if (!isLinux) process.stdout.write('  skipped: the memory check needs /proc\n');
   return isLinux;

@@ -1,5 +1,6 @@
 /**
- * A real Prometheus on a loopback port that the system chose, with its data in the bench's directory, and its `promtool`.
+ * A real Prometheus on a loopback port that the system chose, with its data in the bench's directory, and its
+ * `promtool`.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

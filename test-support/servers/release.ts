@@ -63,7 +63,10 @@ export class Release {
     return path.join(this.#root, 'packages/kvorum/bin/kvorum.js');
   }
 
-  /** The arguments of Node.js that run a server. The bundle starts with a fraction of the CPU time that the modules need. */
+  /**
+   * The arguments of Node.js that run a server. The bundle starts with a fraction of the CPU time that the modules
+   * need.
+   */
   get server(): readonly string[] {
     return [this.#program, 'server'];
   }

@@ -9,7 +9,10 @@ import { outputOf, Release } from './release.ts';
 const WORKERS = 4;
 const OPERATIONS_PER_STEP = 100;
 
-/** The load begins on `plain`, an anonymous client without TLS, and moves to a writer's token before enforcement. Returns that token. */
+/**
+ * The load begins on `plain`, an anonymous client without TLS, and moves to a writer's token before enforcement.
+ * Returns that token.
+ */
 export async function secureLiveCluster(cluster: Cluster, plain: Client): Promise<string> {
   let current = loadClient(plain);
   const application: LoadClient = { get: (key) => current.get(key), put: (key, value) => current.put(key, value) };

@@ -1,6 +1,6 @@
 /**
- * Preloaded into a server: each synchronous read of its main thread takes 2 ms longer. The reader threads stay fast, so the server keeps
- * changing between synchronous and background reads.
+ * Preloaded into a server: each synchronous read of its main thread takes 2 ms longer. The reader threads stay fast, so
+ * the server keeps changing between synchronous and background reads.
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';

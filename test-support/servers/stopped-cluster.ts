@@ -1,5 +1,6 @@
 /**
- * A cluster of one that has values in each of its groups and has ended: made once, copied for each test that does something to it.
+ * A cluster of one that has values in each of its groups and has ended: made once, copied for each test that does
+ * something to it.
  */
 import type { Bench } from './bench.ts';
 import { Cluster } from './cluster.ts';

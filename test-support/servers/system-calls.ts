@@ -13,7 +13,10 @@ const SYNC_DELAY_US = 20_000;
 /** More than any commit or frame of these tests. strace cuts off the rest, which is program text. */
 const CALL_BYTES_MAX = 256 * 1024;
 
-/** With times, paths with the descriptors, all strings in hexadecimal and as a whole; the server stays the child of who started it. */
+/**
+ * With times, paths with the descriptors, all strings in hexadecimal and as a whole; the server stays the child of who
+ * started it.
+ */
 export function straceCommand(file: string): readonly string[] {
   const traced = ['openat', ...READS, ...WRITES, ...SYNCS].join(',');
   const slowed = `inject=${[...SYNCS, 'pwrite64'].join(',')}:delay_enter=${SYNC_DELAY_US}`;

@@ -1,6 +1,6 @@
 /**
- * A TCP proxy with the latency and bandwidth of a long link. It buffers without limit, so senders feel no backpressure, which is the
- * worst case for them.
+ * A TCP proxy with the latency and bandwidth of a long link. It buffers without limit, so senders feel no backpressure,
+ * which is the worst case for them.
  */
 import type { Socket } from 'node:net';
 import { connect, createServer } from 'node:net';

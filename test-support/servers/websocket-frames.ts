@@ -1,5 +1,6 @@
 /**
- * The payloads of the binary frames in what was read from a websocket, or written to it. Whatever else it is gives none.
+ * The payloads of the binary frames in what was read from a websocket, or written to it. Whatever else it is gives
+ * none.
  */
 const BINARY = 0x82;
 /** Close, ping and pong. */

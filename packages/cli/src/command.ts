@@ -1,5 +1,6 @@
 /**
- * A command of the client: its spec, a `parse` that checks its words before anything is sent, and a `run` that returns a report.
+ * A command of the client: its spec, a `parse` that checks its words before anything is sent, and a `run` that returns
+ * a report.
  */
 import type { EventEmitter } from 'node:events';
 import type { Readable } from 'node:stream';
@@ -15,12 +16,14 @@ import { withSpinner } from './output/spinner.ts';
 import type { ValueSource } from './input/value-source.ts';
 import type { Word } from './text/words.ts';
 
-/** How the session treats a command. The definition sets it, and `parse` may override it for one form of the command. */
+/**
+ * How the session treats a command. The definition sets it, and `parse` may override it for one form of the command.
+ */
 interface Behaviour {
   readonly name: string;
   /**
-   * By default a command is one request, with a spinner and a timing. A `foreground` command prints as it goes, most of them until
-   * they are stopped. A `session` command is about the session itself, and runs inside a transaction too.
+   * By default a command is one request, with a spinner and a timing. A `foreground` command prints as it goes, most of
+   * them until they are stopped. A `session` command is about the session itself, and runs inside a transaction too.
    */
   readonly mode?: 'foreground' | 'session' | undefined;
   /** The message for an error whose outcome is unknown. By default it gives no advice. */

@@ -62,8 +62,8 @@ export type Commands =
 const WELCOME = 'Kvorum. "help" lists the commands, Tab completes, Ctrl-D exits.';
 
 /**
- * Opens the prompt on a terminal, or runs the commands of a stream, until somebody leaves or the input ends. Resolves with
- * the exit status.
+ * Opens the prompt on a terminal, or runs the commands of a stream, until somebody leaves or the input ends. Resolves
+ * with the exit status.
  */
 export function runSession(options: SessionOptions): Promise<number> {
   const { input = process.stdin, output = process.stdout, env = process.env } = options;

@@ -1,6 +1,7 @@
 /// <reference types="node" preserve="true" />
 /**
- * Input and output handling that the other commands of `kvorum` share with the client. It loads neither the client nor the prompt.
+ * Input and output handling that the other commands of `kvorum` share with the client. It loads neither the client nor
+ * the prompt.
  */
 export { expandHome } from './process/home-path.ts';
 export { endByInterrupt, endByInterruptIfReported } from './process/interrupt.ts';

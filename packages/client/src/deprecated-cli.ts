@@ -1,7 +1,7 @@
 /// <reference types="node" preserve="true" />
 /**
- * The entry point `@kvorum/client/cli`. It forwards to `@kvorum/cli`, an optional peer dependency that is loaded on first
- * use. That package is compiled against this one, so the types are declared here instead of being imported.
+ * The entry point `@kvorum/client/cli`. It forwards to `@kvorum/cli`, an optional peer dependency that is loaded on
+ * first use. That package is compiled against this one, so the types are declared here instead of being imported.
  */
 import type { Readable, Writable } from 'node:stream';
 import type { Client } from './api/client.ts';

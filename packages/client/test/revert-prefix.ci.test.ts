@@ -347,7 +347,8 @@ describe('revertPrefix', () => {
   });
 });
 
-// The tests below change the clock of the whole process. A tick of the shared cluster would then spoil its moments, so they come last.
+// The tests below change the clock of the whole process. A tick of the shared cluster would then spoil its moments, so
+// they come last.
 
 it("refuses every moment while a leader's clock is far behind", async () => {
   await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
@@ -418,7 +419,8 @@ it.each(sampleOf([1, 2, 3], 3))(
     ];
     for (const toMs of moments) {
       const previewed = own.revertPrefix('m/', { to: new Date(toMs), restoreTtl: true, dryRun: true });
-      // Each writer has keys of its own and writes them last after the preview, so that write must stay in any interleaving.
+      // Each writer has keys of its own and writes them last after the preview, so that write must stay in any
+      // interleaving.
       const first = random(keys.length);
       const raced = [0, 1, 2].map((at) => keys[(first + at) % keys.length]) as [string, string, string];
       const race = async (write: (value: string) => Promise<unknown>): Promise<void> => {

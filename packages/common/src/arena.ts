@@ -1,7 +1,8 @@
 /**
- * A bump allocator for small byte arrays that die at about the same time. An array with a buffer of its own costs a call of the system's
- * allocator and an entry in a list of the garbage collector, which is more than the rest of the work on a short message. Arrays share
- * buffers, called pieces, and a piece stays in memory as long as any array in it does.
+ * A bump allocator for small byte arrays that die at about the same time. An array with a buffer of its own costs a
+ * call of the system's allocator and an entry in a list of the garbage collector, which is more than the rest of the
+ * work on a short message. Arrays share buffers, called pieces, and a piece stays in memory as long as any array in it
+ * does.
  */
 
 /** Each piece is twice as large as the one before, up to the largest. */
@@ -16,7 +17,9 @@ export class Arena {
   #pieceBytes = 0;
   #end = 0;
 
-  /** With `inOrder`, the caller drops arrays in the order of their allocation, so larger arrays may share a piece too. */
+  /**
+   * With `inOrder`, the caller drops arrays in the order of their allocation, so larger arrays may share a piece too.
+   */
   constructor({ inOrder = false } = {}) {
     this.#bytesMax = inOrder ? PIECE_BYTES_MAX / 4 : ARENA_BYTES_MAX;
   }

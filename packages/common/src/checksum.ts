@@ -1,7 +1,7 @@
 /**
- * CRC-32 (IEEE 802.3, reflected, polynomial 0xEDB88320) for stored records. It detects torn writes and flipped bits, but not tampering. The
- * record format belongs to the server's core, which imports no Node.js module, so the function is implemented here. The host may supply a
- * faster implementation for long records.
+ * CRC-32 (IEEE 802.3, reflected, polynomial 0xEDB88320) for stored records. It detects torn writes and flipped bits,
+ * but not tampering. The record format belongs to the server's core, which imports no Node.js module, so the function
+ * is implemented here. The host may supply a faster implementation for long records.
  */
 
 /** Below this length, the call into native code costs more than it saves. */
@@ -10,16 +10,18 @@ const NATIVE_BYTES_MIN = 256;
 let native: ((bytes: Uint8Array) => number) | undefined;
 
 /**
- * Installs a faster checksum. `implementation` must compute the same function, as `crc32` of node:zlib does. Undefined restores the
- * built-in one. @internal
+ * Installs a faster checksum. `implementation` must compute the same function, as `crc32` of node:zlib does. Undefined
+ * restores the built-in one.
+ *
+ * @internal
  */
 export function useNativeCrc32(implementation: ((bytes: Uint8Array) => number) | undefined): void {
   native = implementation;
 }
 
 /**
- * Table k gives the effect of a byte that is followed by k more: eight bytes are taken in one step (Kounavis and Berry, "A
- * Systematic Approach to Building High Performance Software-Based CRC Generators", 2005).
+ * Table k gives the effect of a byte that is followed by k more: eight bytes are taken in one step (Kounavis and Berry,
+ * "A Systematic Approach to Building High Performance Software-Based CRC Generators", 2005).
  */
 const tables = createTables();
 
@@ -48,7 +50,10 @@ const [t0, t1, t2, t3, t4, t5, t6, t7] = tables as [
   Uint32Array,
 ];
 
-/** Returns the checksum of the bytes in [from, to), as an unsigned 32-bit integer. The checksum of "123456789" is 0xCBF43926. */
+/**
+ * Returns the checksum of the bytes in [from, to), as an unsigned 32-bit integer. The checksum of "123456789" is
+ * 0xCBF43926.
+ */
 export function crc32(bytes: Uint8Array, from = 0, to = bytes.length): number {
   if (to - from >= NATIVE_BYTES_MIN && native !== undefined) return native(bytes.subarray(from, to));
   let crc = ~0;

@@ -1,4 +1,6 @@
-/** The threshold at which the wall clocks of two nodes disagree, and the wording that the log and `status` use for it. */
+/**
+ * The threshold at which the wall clocks of two nodes disagree, and the wording that the log and `status` use for it.
+ */
 
 /** The largest offset at which two clocks still agree. The alert KvorumClockSkew has the same threshold. */
 export const CLOCK_OFFSET_MS_MAX = 1000;

@@ -2,7 +2,12 @@
  * Finds the name that a mistyped one was probably meant to be.
  */
 
-/** Returns the candidate nearest to `typed`, if it is at most two edits away, and at most half as many edits as it has letters. @internal */
+/**
+ * Returns the candidate nearest to `typed`, if it is at most two edits away, and at most half as many edits as it has
+ * letters.
+ *
+ * @internal
+ */
 export function closestName(typed: string, candidates: readonly string[]): string | undefined {
   const lower = typed.toLowerCase();
   let best: string | undefined;

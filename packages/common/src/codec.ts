@@ -1,12 +1,14 @@
 /**
  * The binary encoding of every frame and record: unsigned varints, and length-prefixed bytes and text.
  *
- * Decoding also validates untrusted input. Every read is bounded by the remaining bytes, and every length and number by a limit that the
- * caller passes, so a hostile frame costs no more memory than its own size.
+ * Decoding also validates untrusted input. Every read is bounded by the remaining bytes, and every length and number by
+ * a limit that the caller passes, so a hostile frame costs no more memory than its own size.
  */
 import type { Arena } from './arena.ts';
 
-/** The text codecs. Every JavaScript runtime has these deterministic classes, but the ES2023 library lacks their types. */
+/**
+ * The text codecs. Every JavaScript runtime has these deterministic classes, but the ES2023 library lacks their types.
+ */
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 declare const TextDecoder: new (
   label: string,
@@ -16,7 +18,10 @@ declare const TextDecoder: new (
 const utf8Encoder = new TextEncoder();
 const utf8Decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** The length up to which text is faster to encode byte by byte, because each call of TextEncoder takes at least a microsecond. */
+/**
+ * The length up to which text is faster to encode byte by byte, because each call of TextEncoder takes at least a
+ * microsecond.
+ */
 const SHORT = 32;
 
 export function encodeUtf8(text: string): Uint8Array {
@@ -40,7 +45,9 @@ export function decodeUtf8(bytes: Uint8Array): string {
   }
 }
 
-/** The input is not a valid encoding of the expected type. The code that decodes must catch it; it never reaches a user. */
+/**
+ * The input is not a valid encoding of the expected type. The code that decodes must catch it; it never reaches a user.
+ */
 export class DecodeError extends Error {
   override readonly name = 'DecodeError';
 }
@@ -66,7 +73,10 @@ const SPARE_BYTES_MAX = 4 * SCRATCH_BYTES_KEPT;
 
 const SHORT_PART = 40;
 
-/** The buffers of finished writers, for reuse. Several are needed, because a frame for each peer may be written at the same time. */
+/**
+ * The buffers of finished writers, for reuse. Several are needed, because a frame for each peer may be written at the
+ * same time.
+ */
 const spares: Uint8Array[] = [];
 let spareBytes = 0;
 
@@ -108,7 +118,9 @@ export class Writer {
     return this.#length;
   }
 
-  /** Returns a copy of the bytes written, allocated in `arena` if one is given. The writer must not be used afterwards. */
+  /**
+   * Returns a copy of the bytes written, allocated in `arena` if one is given. The writer must not be used afterwards.
+   */
   finish(arena?: Arena): Uint8Array {
     const result = arena?.copy(this.written) ?? this.#bytes.slice(0, this.#length);
     this.release();
@@ -120,12 +132,18 @@ export class Writer {
     return this.#bytes.subarray(0, this.#length);
   }
 
-  /** The current buffer, for callers that would otherwise create too many `written` views. It is replaced when the writer grows. */
+  /**
+   * The current buffer, for callers that would otherwise create too many `written` views. It is replaced when the
+   * writer grows.
+   */
   get memory(): Uint8Array {
     return this.#bytes;
   }
 
-  /** Frees the buffer for reuse. Call it instead of `finish` once `written` is no longer needed. The writer must not be used afterwards. */
+  /**
+   * Frees the buffer for reuse. Call it instead of `finish` once `written` is no longer needed. The writer must not be
+   * used afterwards.
+   */
   release(): void {
     keepScratch(this.#bytes);
     // Another writer may own the buffer now.
@@ -177,8 +195,8 @@ export class Writer {
   }
 
   /**
-   * Writes an unsigned integer up to `max`, seven bits per byte, least significant first. Throws a RangeError for any other value, so
-   * nothing is written that a reader would reject.
+   * Writes an unsigned integer up to `max`, seven bits per byte, least significant first. Throws a RangeError for any
+   * other value, so nothing is written that a reader would reject.
    */
   uint(value: number, max: number = Number.MAX_SAFE_INTEGER): this {
     // Most are small, and take one byte.
@@ -222,7 +240,9 @@ export class Writer {
     return this.bytes(encodeUtf8(value));
   }
 
-  /** Reserves four bytes for the length of what follows, so that a reader can skip it. `endSized` fills in the length. */
+  /**
+   * Reserves four bytes for the length of what follows, so that a reader can skip it. `endSized` fills in the length.
+   */
   beginSized(): number {
     this.u32(0);
     return this.#length;
@@ -250,14 +270,24 @@ export class Writer {
   }
 }
 
-/** Reads values in the order they were written. Every method throws {@link DecodeError} rather than read past the end. */
+/**
+ * Reads values in the order they were written. Every method throws {@link DecodeError} rather than read past the end.
+ */
 export class Reader {
-  /** Keeps one instance alive. A full GC that finds none drops V8's hidden class, and all optimized code that depends on it. @internal */
+  /**
+   * Keeps one instance alive. A full GC that finds none drops V8's hidden class, and all optimized code that depends on
+   * it.
+   *
+   * @internal
+   */
   static readonly kept = new Reader(nothing);
 
   readonly #bytes: Uint8Array;
   readonly #arena: Arena | undefined;
-  /** The ArrayBuffer of the input. It is fetched only when a view is needed, because that makes V8 move a short array out of its heap. */
+  /**
+   * The ArrayBuffer of the input. It is fetched only when a view is needed, because that makes V8 move a short array
+   * out of its heap.
+   */
   #buffer: ArrayBufferLike | undefined;
   #offset: number;
 
@@ -436,7 +466,10 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** Converts bytes to a string with one UTF-16 unit per byte, for use as the key of a Map. The string is not meant for display. */
+/**
+ * Converts bytes to a string with one UTF-16 unit per byte, for use as the key of a Map. The string is not meant for
+ * display.
+ */
 export function bytesToMapKey(bytes: Uint8Array): string {
   return String.fromCharCode.apply(null, bytes as unknown as number[]);
 }

@@ -6,7 +6,9 @@ import { defaultLimits, FRAME_BYTES_MAX, NODES_MAX, PARTITIONS_MAX, REQUESTS_PER
 import { declareMarks } from './marks.ts';
 import { defaultTimings } from './timings.ts';
 
-/** The default limits, with the members that release 0.0 also listed. The client library exports them under this name. */
+/**
+ * The default limits, with the members that release 0.0 also listed. The client library exports them under this name.
+ */
 export const limits = {
   ...defaultLimits,
   frameBytesMax: FRAME_BYTES_MAX,

@@ -11,8 +11,10 @@ const UNIT_MS = new Map([
 const TERM = /(\d+(?:\.\d+)?)(ms|s|m|h|d)/gy;
 
 /**
- * The milliseconds of "500ms", "1.5s" or "1h30m", not rounded. Undefined for any other form. A number without a unit must be 0, or a
- * whole number of `bareUnit`. @internal
+ * The milliseconds of "500ms", "1.5s" or "1h30m", not rounded. Undefined for any other form. A number without a unit
+ * must be 0, or a whole number of `bareUnit`.
+ *
+ * @internal
  */
 export function readDuration(text: string, bareUnit?: 'ms' | 'd'): number | undefined {
   if (text === '0') return 0;

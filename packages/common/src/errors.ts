@@ -15,7 +15,10 @@ export type ErrorCode =
   | 'wrong-group'
   /** A queue is full. Reduce concurrency or retry later. */
   | 'busy'
-  /** A key, value or frame exceeds the limit that the message names, or a write would add data to full disks or a full quota. */
+  /**
+   * A key, value or frame exceeds the limit that the message names, or a write would add data to full disks or a full
+   * quota.
+   */
   | 'too-large'
   /** The request is invalid, such as one with an empty key. */
   | 'bad-request'
@@ -23,7 +26,10 @@ export type ErrorCode =
   | 'session-expired'
   /** No server or no quorum could be reached. */
   | 'unavailable'
-  /** The write may have been applied, or may still be; a read cannot rule that out. Repeat it only with its idempotency key. */
+  /**
+   * The write may have been applied, or may still be; a read cannot rule that out. Repeat it only with its idempotency
+   * key.
+   */
   | 'outcome-unknown'
   /** The deadline passed while the operation was in flight. */
   | 'timeout'
@@ -61,15 +67,27 @@ export type ErrorCode =
   | 'limit-exceeded'
   /** A value does not fit the codec or schema of its bucket. */
   | 'invalid-value'
-  /** A watch cursor is malformed, is ahead of this cluster, or belongs to another cluster and this one was not restored from a backup. */
+  /**
+   * A watch cursor is malformed, is ahead of this cluster, or belongs to another cluster and this one was not restored
+   * from a backup.
+   */
   | 'bad-cursor'
   /** The idempotency key was used for a different request in the last ten minutes. That request was executed. */
   | 'idempotency-conflict'
-  /** A snapshot was not read for a minute, reached its maximum lifetime, or lost a node that held it. Start the read again. */
+  /**
+   * A snapshot was not read for a minute, reached its maximum lifetime, or lost a node that held it. Start the read
+   * again.
+   */
   | 'snapshot-expired'
-  /** The history has no such version of the key, or does not reach back to the moment. The message says what is retained. */
+  /**
+   * The history has no such version of the key, or does not reach back to the moment. The message says what is
+   * retained.
+   */
   | 'not-in-history'
-  /** The idempotency key is too old to prevent a second execution, or a purge has erased its result. An earlier attempt may have applied the write. */
+  /**
+   * The idempotency key is too old to prevent a second execution, or a purge has erased its result. An earlier attempt
+   * may have applied the write.
+   */
   | 'idempotency-expired';
 
 interface CodeFacts {
@@ -120,8 +138,10 @@ export function isSpaceRefusal({ reason }: KvorumError): boolean {
 }
 
 /**
- * Why an operation is `unavailable`: its deadline passed, or no seed could be reached because a server has too many connections, the
- * local port is unusable, nothing listens at an address, or for another reason. @internal
+ * Why an operation is `unavailable`: its deadline passed, or no seed could be reached because a server has too many
+ * connections, the local port is unusable, nothing listens at an address, or for another reason.
+ *
+ * @internal
  */
 export type Symptom = 'deadline' | 'connection-limit' | 'local-port' | 'no-server' | 'unreachable';
 

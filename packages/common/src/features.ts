@@ -44,7 +44,10 @@ export const SINCE = {
   /** The history records replaced values, TTLs, transactions and excluded prefixes. */
   undo: 4,
 
-  /** The copies of an expired key's name count as work, and the work of an entry also bounds the expiry of the leases that it names. */
+  /**
+   * The copies of an expired key's name count as work, and the work of an entry also bounds the expiry of the leases
+   * that it names.
+   */
   boundedExpiry: 5,
   /** The history gets replaced values at the flush, so a write need not read them. */
   deferredHistory: 5,
@@ -97,7 +100,11 @@ export const SINCE = {
 /** @internal */
 export type FeatureName = keyof typeof SINCE;
 
-/** Whether the cluster version of a layout or a log entry has the feature. One that names no version has version 1. @internal */
+/**
+ * Whether the cluster version of a layout or a log entry has the feature. One that names no version has version 1.
+ *
+ * @internal
+ */
 export function supports(
   versioned: { readonly clusterVersion?: number | undefined } | undefined,
   feature: FeatureName,

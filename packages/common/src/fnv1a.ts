@@ -4,8 +4,8 @@ const OFFSET_BASIS = 0x811c9dc5;
 const PRIME = 0x01000193;
 
 /**
- * Returns the FNV-1a hash (Fowler, Noll and Vo) of the bytes in [start, end), with a final mixing step, as an unsigned 32-bit integer. Each
- * seed gives a different hash function.
+ * Returns the FNV-1a hash (Fowler, Noll and Vo) of the bytes in [start, end), with a final mixing step, as an unsigned
+ * 32-bit integer. Each seed gives a different hash function.
  */
 export function fnv1a(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
   let hash = OFFSET_BASIS ^ seed;

@@ -1,8 +1,9 @@
 /**
- * Follows the framing of a WebSocket stream (RFC 6455, section 5.2) to tell how much of an unfinished message has arrived, which ws does
- * not report. It reads headers only, and leaves validation to ws.
+ * Follows the framing of a WebSocket stream (RFC 6455, section 5.2) to tell how much of an unfinished message has
+ * arrived, which ws does not report. It reads headers only, and leaves validation to ws.
  *
- * State: the position within the current frame. Invariant: control frames between the fragments of a message do not end that message.
+ * State: the position within the current frame. Invariant: control frames between the fragments of a message do not end
+ * that message.
  */
 const FINAL = 0x80;
 const CONTROL = 0x08;

@@ -1,9 +1,9 @@
 /**
- * Max-min fair sharing of a bounded resource, such as connections or watches. While some is free, anyone may take it. Once it is used up,
- * the largest holder yields to a claimant that would then hold no more than it does.
+ * Max-min fair sharing of a bounded resource, such as connections or watches. While some is free, anyone may take it.
+ * Once it is used up, the largest holder yields to a claimant that would then hold no more than it does.
  *
- * Holders form a tree, and the rule applies at each level: among tokens, among the hosts of a token, and among the programs of a host.
- * So a token gains nothing against other tokens by using many hosts or names.
+ * Holders form a tree, and the rule applies at each level: among tokens, among the hosts of a token, and among the
+ * programs of a host. So a token gains nothing against other tokens by using many hosts or names.
  *
  * Time is shared with two trees, of the waiting work and of the time that was lately used: see `takeLeast`.
  *
@@ -14,8 +14,8 @@
 export type Holder = readonly string[];
 
 /**
- * The factor by which a claimant below its share may exceed a limit on bytes in flight. Those cannot be taken back, so the largest
- * holder is refused and drains.
+ * The factor by which a claimant below its share may exceed a limit on bytes in flight. Those cannot be taken back, so
+ * the largest holder is refused and drains.
  */
 const OVERDRAFT = 1.25;
 
@@ -84,7 +84,10 @@ export class Holdings<Item> {
     }
   }
 
-  /** Removes and returns the oldest item of the holder that has the least in `used`, level by level. Equal holders alternate. */
+  /**
+   * Removes and returns the oldest item of the holder that has the least in `used`, level by level. Equal holders
+   * alternate.
+   */
   takeLeast<Use>(used: Holdings<Use>): Item | undefined {
     let holding = this.#root;
     let usage: Holding<Use> | undefined = used.#root;
@@ -110,15 +113,18 @@ export class Holdings<Item> {
     return this.#itemsOfLargest(this.#root);
   }
 
-  /** Returns the items that may be evicted in favour of the claimant, oldest first. Empty if the claimant already has its fair share. */
+  /**
+   * Returns the items that may be evicted in favour of the claimant, oldest first. Empty if the claimant already has
+   * its fair share.
+   */
   yielding(claimant: Holder, amount = 1): ReadonlySet<Item> {
     const rival = this.#rivalOf(claimant, amount);
     return rival === undefined ? NOTHING : this.#itemsOfLargest(rival.holding);
   }
 
   /**
-   * The factor by which a claim may exceed the limit; 1 if the claimant has its share. Each level gets half the excess of the level above,
-   * so the hosts and names of the largest token cannot use up what other tokens need.
+   * The factor by which a claim may exceed the limit; 1 if the claimant has its share. Each level gets half the excess
+   * of the level above, so the hosts and names of the largest token cannot use up what other tokens need.
    */
   overdraft(claimant: Holder, amount: number): number {
     const rival = this.#rivalOf(claimant, amount);
@@ -136,7 +142,9 @@ export class Holdings<Item> {
     return false;
   }
 
-  /** Finds the first level at which the claimant is below its fair share, and returns the largest holder of that level. */
+  /**
+   * Finds the first level at which the claimant is below its fair share, and returns the largest holder of that level.
+   */
   #rivalOf(claimant: Holder, amount: number): { holding: Holding<Item>; level: number } | undefined {
     let parent: Holding<Item> | undefined = this.#root;
     for (const [level, key] of claimant.entries()) {

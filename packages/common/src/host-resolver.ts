@@ -4,8 +4,9 @@
  * A system lookup cannot be cancelled, and libuv runs only two at a time for the whole process. Therefore:
  * 1. One lookup per name is in flight, and two in total. The rest wait here.
  * 2. Names whose last lookup failed slowly share one of the two slots.
- * 3. The last good addresses of a name stand in for a lookup that fails or takes long. They may be stale, which is safe for a caller
- *    that checks the identity of the node that answers. A new client has none to check against, so it uses no addresses older than itself.
+ * 3. The last good addresses of a name stand in for a lookup that fails or takes long. They may be stale, which is safe
+ *    for a caller that checks the identity of the node that answers. A new client has none to check against, so it uses
+ *    no addresses older than itself.
  */
 import type { Clock } from './ports.ts';
 
@@ -52,7 +53,10 @@ export class HostResolver {
     this.#systemLookup = systemLookup;
   }
 
-  /** Implements the `lookup` option of `net.connect`. It ignores addresses resolved before `sinceMs`. Returns a function that cancels the wait. */
+  /**
+   * Implements the `lookup` option of `net.connect`. It ignores addresses resolved before `sinceMs`. Returns a function
+   * that cancels the wait.
+   */
   lookup(host: string, options: LookupOptions, done: LookupCallback, sinceMs = 0): () => void {
     const name = this.#nameOf(host, options);
     const cancel = (): void => {

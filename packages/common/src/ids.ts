@@ -2,7 +2,10 @@
  * Identifiers shared by every package.
  */
 
-/** A node's stable number, assigned when it joins and kept in its data directory. Ids are sparse, so never use one as an array index. */
+/**
+ * A node's stable number, assigned when it joins and kept in its data directory. Ids are sparse, so never use one as an
+ * array index.
+ */
 export type NodeId = number;
 
 /** A replication group's number. Group 0 holds the layout; groups 1..P hold the partitions. */
@@ -32,7 +35,10 @@ export function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }
 
-/** Whether the text is a DNS name, a container name or an IP address. It rejects characters that would change the meaning of a URL. */
+/**
+ * Whether the text is a DNS name, a container name or an IP address. It rejects characters that would change the
+ * meaning of a URL.
+ */
 export function isHost(host: string): boolean {
   return /^[0-9A-Za-z._-]{1,253}$/.test(host) || (host.includes(':') && /^[0-9A-Fa-f:.]{2,45}$/.test(host));
 }

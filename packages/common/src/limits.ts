@@ -1,9 +1,9 @@
 /**
- * Every bound of the system. Exceeding one gives a typed error that names it, never unbounded memory. docs/reference/limits.md is
- * generated from the comments below.
+ * Every bound of the system. Exceeding one gives a typed error that names it, never unbounded memory.
+ * docs/reference/limits.md is generated from the comments below.
  *
- * Bounds of the formats are constants, because both ends of a connection and every reader of a disk must agree on them. All others are
- * settings: the composition root passes them down, and simulations and tests pass smaller ones.
+ * Bounds of the formats are constants, because both ends of a connection and every reader of a disk must agree on them.
+ * All others are settings: the composition root passes them down, and simulations and tests pass smaller ones.
  */
 
 /** Size of one WebSocket message, on every link. */
@@ -34,7 +34,12 @@ export const TRANSACTION_OPERATIONS_MAX = 1000;
 export const TRANSACTION_BYTES_MAX = 1024 * 1024 + 64 * 1024;
 /** Checks, and likewise operations, in an extended transaction. @internal */
 export const EXTENDED_TRANSACTION_STEPS_MAX = 16_000;
-/** Values, twice the keys, and 72 bytes for each step of such a transaction. With the replies of other partitions it must fit into half a frame. @internal */
+/**
+ * Values, twice the keys, and 72 bytes for each step of such a transaction. With the replies of other partitions it
+ * must fit into half a frame.
+ *
+ * @internal
+ */
 export const EXTENDED_TRANSACTION_BYTES_MAX = 2944 * 1024;
 /** Values that the checks and operations of one transaction look at. @internal */
 export const TRANSACTION_READ_BYTES_MAX = 32 * 1024 * 1024;
@@ -84,7 +89,11 @@ export const HISTORY_BYTES_MIN = 1024 * 1024;
 export const HISTORY_BYTES_MAX = 1024 * 1024 * 1024 * 1024;
 /** Prefixes in each list of the history: those that always keep previous values, and those without history. */
 export const HISTORY_PREFIXES_MAX = 32;
-/** How long a Redis gateway uses the prefixes with previous values that it has read. A change of them waits as long. @internal */
+/**
+ * How long a Redis gateway uses the prefixes with previous values that it has read. A change of them waits as long.
+ *
+ * @internal
+ */
 export const KEPT_PREFIXES_MS = 100;
 /** One such prefix. */
 export const HISTORY_PREFIX_BYTES_MAX = 256;
@@ -100,7 +109,9 @@ export const LOCK_VALUE_BYTES_MAX = 1024;
 export const LOCK_LABEL_BYTES_MAX = 256;
 /** Size of an `Idempotency-Key` header. @internal */
 export const IDEMPOTENCY_KEY_BYTES_MAX = 1024;
-/** Time for which the result of a write with an idempotency key is kept: ten minutes, not counting outages. @internal */
+/**
+ * Time for which the result of a write with an idempotency key is kept: ten minutes, not counting outages. @internal
+ */
 export const IDEMPOTENCY_RETENTION_MS = 10 * 60 * 1000;
 /** Highest revision that a restore or recovery jumps from. @internal */
 export const FENCE_REVISION_MAX = 2 ** 52;
@@ -120,33 +131,59 @@ export const defaultLimits = {
   clientConnectionsMax: 4096,
   /** Replies that a client has not read. Beyond this, the server closes the connection. */
   clientBacklogBytesMax: 16 * 1024 * 1024,
-  /** Unsent replies of one client connection at which its reads are deferred. Also what one peer's forwarded reads get in a turn. */
+  /**
+   * Unsent replies of one client connection at which its reads are deferred. Also what one peer's forwarded reads get
+   * in a turn.
+   */
   readBytesPerConnectionMax: 2 * 1024 * 1024,
-  /** Unsent replies of all client connections at which reads are deferred. Connections with a large backlog share a quarter of it. */
+  /**
+   * Unsent replies of all client connections at which reads are deferred. Connections with a large backlog share a
+   * quarter of it.
+   */
   readBytesPerNodeMax: 128 * 1024 * 1024,
   /** Deferred read requests of a node. Further ones are refused as `busy`, except the first of each connection. */
   deferredReadsPerNodeMax: 32_768,
-  /** Partly received frames of all clients. Beyond this, the server closes a sender of the client that holds the most. */
+  /**
+   * Partly received frames of all clients. Beyond this, the server closes a sender of the client that holds the most.
+   */
   unfinishedFrameBytesMax: 64 * 1024 * 1024,
   /** Progress that renews the timeout of an unfinished client frame or HTTP upload. A slower sender is disconnected. */
   transferBytesMin: 16 * 1024,
   /** Size of a JSON body in the HTTP API. */
   httpJsonBytesMax: 4 * 1024 * 1024,
-  /** Large request bodies that the HTTP API of a node holds, and likewise its large unread replies. Further ones get HTTP status 503. */
+  /**
+   * Large request bodies that the HTTP API of a node holds, and likewise its large unread replies. Further ones get
+   * HTTP status 503.
+   */
   httpBufferedBytesMax: 64 * 1024 * 1024,
-  /** Listings that the HTTP API of a node serves at once, each with a page of every group. Other large reads are limited in proportion. */
+  /**
+   * Listings that the HTTP API of a node serves at once, each with a page of every group. Other large reads are limited
+   * in proportion.
+   */
   httpListingsMax: 16,
-  /** Tokens that the HTTP API of a node serves at once, and as many for its Redis port. Further ones get HTTP status 503, or `TRYAGAIN`. */
+  /**
+   * Tokens that the HTTP API of a node serves at once, and as many for its Redis port. Further ones get HTTP status
+   * 503, or `TRYAGAIN`.
+   */
   httpClientsMax: 128,
   /** Open watches in the HTTP API of a node. Further ones get HTTP status 503. */
   httpEventStreamsMax: 512,
-  /** Unexecuted commands and unread replies of all Redis connections. From a quarter of this, large writers take turns. Beyond it, the largest holder loses a connection. */
+  /**
+   * Unexecuted commands and unread replies of all Redis connections. From a quarter of this, large writers take turns.
+   * Beyond it, the largest holder loses a connection.
+   */
   redisBufferedBytesMax: 256 * 1024 * 1024,
-  /** Bounds what one Redis request reads or returns, and what all running ones read. A connection's commands wait at this many unread bytes. */
+  /**
+   * Bounds what one Redis request reads or returns, and what all running ones read. A connection's commands wait at
+   * this many unread bytes.
+   */
   redisResultBytesMax: 32 * 1024 * 1024,
   /** Cached Lua scripts and SCAN cursors of the Redis port. */
   redisCacheBytes: 40 * 1024 * 1024,
-  /** Connections that are not a client's or a peer's: in a TCP, TLS or HTTP handshake, or used for probes and metrics. A further one evicts the oldest. */
+  /**
+   * Connections that are not a client's or a peer's: in a TCP, TLS or HTTP handshake, or used for probes and metrics. A
+   * further one evicts the oldest.
+   */
   pendingConnectionsMax: 1024,
   /** Frames queued for one peer. Further frames are dropped, and the protocol resends them. */
   peerBacklogBytesMax: 32 * 1024 * 1024,
@@ -164,7 +201,10 @@ export const defaultLimits = {
   readBytesPerReplyMax: 256 * 1024,
   /** Log entries that all groups of a node apply in one turn. This bounds replay after a restart. */
   applyBytesPerTurnMax: 1024 * 1024,
-  /** Keys that one log entry expires, besides one for each write; fewer where they are slow to apply. After this many, a turn postpones the entries that no request waits for. */
+  /**
+   * Keys that one log entry expires, besides one for each write; fewer where they are slow to apply. After this many, a
+   * turn postpones the entries that no request waits for.
+   */
   expiriesPerTurnMax: 64,
   /** Commands in one log entry. */
   entryBytesMax: 1024 * 1024 + 64 * 1024,
@@ -178,7 +218,10 @@ export const defaultLimits = {
   repairBytesMax: 1024 * 1024,
   /** Size of one WAL segment, unless a single write is larger. */
   logSegmentBytes: 8 * 1024 * 1024,
-  /** Applied log entries that a group keeps, so that a slow follower needs no replica snapshot. Trimming starts at twice this. */
+  /**
+   * Applied log entries that a group keeps, so that a slow follower needs no replica snapshot. Trimming starts at twice
+   * this.
+   */
   retainedEntriesMax: 4096,
   /** Applied log entries that a group keeps, by size. */
   retainedBytesMax: 2 * 1024 * 1024,
@@ -196,7 +239,10 @@ export const defaultLimits = {
   recordCacheBytes: 16 * 1024 * 1024,
   /** Applied data that is not flushed yet. Beyond this, writes are refused as `busy`. */
   unflushedBytesMax: 64 * 1024 * 1024,
-  /** Data of all groups that waits for the WAL or a flush. Leaders refuse large writes as `busy` at half of this; at all of it, replicas wait before they apply entries. */
+  /**
+   * Data of all groups that waits for the WAL or a flush. Leaders refuse large writes as `busy` at half of this; at all
+   * of it, replicas wait before they apply entries.
+   */
   unwrittenBytesPerNodeMax: 1024 * 1024 * 1024,
   /** Dead buffers at which the storage thread collects its garbage. */
   threadGarbageBytesMax: 64 * 1024 * 1024,
@@ -206,13 +252,18 @@ export const defaultLimits = {
   snapshotChunkBytes: 64 * 1024,
   /** Replica snapshots that one node receives at a time. */
   snapshotFetchesMax: 1,
-  /** Ceiling on the rate at which a node receives replica snapshots (`--transfer-rate`). The default is never reached. */
+  /**
+   * Ceiling on the rate at which a node receives replica snapshots (`--transfer-rate`). The default is never reached.
+   */
   snapshotBytesPerSecond: 16 * 1024 * 1024 * 1024,
   /** Groups that one node streams at a time for backups. Each stream keeps old tables on disk. */
   exportsMax: 16,
   /** Size of one page of such a stream. */
   exportPageBytes: 64 * 1024,
-  /** Open cluster snapshots; those that began together count as one. Each keeps old tables on disk and unflushed data in memory. */
+  /**
+   * Open cluster snapshots; those that began together count as one. Each keeps old tables on disk and unflushed data in
+   * memory.
+   */
   clusterSnapshotsMax: 32,
   /** Watches of one client connection. Further ones are refused as `limit-exceeded`. */
   watchesPerConnectionMax: 10_000,
@@ -220,7 +271,10 @@ export const defaultLimits = {
   watchesPerNodeMax: 100_000,
   /** The groups of all watches of one node, added up. Further watches are refused as `busy`. */
   subscriptionsPerNodeMax: 500_000,
-  /** Memory for the change ring of one replica. A watch with an older cursor reads from the history, and is reset if no member has its changes. */
+  /**
+   * Memory for the change ring of one replica. A watch with an older cursor reads from the history, and is reset if no
+   * member has its changes.
+   */
   watchHistoryBytesPerGroupMax: 16 * 1024 * 1024,
   /** Memory for the change rings of all replicas of a node. The largest rings are trimmed first. */
   watchHistoryBytesPerNodeMax: 64 * 1024 * 1024,
@@ -236,7 +290,10 @@ export const defaultLimits = {
   replyBytesPerSessionMax: 1024 * 1024,
   /** Replies kept for the retries of all sessions of a group. */
   sessionReplyBytesMax: 32 * 1024 * 1024,
-  /** Replies kept for retries in all partitions of a node, and likewise the sessions themselves. A leader writes its group's share into entries, and sessions are evicted beyond it. */
+  /**
+   * Replies kept for retries in all partitions of a node, and likewise the sessions themselves. A leader writes its
+   * group's share into entries, and sessions are evicted beyond it.
+   */
   keptReplyBytesPerNodeMax: 1024 * 1024 * 1024,
   /** How far a session's sequence numbers may run ahead of its lowest pending one. */
   sessionWindowMax: 16_384,

@@ -1,6 +1,6 @@
 /**
- * Coverage marks are counters on rare but important branches, which let a simulation check that it reached them. A mark that no seed
- * reaches points to a missing fault or workload. In production, a mark costs one addition.
+ * Coverage marks are counters on rare but important branches, which let a simulation check that it reached them. A mark
+ * that no seed reaches points to a missing fault or workload. In production, a mark costs one addition.
  *
  * Each package declares its own marks, and gets the function that counts them.
  */
@@ -9,8 +9,8 @@ const counts = new Map<string, number>();
 const owners = new Map<string, string>();
 
 /**
- * Declares the marks of a package, and returns the function that counts a hit. Each name belongs to one package, but a process may load
- * several copies of that package.
+ * Declares the marks of a package, and returns the function that counts a hit. Each name belongs to one package, but a
+ * process may load several copies of that package.
  */
 export function declareMarks<Name extends string>(owner: string, names: readonly Name[]): (name: Name) => void {
   for (const name of names) {

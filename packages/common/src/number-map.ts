@@ -1,9 +1,9 @@
 /**
  * A map with integer keys for short-lived values, most of which are inserted in ascending order of their keys.
  *
- * Under constant inserts and deletes, V8 keeps replacing the hash table of a Map or Set, and each old table points to its successor. Once
- * one table has survived two minor GCs, every later value is copied twice and retained until the next full GC. That costs more than the
- * values themselves, so this class uses sorted arrays.
+ * Under constant inserts and deletes, V8 keeps replacing the hash table of a Map or Set, and each old table points to
+ * its successor. Once one table has survived two minor GCs, every later value is copied twice and retained until the
+ * next full GC. That costs more than the values themselves, so this class uses sorted arrays.
  */
 
 /** The excess of empty slots over live entries beyond which the arrays are compacted. */
@@ -65,7 +65,8 @@ export class NumberMap<Value extends object> {
     const last = this.#numbers.length - 1;
     if (last < this.#first || number > (this.#numbers[last] as number)) return last + 1;
     let low = this.#first;
-    // Distinct integers are at least 1 apart, which bounds the index. Keys are usually consecutive, so the bound is usually exact.
+    // Distinct integers are at least 1 apart, which bounds the index. Keys are usually consecutive, so the bound is
+    // usually exact.
     let high = Math.min(last, low + Math.max(0, number - (this.#numbers[low] as number)));
     if (this.#numbers[high] === number) return high;
     while (low < high) {

@@ -1,12 +1,18 @@
 /**
- * Reports the bytes of a TLS record that has arrived in part. TLS delivers a record only when it is complete, and its 16 KiB take half a
- * second at 256 kbit/s, which is longer than a heartbeat round. Node.js has no event for those bytes, so their counter is polled.
+ * Reports the bytes of a TLS record that has arrived in part. TLS delivers a record only when it is complete, and its
+ * 16 KiB take half a second at 256 kbit/s, which is longer than a heartbeat round. Node.js has no event for those
+ * bytes, so their counter is polled.
  *
- * State: the streams, with their counters at the last poll. Invariant: one timer runs while a TLS stream is open, and none otherwise.
+ * State: the streams, with their counters at the last poll. Invariant: one timer runs while a TLS stream is open, and
+ * none otherwise.
  */
 import type { CancelTimer, Clock } from './ports.ts';
 
-/** The poll interval for client connections: well below an attempt timeout, and cheap for thousands of connections. @internal */
+/**
+ * The poll interval for client connections: well below an attempt timeout, and cheap for thousands of connections.
+ *
+ * @internal
+ */
 export const CLIENT_RECORD_POLL_MS = 200;
 
 /** The part of a `net.Socket` or `tls.TLSSocket` that is polled. @internal */
@@ -39,7 +45,10 @@ export class PartialRecords {
     this.#intervalMs = intervalMs;
   }
 
-  /** Until the stream closes, calls `onBytes` after each interval in which it received bytes and delivered none. Ignores plaintext. */
+  /**
+   * Until the stream closes, calls `onBytes` after each interval in which it received bytes and delivered none. Ignores
+   * plaintext.
+   */
   watch(stream: CountingStream, onBytes: () => void): void {
     const wireBytes = wireBytesOf(stream);
     if (wireBytes === undefined) return;

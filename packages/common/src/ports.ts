@@ -1,6 +1,6 @@
 /**
- * The ports through which the deterministic cores reach the outside world. The production adapters and the simulated ones implement the
- * same interfaces and pass the same acceptance suites.
+ * The ports through which the deterministic cores reach the outside world. The production adapters and the simulated
+ * ones implement the same interfaces and pass the same acceptance suites.
  */
 import type { Credential } from './access/tokens.ts';
 import type { ClientAccount } from './client-protocol/clients.ts';
@@ -25,12 +25,15 @@ export interface Random {
   nextUint32(): number;
 }
 
-/** Returns the first 48 bits, at most, of a cryptographic hash of the text. The result cannot be guessed without the text. */
+/**
+ * Returns the first 48 bits, at most, of a cryptographic hash of the text. The result cannot be guessed without the
+ * text.
+ */
 export type Digest = (text: string) => number;
 
 /**
- * The fields of a log line. Set `event` to a name such as `peer.suspected` if the line may be frequent. Lines with the same `event`,
- * `peer`, `group` and `epoch` are then rate-limited, and the suppressed ones are counted.
+ * The fields of a log line. Set `event` to a name such as `peer.suspected` if the line may be frequent. Lines with the
+ * same `event`, `peer`, `group` and `epoch` are then rate-limited, and the suppressed ones are counted.
  */
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
 
@@ -56,11 +59,16 @@ export interface PeerHandlers {
   onFrame(from: NodeId, frame: Uint8Array): void;
   /** A link to the peer has opened or reopened. Frames that were sent earlier may have been lost. */
   onLinked(peer: NodeId): void;
-  /** The link is lost and the peer's address refuses connections, so its process has exited. Adapters that cannot tell never call this. */
+  /**
+   * The link is lost and the peer's address refuses connections, so its process has exited. Adapters that cannot tell
+   * never call this.
+   */
   onEnded(peer: NodeId): void;
   /**
-   * Bulk data is moving over the link, so heartbeats may be queued behind it. `inbound` means that bytes have arrived from the peer, and
-   * `outbound` that the peer has confirmed the arrival of this node's bytes. @internal
+   * Bulk data is moving over the link, so heartbeats may be queued behind it. `inbound` means that bytes have arrived
+   * from the peer, and `outbound` that the peer has confirmed the arrival of this node's bytes.
+   *
+   * @internal
    */
   onProgress?(peer: NodeId, direction: 'inbound' | 'outbound'): void;
   /** The peer refuses this process because it knows another one with the same node id. */
@@ -68,25 +76,31 @@ export interface PeerHandlers {
 }
 
 /**
- * Carries frames between the nodes of one cluster. Delivery is best effort: a frame may be lost, duplicated or reordered, but is never
- * altered. The adapter verifies the cluster id and node id before it delivers a frame, and connects and reconnects by itself.
+ * Carries frames between the nodes of one cluster. Delivery is best effort: a frame may be lost, duplicated or
+ * reordered, but is never altered. The adapter verifies the cluster id and node id before it delivers a frame, and
+ * connects and reconnects by itself.
  *
- * If a link receives no byte for `peerSilenceRoundsMax` heartbeat rounds although it sends in each, the adapter reopens it, even without an
- * error. Frames then get through in both directions within three times that period.
+ * If a link receives no byte for `peerSilenceRoundsMax` heartbeat rounds although it sends in each, the adapter reopens
+ * it, even without an error. Frames then get through in both directions within three times that period.
  *
- * For a peer that does not read, the adapter queues up to `peerBacklogBytesMax` bytes, plus the frame that crosses that limit. Until the
- * peer reads again, further frames are dropped and counted in `peer_frames_dropped_total`.
+ * For a peer that does not read, the adapter queues up to `peerBacklogBytesMax` bytes, plus the frame that crosses that
+ * limit. Until the peer reads again, further frames are dropped and counted in `peer_frames_dropped_total`.
  */
 export interface PeerTransport {
   /** Sets the peers and their addresses. It is called again whenever an address changes. */
   setPeers(self: NodeId, clusterId: string, peers: readonly Peer[], handlers: PeerHandlers): void;
   /** Sends, or drops when the peer is unreachable or its queue is full. */
   send(to: NodeId, frame: Uint8Array): void;
-  /** Sends a small frame ahead of those that are queued for the peer. Without it, heartbeats share the frames of `send`. */
+  /**
+   * Sends a small frame ahead of those that are queued for the peer. Without it, heartbeats share the frames of `send`.
+   */
   sendUrgent?(to: NodeId, frame: Uint8Array): void;
   /** The bytes that are queued for the peer. */
   backlogBytes?(peer: NodeId): number;
-  /** The protocol version negotiated with the peer; 0 while there is no link. Omit it if all nodes always run the same binary. */
+  /**
+   * The protocol version negotiated with the peer; 0 while there is no link. Omit it if all nodes always run the same
+   * binary.
+   */
   protocolVersionOf?(peer: NodeId): number;
   /** The address that the connected process of the peer advertises; undefined while there is no link. */
   linkedAddressOf?(peer: NodeId): Address | undefined;
@@ -102,7 +116,10 @@ export interface Connection {
   readonly protocolVersion?: number | undefined;
   /** The node that accepted the connection, if it said so when the connection opened. */
   readonly identity?: NodeIdentity | undefined;
-  /** What the client presented when the connection opened. It counts only if the connection is encrypted. Default: anonymous. */
+  /**
+   * What the client presented when the connection opened. It counts only if the connection is encrypted. Default:
+   * anonymous.
+   */
   readonly credential?: Credential | undefined;
   /** Whether the connection uses TLS. A dialed connection knows this once it is open. Default: false. */
   readonly isEncrypted?: boolean | undefined;
@@ -120,11 +137,16 @@ export interface ConnectionHandlers {
   onOpen(): void;
   onFrame(frame: Uint8Array): void;
   /**
-   * The connection has advanced without completing a frame: a stage of the handshake has ended, or part of a frame has reached either
-   * end. `isDelayed`: the server has called `reportDelay` instead. @internal
+   * The connection has advanced without completing a frame: a stage of the handshake has ended, or part of a frame has
+   * reached either end. `isDelayed`: the server has called `reportDelay` instead.
+   *
+   * @internal
    */
   onProgress?(isDelayed: boolean): void;
-  /** Called once, after an error, a refusal or a close by either side. No handler is called afterwards. Only a refusal can have a `code`. */
+  /**
+   * Called once, after an error, a refusal or a close by either side. No handler is called afterwards. Only a refusal
+   * can have a `code`.
+   */
   onClose(reason: string, code?: ErrorCode): void;
 }
 
@@ -136,7 +158,11 @@ export interface Dialer {
    * The connection closes with the code `unavailable` if the relay cannot reach the member.
    */
   dialVia?(relay: Address, target: NodeIdentity, handlers: ConnectionHandlers): Connection;
-  /** How long connecting should take, if the dialer knows the distance of the servers before it has dialled one. @internal */
+  /**
+   * How long connecting should take, if the dialer knows the distance of the servers before it has dialled one.
+   *
+   * @internal
+   */
   expectedConnectMs?(): number;
   /** The address of the server that the dialer reaches without the network. @internal */
   readonly localAddress?: Address;

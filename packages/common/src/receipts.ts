@@ -1,8 +1,9 @@
 /**
- * Receipts tell the sender of a large message that its bytes are arriving. The sender cannot see that itself: the kernel and proxies buffer
- * megabytes, which take many seconds on a slow link.
+ * Receipts tell the sender of a large message that its bytes are arriving. The sender cannot see that itself: the
+ * kernel and proxies buffer megabytes, which take many seconds on a slow link.
  *
- * A receipt is an unsolicited WebSocket pong (RFC 6455, section 5.5.3), which needs no answer and which older releases ignore.
+ * A receipt is an unsolicited WebSocket pong (RFC 6455, section 5.5.3), which needs no answer and which older releases
+ * ignore.
  */
 import type { CountingStream, PartialRecords } from './partial-records.ts';
 import type { Clock, ConnectionHandlers } from './ports.ts';
@@ -12,7 +13,9 @@ import { shortcutWholeMessages } from './whole-messages.ts';
 /** Well below a heartbeat round. @internal */
 export const RECEIPT_INTERVAL_MS = 25;
 
-/** The payload of a pong by which a server reports that requests are waiting for a slow link between nodes. @internal */
+/**
+ * The payload of a pong by which a server reports that requests are waiting for a slow link between nodes. @internal
+ */
 export const DELAY_NOTICE = 'delayed';
 
 /** The part of a WebSocket of ws that receipts use. @internal */
@@ -23,8 +26,10 @@ export interface ReceiptSocket {
 }
 
 /**
- * Sends a pong as a receipt. Sends nothing while the socket has a backlog, whose bytes show progress anyway. So a peer that does not
- * read costs no memory. @internal
+ * Sends a pong as a receipt. Sends nothing while the socket has a backlog, whose bytes show progress anyway. So a peer
+ * that does not read costs no memory.
+ *
+ * @internal
  */
 export function sendReceipt(socket: ReceiptSocket, payload?: string): void {
   if (socket.bufferedAmount === 0) socket.pong(payload);
@@ -41,7 +46,9 @@ export function atReceiptRate(clock: Pick<Clock, 'monotonicMs'>, act: () => void
   };
 }
 
-/** `shortcutWholeMessages` for the dialling end of a client connection, with receipts and reports of progress. @internal */
+/**
+ * `shortcutWholeMessages` for the dialling end of a client connection, with receipts and reports of progress. @internal
+ */
 export function readAsClient(
   socket: MessageEmitter & ReceiptSocket,
   stream: ChunkStream & CountingStream,

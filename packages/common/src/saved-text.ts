@@ -1,7 +1,9 @@
 /**
- * Decodes the text that users save: scripts, configuration and files to import. It is UTF-8 or UTF-16, with or without a byte order mark.
+ * Decodes the text that users save: scripts, configuration and files to import. It is UTF-8 or UTF-16, with or without
+ * a byte order mark.
  *
- * State: the encoding, and the bytes of an unfinished character. Invariant: the text does not depend on where the chunks end.
+ * State: the encoding, and the bytes of an unfinished character. Invariant: the text does not depend on where the
+ * chunks end.
  */
 declare const TextDecoder: new (
   encoding: Encoding,
@@ -13,7 +15,10 @@ export type Encoding = 'UTF-8' | 'UTF-16LE' | 'UTF-16BE';
 /** The input as a whole is in an encoding that is not supported. */
 export class UnsupportedEncoding extends Error {}
 
-/** Matches the lone surrogates that the decoder yields for bytes that it cannot decode. Unlike U+FFFD, no valid text contains one. */
+/**
+ * Matches the lone surrogates that the decoder yields for bytes that it cannot decode. Unlike U+FFFD, no valid text
+ * contains one.
+ */
 const MALFORMED = /\p{Surrogate}/gu;
 const SIGNATURE_BYTES = 4;
 
@@ -61,7 +66,10 @@ export function replaceMalformed(text: string): string {
   return text.replaceAll(MALFORMED, '\ufffd');
 }
 
-/** Detects the encoding. Without a byte order mark, the zero bytes of the first character identify it, because scripts, TOML and JSON begin with ASCII. */
+/**
+ * Detects the encoding. Without a byte order mark, the zero bytes of the first character identify it, because scripts,
+ * TOML and JSON begin with ASCII.
+ */
 export function encodingOf(start: Uint8Array): Encoding {
   const signature = Array.from(start.subarray(0, SIGNATURE_BYTES), (byte) => byte.toString(16).padStart(2, '0')).join(
     '',

@@ -23,7 +23,9 @@ export class InvalidSettings extends Error {
   }
 }
 
-/** Returns the default settings with the given overrides. Throws {@link InvalidSettings} if the result is inconsistent. */
+/**
+ * Returns the default settings with the given overrides. Throws {@link InvalidSettings} if the result is inconsistent.
+ */
 export function settingsWith(changes: { limits?: Partial<Limits>; timings?: Partial<Timings> } = {}): Settings {
   const settings = {
     limits: { ...defaultLimits, ...changes.limits },

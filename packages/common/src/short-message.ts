@@ -1,13 +1,15 @@
 /**
- * Frames a short binary WebSocket message in one buffer (RFC 6455, section 5.2). ws gives the kernel the head of a frame and its payload
- * as two buffers, which costs more than copying the few bytes that most messages have. ws writes its own frames whole and at once, so
- * these can be written to the same stream.
+ * Frames a short binary WebSocket message in one buffer (RFC 6455, section 5.2). ws gives the kernel the head of a
+ * frame and its payload as two buffers, which costs more than copying the few bytes that most messages have. ws writes
+ * its own frames whole and at once, so these can be written to the same stream.
  */
 import { ARENA_BYTES_MAX } from './arena.ts';
 
 /**
- * The size of the longest message that is worth copying. A longer one has a buffer of its own, so it retains no other memory while
- * it waits for a slow reader. @internal
+ * The size of the longest message that is worth copying. A longer one has a buffer of its own, so it retains no other
+ * memory while it waits for a slow reader.
+ *
+ * @internal
  */
 export const SHORT_MESSAGE_BYTES_MAX = ARENA_BYTES_MAX;
 
@@ -17,7 +19,9 @@ const MASK_BYTES = 4;
 /** The longest payload whose length fits into one byte. The next value announces a 16-bit length. */
 const SHORT_LENGTH_MAX = 125;
 
-/** The end that dialled must mask its frames, and uses a mask of zero. `allocate` need not clear its memory. @internal */
+/**
+ * The end that dialled must mask its frames, and uses a mask of zero. `allocate` need not clear its memory. @internal
+ */
 export function frameShortMessage(
   message: Uint8Array,
   isDialler: boolean,
@@ -39,8 +43,8 @@ export function frameShortMessage(
 }
 
 /**
- * Where the message begins, if the chunk is exactly one binary frame of less than 64 KiB that needs no unmasking; otherwise 0.
- * `isFromDialler`: the frame must have a mask.
+ * Where the message begins, if the chunk is exactly one binary frame of less than 64 KiB that needs no unmasking;
+ * otherwise 0. `isFromDialler`: the frame must have a mask.
  * @internal
  */
 export function messageStartIn(chunk: Uint8Array, isFromDialler: boolean): number {

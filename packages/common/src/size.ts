@@ -1,4 +1,6 @@
-/** Sizes as operators write them. A unit is required, because "500" would mean bytes to some and megabytes to others. */
+/**
+ * Sizes as operators write them. A unit is required, because "500" would mean bytes to some and megabytes to others.
+ */
 
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 

@@ -1,6 +1,7 @@
 /**
- * The status of a node: the JSON that answers a `status` request and `GET /status`. Tools parse it, so its field names are a stable
- * interface. A reader may face another release, and therefore checks each field that it takes from `fieldsOf`.
+ * The status of a node: the JSON that answers a `status` request and `GET /status`. Tools parse it, so its field names
+ * are a stable interface. A reader may face another release, and therefore checks each field that it takes from
+ * `fieldsOf`.
  */
 import type { SecurityStatus } from './access/tokens.ts';
 import type { GroupId, NodeId } from './ids.ts';
@@ -24,7 +25,10 @@ export type NodeStatus = {
   readonly state: 'forming' | 'spare' | 'member' | 'removed' | 'stopping';
   /** Why the node cannot join its cluster. */
   readonly joinProblem?: string | undefined;
-  /** While an empty node waits behind a seed name: the addresses that the name gives it, and the cluster size that it expects. */
+  /**
+   * While an empty node waits behind a seed name: the addresses that the name gives it, and the cluster size that it
+   * expects.
+   */
   readonly seedView?: { readonly addresses: readonly string[]; readonly clusterSize: number } | undefined;
   /** The release that the node runs. Absent, like the next two fields, before 0.2.0. */
   readonly release?: string | undefined;
@@ -44,7 +48,9 @@ export type NodeStatus = {
   readonly wanted: number | undefined;
   readonly nodes?: readonly PeerStatus[] | undefined;
   readonly heartbeatDelayMs?: number | undefined;
-  /** True if the disk is full or unresponsive. The node then writes nothing, and other nodes take over its leaderships. */
+  /**
+   * True if the disk is full or unresponsive. The node then writes nothing, and other nodes take over its leaderships.
+   */
   readonly diskStalled: boolean;
   /** True if the disk is full. Absent before 0.2.0. */
   readonly diskFull?: boolean;
@@ -69,7 +75,9 @@ export type NodeStatus = {
   readonly spares?: readonly OutsiderStatus[];
   /** The removed nodes that this member knows to be still running, other than spares. Absent before 0.3.0. */
   readonly removed?: readonly OutsiderStatus[];
-  /** During a change: the time since this member last got a layout or a part of a replica snapshot. Absent before 0.3.0. */
+  /**
+   * During a change: the time since this member last got a layout or a part of a replica snapshot. Absent before 0.3.0.
+   */
   readonly changeIdleMs?: number | undefined;
   /** Absent before 0.3.0. */
   readonly transactionAttempts?: TransactionAttempts;
@@ -137,10 +145,15 @@ export interface PeerStatus {
   readonly suspected: boolean;
   /** True if the member's address refuses connections, so that its process has ended. Absent before 0.6.0. */
   readonly refusesConnections?: boolean | undefined;
-  /** Why it must not lead: it reports a slow disk, often answers late, or is behind a long queue. Absent before 0.6.0. */
+  /**
+   * Why it must not lead: it reports a slow disk, often answers late, or is behind a long queue. Absent before 0.6.0.
+   */
   readonly impairment?: 'slow-disk' | 'erratic' | 'flooded' | undefined;
   readonly peerProtocol: number | undefined;
-  /** How far the member's wall clock is at least ahead of this node's; negative if it is behind. Absent before cluster version 4. */
+  /**
+   * How far the member's wall clock is at least ahead of this node's; negative if it is behind. Absent before cluster
+   * version 4.
+   */
   readonly clockOffsetMs?: number | undefined;
 }
 
@@ -199,7 +212,10 @@ export interface RevertReach {
   readonly bornMs: number;
 }
 
-/** The statistics of one replica. Its protocol and its state machine may add fields. A protocol without a log reports no indexes. */
+/**
+ * The statistics of one replica. Its protocol and its state machine may add fields. A protocol without a log reports no
+ * indexes.
+ */
 export type ReplicaFigures = {
   /** The leader known to this node; 0 for none. */
   readonly leader: NodeId;
@@ -222,7 +238,10 @@ export type ReplicaFigures = {
   readonly oldestIntentAgeMs?: number;
   /** The group that decides the outcome of the oldest intent. */
   readonly oldestIntentHome?: GroupId;
-  /** The intents of other groups that this group has committed as their home, and still has to clean up. Absent if there are none. */
+  /**
+   * The intents of other groups that this group has committed as their home, and still has to clean up. Absent if there
+   * are none.
+   */
   readonly commitRecords?: number;
   /** True if the replica may have lost durable state and does not vote until it has caught up; absent otherwise. */
   readonly learner?: boolean;
@@ -265,7 +284,9 @@ export interface Vitals {
   readonly residentBytes?: number | undefined;
   /** The bound on `residentBytes`, from `--memory`. Absent before 0.4.0. */
   readonly memoryBudgetBytes?: number | undefined;
-  /** Client requests that were refused or have an unknown outcome. `reads` and `writes` omit them. Absent before 0.3.0. */
+  /**
+   * Client requests that were refused or have an unknown outcome. `reads` and `writes` omit them. Absent before 0.3.0.
+   */
   readonly failures?: number | undefined;
   /** Latency of client requests. The sum of the counts is the number of requests. */
   readonly reads: LatencyCounts;
@@ -300,7 +321,10 @@ export function statusFieldsOf(json: string): Unchecked<NodeStatus> {
   }
 }
 
-/** Whether a group refuses writes that add data, given its members' disks: one is low on space, and those with space are not a majority. */
+/**
+ * Whether a group refuses writes that add data, given its members' disks: one is low on space, and those with space are
+ * not a majority.
+ */
 export function refusesGrowth(
   group: GroupId,
   disks: readonly ('ok' | 'low' | 'full' | 'stalled' | undefined)[],

@@ -1,7 +1,7 @@
 /**
- * Names system errors. Node.js names only the errors that libuv knows, which on Node.js 20 excludes EDQUOT and ESTALE. Their `code`
- * is "UNKNOWN" or "Unknown system error -122", depending on the call, so only `errno` identifies them, and its values differ between
- * systems.
+ * Names system errors. Node.js names only the errors that libuv knows, which on Node.js 20 excludes EDQUOT and ESTALE.
+ * Their `code` is "UNKNOWN" or "Unknown system error -122", depending on the call, so only `errno` identifies them, and
+ * its values differ between systems.
  */
 
 export interface SystemError {

@@ -1,6 +1,6 @@
 /**
- * The timings of a node, which the composition root passes down. A timing that counts heartbeat rounds needs no timer, because it is
- * checked when a round ends. The comments become docs/reference/timings.md.
+ * The timings of a node, which the composition root passes down. A timing that counts heartbeat rounds needs no timer,
+ * because it is checked when a round ends. The comments become docs/reference/timings.md.
  */
 export const defaultTimings = {
   /** The interval between heartbeats (`--heartbeat-round`). It grows where replies take longer. */
@@ -9,7 +9,10 @@ export const defaultTimings = {
   electionTimeoutMs: 100,
   /** A false suspicion lengthens the heartbeat round by this much. */
   suspicionStepMs: 20,
-  /** A round may grow to this multiple of `heartbeatRoundMs`, or to `electionTimeoutMs`. Nodes with a longer round trip do not serve. */
+  /**
+   * A round may grow to this multiple of `heartbeatRoundMs`, or to `electionTimeoutMs`. Nodes with a longer round trip
+   * do not serve.
+   */
   suspicionFactorMax: 10,
   /** After this many rounds without a false suspicion, the round shrinks by one step. */
   calmRounds: 100,
@@ -19,9 +22,15 @@ export const defaultTimings = {
   redialMsMin: 50,
   /** The longest such pause. */
   redialMsMax: 1000,
-  /** For each stage of a peer's handshake, which takes up to two round trips. Counted from when the host name is resolved. */
+  /**
+   * For each stage of a peer's handshake, which takes up to two round trips. Counted from when the host name is
+   * resolved.
+   */
   handshakeTimeoutMs: 2000,
-  /** A node that does not answer for this long is superseded by another process with its data directory, or a copy of it. */
+  /**
+   * A node that does not answer for this long is superseded by another process with its data directory, or a copy of
+   * it.
+   */
   claimAnswerMsMax: 2000,
   /** A node at a new address keeps probing its former address for this long while that refuses connections. */
   claimRefusedMsMax: 2000,
@@ -29,15 +38,26 @@ export const defaultTimings = {
   stalledCommitRoundsMax: 10,
   /** The shortest interval between two transfers of a group to its preferred leader. */
   leaderTransferPauseMs: 10_000,
-  /** A node must answer for this long before it gets leadership back, because a new process is slow and may exit again. */
+  /**
+   * A node must answer for this long before it gets leadership back, because a new process is slow and may exit again.
+   */
   leaderWarmUpMs: 2000,
-  /** That wait grows fourfold with each further failure as a leader, up to 64 times. It shrinks by one step after this long without one. */
+  /**
+   * That wait grows fourfold with each further failure as a leader, up to 64 times. It shrinks by one step after this
+   * long without one.
+   */
   leaderFailureMemoryMs: 5 * 60 * 1000,
-  /** A late heartbeat reply counts against its sender for this multiple of `heartbeatRoundMs`. Five of them cost a node its leadership. */
+  /**
+   * A late heartbeat reply counts against its sender for this multiple of `heartbeatRoundMs`. Five of them cost a node
+   * its leadership.
+   */
   lateReplyRounds: 200,
   /** A node that has not answered for this long can be replaced. */
   lostAfterMs: 5000,
-  /** The replicas of a node that has not answered for so long are rebuilt on other nodes (`--dead-after`). 0 turns that off. */
+  /**
+   * The replicas of a node that has not answered for so long are rebuilt on other nodes (`--dead-after`). 0 turns that
+   * off.
+   */
   deadAfterMs: 5 * 60 * 1000,
   /** How long self-healing copies nothing to a node that has reported a full disk. */
   fullDiskPauseMs: 5 * 60 * 1000,
@@ -67,17 +87,31 @@ export const defaultTimings = {
   snapshotIdleRoundsMax: 50,
   /** An export or a cluster snapshot that its client does not read ends after this many rounds. */
   exportIdleRoundsMax: 600,
-  /** A leader waits at least this long for the coordinator of a cluster snapshot before it resumes its writes; longer on slow links or under load. */
+  /**
+   * A leader waits at least this long for the coordinator of a cluster snapshot before it resumes its writes; longer on
+   * slow links or under load.
+   */
   snapshotPauseMsMin: 80,
-  /** A cluster snapshot pauses a leader's writes for at most this long, also if its coordinator fails. A backup's retry may take two round trips. */
+  /**
+   * A cluster snapshot pauses a leader's writes for at most this long, also if its coordinator fails. A backup's retry
+   * may take two round trips.
+   */
   snapshotPauseMsMax: 500,
   /** A cluster snapshot expires after this time, even if it is still being read. */
   snapshotLifetimeMsMax: 6 * 60 * 60 * 1000,
-  /** How long a watch waits for a member to confirm and reach its starting revision, before it must try another member. */
+  /**
+   * How long a watch waits for a member to confirm and reach its starting revision, before it must try another member.
+   */
   watchStartMsMax: 1000,
-  /** An idle group flushes after this time, but with few changes only if the whole node is idle. It exceeds an election, so that leaderless groups do not flush when their new leader needs the disk. */
+  /**
+   * An idle group flushes after this time, but with few changes only if the whole node is idle. It exceeds an election,
+   * so that leaderless groups do not flush when their new leader needs the disk.
+   */
   flushIntervalMs: 500,
-  /** A group that is never idle, because leases are renewed for instance, flushes after about this time, so that its deletes free disk space. */
+  /**
+   * A group that is never idle, because leases are renewed for instance, flushes after about this time, so that its
+   * deletes free disk space.
+   */
   flushAgeMsMax: 10_000,
   /** An unused session expires after this much lease time. */
   sessionIdleMs: 10 * 60 * 1000,
@@ -87,7 +121,10 @@ export const defaultTimings = {
   tokenStalenessMs: 10 * 60 * 1000,
   /** The timeout for the TLS handshake and the head of a connection's first request. */
   headersTimeoutMs: 5000,
-  /** Time to send `transferBytesMin` of a body to the HTTP API, or to read 256 KiB of a reply. An upload may stall for `headersTimeoutMs`. */
+  /**
+   * Time to send `transferBytesMin` of a body to the HTTP API, or to read 256 KiB of a reply. An upload may stall for
+   * `headersTimeoutMs`.
+   */
   httpTransferMsMax: 30_000,
   /** An idle HTTP connection is closed after this time, and so is the client that served a token's requests. */
   httpIdleMs: 75_000,
@@ -121,9 +158,14 @@ export const defaultTimings = {
   checkInAnswerMsMax: 2000,
   /** The pause before a write that found the disk full is retried. */
   fullDiskRetryMs: 500,
-  /** The end of the WAL is recorded after this time. Until then, corruption of the last write looks like a torn write. */
+  /**
+   * The end of the WAL is recorded after this time. Until then, corruption of the last write looks like a torn write.
+   */
   logNoteMs: 1000,
-  /** `/livez` fails after a turn of this length. It exceeds any normal turn, and is below the usual timeout of a supervisor. */
+  /**
+   * `/livez` fails after a turn of this length. It exceeds any normal turn, and is below the usual timeout of a
+   * supervisor.
+   */
   turnMsMax: 5000,
   /** How long a shutdown waits for leadership transfers and the final flush. The WAL holds the data in any case. */
   shutdownMsMax: 2000,
@@ -146,7 +188,11 @@ export function roundTripMsMax({ suspicionFactorMax, heartbeatRoundMs, electionT
   return Math.max(suspicionFactorMax * heartbeatRoundMs, electionTimeoutMs);
 }
 
-/** The timings of a server with these flags. Those that wait for another node grow with the longest round trip. @internal */
+/**
+ * The timings of a server with these flags. Those that wait for another node grow with the longest round trip.
+ *
+ * @internal
+ */
 export function timingsFor(heartbeatRoundMs: number, electionTimeoutMs: number): Timings {
   const timings = { ...defaultTimings, heartbeatRoundMs, electionTimeoutMs };
   const longestMs = roundTripMsMax(timings);

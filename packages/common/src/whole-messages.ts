@@ -1,10 +1,10 @@
 /**
- * A fast path for the usual read of a WebSocket: a chunk that is exactly one binary message. Such a chunk goes straight to the `message`
- * listeners, and bypasses the two streams that lead to ws. Every other chunk takes the normal path, so ws still validates all unusual
- * input.
+ * A fast path for the usual read of a WebSocket: a chunk that is exactly one binary message. Such a chunk goes straight
+ * to the `message` listeners, and bypasses the two streams that lead to ws. Every other chunk takes the normal path, so
+ * ws still validates all unusual input.
  *
- * State: the position of ws within the framing. Invariant: messages keep their order, because the fast path is taken only while the stream
- * flows with an empty buffer and ws is between two messages.
+ * State: the position of ws within the framing. Invariant: messages keep their order, because the fast path is taken
+ * only while the stream flows with an empty buffer and ws is between two messages.
  */
 import { FrameMeter } from './frame-meter.ts';
 import { messageStartIn } from './short-message.ts';
@@ -26,8 +26,11 @@ export interface MessageEmitter {
 const OPEN = 1;
 
 /**
- * Must be called in the turn in which the WebSocket opens. `isDialler`: this end dialled. `afterCallback` is `queueMicrotask`.
- * `onRead` is called after the messages of each chunk, with its size and whether it ends within a message. @internal
+ * Must be called in the turn in which the WebSocket opens. `isDialler`: this end dialled. `afterCallback` is
+ * `queueMicrotask`. `onRead` is called after the messages of each chunk, with its size and whether it ends within a
+ * message.
+ *
+ * @internal
  */
 export function shortcutWholeMessages(
   socket: MessageEmitter,

@@ -1,4 +1,7 @@
-/** What passes over commands must agree with what reads them: a block that was let into a log is decoded by every member. */
+/**
+ * What passes over commands must agree with what reads them: a block that was let into a log is decoded by every
+ * member.
+ */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { command, fixed } from '@kvorum/test-support/core/arbitraries';

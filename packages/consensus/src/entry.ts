@@ -30,7 +30,10 @@ export function readEntries(reader: Reader): Entry[] {
   }));
 }
 
-/** Reads entries whose payloads are views, for a buffer that lives as long as they do. Many small copies cost more than one large one. */
+/**
+ * Reads entries whose payloads are views, for a buffer that lives as long as they do. Many small copies cost more than
+ * one large one.
+ */
 export function viewEntries(reader: Reader): Entry[] {
   return reader.list(FRAME_BYTES_MAX, (r) => ({ kind: readKind(r, kinds), payload: r.bytes(FRAME_BYTES_MAX) }));
 }

@@ -1,14 +1,17 @@
 /**
  * The log in memory: every entry that is not compacted. The disk holds the same, as of the last persist.
  *
- * Positions are counted from 0 over the whole life of the group; `compactedIndex` entries were dropped because the applied state
- * covers them, and `length` is the position the next entry gets.
+ * Positions are counted from 0 over the whole life of the group; `compactedIndex` entries were dropped because the
+ * applied state covers them, and `length` is the position the next entry gets.
  */
 import { fnv1a } from '@kvorum/common';
 import type { Entry } from './entry.ts';
 import { entryBytes } from './entry.ts';
 
-/** The number of entries in a log's fingerprint, and of the bytes at the start of each, which identify the senders of its commands. */
+/**
+ * The number of entries in a log's fingerprint, and of the bytes at the start of each, which identify the senders of
+ * its commands.
+ */
 const COMPARED_ENTRIES = 16;
 const COMPARED_BYTES = 256;
 
@@ -72,7 +75,10 @@ export class Log {
     return from >= this.#compactedIndex && from + this.chunk(from, maxBytes).length === this.length;
   }
 
-  /** Hashes the last entries before `index`, for comparison with another log. Returns undefined if they are not all in memory. */
+  /**
+   * Hashes the last entries before `index`, for comparison with another log. Returns undefined if they are not all in
+   * memory.
+   */
   fingerprint(index: number): number | undefined {
     const from = Math.max(0, index - COMPARED_ENTRIES);
     if (from < this.#compactedIndex || index > this.length) return undefined;

@@ -1,4 +1,7 @@
-/** Collects the messages, outcomes and events of a step, from whichever role the replica has. `take` empties it at the end of the step. */
+/**
+ * Collects the messages, outcomes and events of a step, from whichever role the replica has. `take` empties it at the
+ * end of the step.
+ */
 import type { NodeId } from '@kvorum/common';
 import type { Effects, LogEvent, LogTypes, Outgoing, ProposalOutcome, ReadOutcome } from './replicated-log.ts';
 

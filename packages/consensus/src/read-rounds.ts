@@ -1,15 +1,15 @@
 /**
- * Linearizable reads without a log write: the leader notes its decided index, has a majority confirm that its ballot is still the
- * highest promised, and serves the reads that arrived before that round (ReadIndex: Ongaro, "Consensus: Bridging Theory and Practice",
- * 2014, section 6.4, carried over to ballots).
+ * Linearizable reads without a log write: the leader notes its decided index, has a majority confirm that its ballot is
+ * still the highest promised, and serves the reads that arrived before that round (ReadIndex: Ongaro, "Consensus:
+ * Bridging Theory and Practice", 2014, section 6.4, carried over to ballots).
  *
- * The first read round after a heartbeat round asks all members. Until the next heartbeat round, only the fastest of them that
- * complete a majority are asked, because each message costs CPU time at both ends (the "thrifty" variant of Moraru, Andersen and
- * Kaminsky, "There Is More Consensus in Egalitarian Parliaments", 2013, section 6). The others are asked too if another step runs
- * before a majority has confirmed.
+ * The first read round after a heartbeat round asks all members. Until the next heartbeat round, only the fastest of
+ * them that complete a majority are asked, because each message costs CPU time at both ends (the "thrifty" variant of
+ * Moraru, Andersen and Kaminsky, "There Is More Consensus in Egalitarian Parliaments", 2013, section 6). The others are
+ * asked too if another step runs before a majority has confirmed.
  *
- * Invariants: round numbers are unique within the ballot; a read that arrives during a round waits for the next one; no round starts
- * before every inherited entry is decided.
+ * Invariants: round numbers are unique within the ballot; a read that arrives during a round waits for the next one; no
+ * round starts before every inherited entry is decided.
  */
 import type { NodeId } from '@kvorum/common';
 import { majorityOf } from './quorum.ts';
@@ -87,7 +87,10 @@ export class ReadRounds {
     this.#askedFirst = this.#majority - 1;
   }
 
-  /** Asks all members again, since a request may be lost or another member may be fastest now. Returns whether a round is repeated. */
+  /**
+   * Asks all members again, since a request may be lost or another member may be fastest now. Returns whether a round
+   * is repeated.
+   */
   onHeartbeatRound(): boolean {
     this.#askedFirst = this.#others.length;
     if (this.#current !== undefined) this.#current.asked = 0;

@@ -1,12 +1,12 @@
 /**
- * The interface between a consensus protocol and the rest of a node: a state machine that takes inputs and returns effects, without
- * I/O. Sequence Paxos, Raft and Multi-Paxos implement it. A protocol's messages, hard state and heartbeats are opaque types here: only
- * the protocol and its codec look inside.
+ * The interface between a consensus protocol and the rest of a node: a state machine that takes inputs and returns
+ * effects, without I/O. Sequence Paxos, Raft and Multi-Paxos implement it. A protocol's messages, hard state and
+ * heartbeats are opaque types here: only the protocol and its codec look inside.
  *
  * The caller's side of the contract:
  * - it carries out the effects of one step before the next step's, in order;
- * - `persist` is on disk before any message of `sendAfterPersist`, of this step or a later one, is sent, and the caller then passes in
- *   a `persisted` input;
+ * - `persist` is on disk before any message of `sendAfterPersist`, of this step or a later one, is sent, and the caller
+ *   then passes in a `persisted` input;
  * - after a crash it starts a new instance from what was on disk.
  */
 import type { NodeId, Reader, Writer } from '@kvorum/common';
@@ -82,14 +82,19 @@ export type Input<T extends LogTypes> =
       readonly replies: ReadonlyMap<NodeId, T['heartbeat']>;
       /** Whether this replica's disk is not completing writes, so that another replica should lead. */
       readonly stalled?: boolean;
-      /** The peers whose messages, in either direction, may still be queued on a slow link. Nothing is resent to them. @internal */
+      /**
+       * The peers whose messages, in either direction, may still be queued on a slow link. Nothing is resent to them.
+       *
+       * @internal
+       */
       readonly delayed?: ReadonlySet<NodeId> | undefined;
       /** A leader that serves badly. It is replaced if the other members find the same. @internal */
       readonly unwanted?: NodeId | undefined;
     }
   /**
-   * Transfers leadership to this member, if this replica leads and has sent the member its whole log (Ongaro, "Consensus: Bridging
-   * Theory and Practice", 2014, section 3.10). A `leader-transferred` event reports that the member was asked.
+   * Transfers leadership to this member, if this replica leads and has sent the member its whole log (Ongaro,
+   * "Consensus: Bridging Theory and Practice", 2014, section 3.10). A `leader-transferred` event reports that the
+   * member was asked.
    */
   | { readonly type: 'transfer-leader'; readonly to: NodeId }
   /** A member announced a change of its heartbeat between two heartbeat rounds. */
@@ -138,7 +143,9 @@ export interface Reconfigurable {
   setGoal(established: number, next: readonly NodeId[] | undefined): void;
   /** The entries below `index` are applied. Returns true if the next step enters the next configuration. */
   onApplied(index: number): boolean;
-  /** Unsafe recovery: declares this replica's log and `last` decided, and starts the established configuration from it. */
+  /**
+   * Unsafe recovery: declares this replica's log and `last` decided, and starts the established configuration from it.
+   */
   force(members: readonly NodeId[], last: Entry): void;
 }
 
@@ -146,11 +153,16 @@ export interface Reconfigurable {
 export type Refusal = 'not-leader' | 'no-quorum' | 'stopped';
 
 export type ProposalOutcome =
-  /** The entry was appended at `index`. It is decided if this replica leads without interruption until `decidedIndex` passes it. */
+  /**
+   * The entry was appended at `index`. It is decided if this replica leads without interruption until `decidedIndex`
+   * passes it.
+   */
   { readonly ticket: number; readonly index: number } | { readonly ticket: number; readonly refusal: Refusal };
 
 export type ReadOutcome =
-  /** The read may be served once the entries below `index` are applied. `index` may still be above `applicableIndex`. */
+  /**
+   * The read may be served once the entries below `index` are applied. `index` may still be above `applicableIndex`.
+   */
   { readonly ticket: number; readonly index: number } | { readonly ticket: number; readonly refusal: Refusal };
 
 export type LogEvent =
@@ -159,15 +171,18 @@ export type LogEvent =
   /** This replica has become the leader, and accepts proposals. */
   | { readonly type: 'leading'; readonly term: Term }
   /**
-   * This replica leads, and asked member `to` to take over. Proposals made here from now on may be lost. If the transfer fails, this
-   * replica continues to lead.
+   * This replica leads, and asked member `to` to take over. Proposals made here from now on may be lost. If the
+   * transfer fails, this replica continues to lead.
    */
   | { readonly type: 'leader-transferred'; readonly term: Term; readonly to: NodeId }
   /** The leader asked this replica to take over, and it starts an election. */
   | { readonly type: 'asked-to-lead'; readonly from: NodeId }
   /** This replica stopped leading. Its undecided proposals have an unknown outcome. */
   | { readonly type: 'stepped-down'; readonly term: Term }
-  /** This replica leads, but has lost contact with the majority. Its undecided proposals may stay undecided for a long time. */
+  /**
+   * This replica leads, but has lost contact with the majority. Its undecided proposals may stay undecided for a long
+   * time.
+   */
   | { readonly type: 'quorum-lost'; readonly term: Term }
   /** The result of `heartbeat()` changed, and should be sent to the other members at once. */
   | { readonly type: 'heartbeat-changed' }
@@ -175,20 +190,23 @@ export type LogEvent =
   /** A member sent a term far above any that this replica knows. The message was ignored as corrupt. */
   | { readonly type: 'implausible'; readonly from: NodeId; readonly term: Term }
   /**
-   * This replica may have lost state, and cannot recover until the `missing` members answer. If the list is empty, too few members
-   * have kept their state, and it can never recover.
+   * This replica may have lost state, and cannot recover until the `missing` members answer. If the list is empty, too
+   * few members have kept their state, and it can never recover.
    */
   | { readonly type: 'learner-waits'; readonly missing: readonly NodeId[] }
   /** This replica has recovered any state that it may have lost, and is a full member again. */
   | { readonly type: 'learner-done' }
   /**
-   * The member's decided entries differ from this replica's, because some member took part with an outdated copy of its data. This
-   * replica cannot follow that member (`follows` is true), or does not count its promise.
+   * The member's decided entries differ from this replica's, because some member took part with an outdated copy of its
+   * data. This replica cannot follow that member (`follows` is true), or does not count its promise.
    */
   | { readonly type: 'other-log'; readonly from: NodeId; readonly follows: boolean }
   /** This replica entered another configuration. What it proposed and has not applied has an unknown outcome. */
   | { readonly type: 'reconfigured'; readonly configuration: Configuration }
-  /** The log cannot catch up by entries alone. The caller must install a replica snapshot of at least `atLeast` entries from this member. */
+  /**
+   * The log cannot catch up by entries alone. The caller must install a replica snapshot of at least `atLeast` entries
+   * from this member.
+   */
   | { readonly type: 'snapshot-needed'; readonly from: NodeId; readonly atLeast: number };
 
 export interface Effects<T extends LogTypes> {
@@ -212,8 +230,8 @@ export interface ReplicatedLog<T extends LogTypes> {
   /** Entries below this position are decided: they and their order never change. */
   readonly decidedIndex: number;
   /**
-   * Entries below this position are decided and on this replica's disk, and may be applied. If the applied state ran ahead of the
-   * durable log, the two could disagree after a crash.
+   * Entries below this position are decided and on this replica's disk, and may be applied. If the applied state ran
+   * ahead of the durable log, the two could disagree after a crash.
    */
   readonly applicableIndex: number;
   readonly compactedIndex: number;
@@ -230,11 +248,25 @@ export interface ReplicatedLog<T extends LogTypes> {
   readonly hasQuorum: boolean;
   /** Returns the entries in [from, to), decided or not. They must not be compacted. */
   entries(from: number, to: number): readonly Entry[];
-  /** Whether a leader's input may wait for the next step, because it leads to no message and no outcome. Default: false. @internal */
+  /**
+   * Whether a leader's input may wait for the next step, because it leads to no message and no outcome. Default: false.
+   *
+   * @internal
+   */
   canDefer?(input: Input<T>): boolean;
-  /** Whether it follows a live leader, so that decisions and its own writes only make entries applicable. Default: false. @internal */
+  /**
+   * Whether it follows a live leader, so that decisions and its own writes only make entries applicable. Default:
+   * false.
+   *
+   * @internal
+   */
   readonly isFollowing?: boolean;
-  /** Whether a heartbeat round with the same votes as the last would do nothing except time the entries in flight. Default: false. @internal */
+  /**
+   * Whether a heartbeat round with the same votes as the last would do nothing except time the entries in flight.
+   * Default: false.
+   *
+   * @internal
+   */
   readonly isSteady?: boolean;
   /** Whether it is steady, and no entry is in flight. Default: false. @internal */
   readonly isSettled?: boolean;
@@ -242,7 +274,9 @@ export interface ReplicatedLog<T extends LogTypes> {
   acceptedIndexOf?(node: NodeId): number | undefined;
   /** On a leader, the position up to which it or an earlier leader may have decided the log. @internal */
   readonly readIndex?: number | undefined;
-  /** On a leader, the position up to which a quorum has the log on disk, so that every later leader keeps it. @internal */
+  /**
+   * On a leader, the position up to which a quorum has the log on disk, so that every later leader keeps it. @internal
+   */
   readonly chosenIndex?: number | undefined;
   /**
    * Tells a leader which of the entries that a quorum has accepted it may decide: all, those on its own disk, or none.

@@ -1,9 +1,9 @@
 /**
- * The interface between a protocol that replicates each key independently and the rest of a node. It is the counterpart of
- * `ReplicatedLog`, which orders all commands. There is no log, no common leader and nothing to apply.
+ * The interface between a protocol that replicates each key independently and the rest of a node. It is the counterpart
+ * of `ReplicatedLog`, which orders all commands. There is no log, no common leader and nothing to apply.
  *
- * The caller's side of the contract is that of `ReplicatedLog`: effects in order, `persist` on disk before any message of
- * `sendAfterPersist`, then a `persisted` input, and a new instance from the records on disk after a crash.
+ * The caller's side of the contract is that of `ReplicatedLog`: effects in order, `persist` on disk before any message
+ * of `sendAfterPersist`, then a `persisted` input, and a new instance from the records on disk after a crash.
  */
 import type { NodeId, Reader, Versioned, Writer } from '@kvorum/common';
 import type { RegisterLimits } from './protocol-limits.ts';
@@ -31,13 +31,13 @@ export interface RegisterCodec<T extends RegisterTypes> {
 export interface RegisterOperation {
   readonly key: Uint8Array;
   /**
-   * `read` changes nothing, `write` overwrites without reading, and `change` is a read-modify-write. `change` needs consensus, which a
-   * protocol for atomic registers cannot provide (Herlihy, "Wait-free synchronization", 1991).
+   * `read` changes nothing, `write` overwrites without reading, and `change` is a read-modify-write. `change` needs
+   * consensus, which a protocol for atomic registers cannot provide (Herlihy, "Wait-free synchronization", 1991).
    */
   readonly kind: 'read' | 'write' | 'change';
   /**
-   * Returns the register's next value and the operation's result. `next` is `current` itself if nothing changes. `version` is the
-   * version to give a new value. The protocol calls this once per attempt.
+   * Returns the register's next value and the operation's result. `next` is `current` itself if nothing changes.
+   * `version` is the version to give a new value. The protocol calls this once per attempt.
    */
   apply(
     current: Versioned | undefined,
@@ -49,12 +49,18 @@ export type RegisterInput<T extends RegisterTypes> =
   | { readonly type: 'operation'; readonly ticket: number; readonly operation: RegisterOperation }
   | { readonly type: 'message'; readonly from: NodeId; readonly message: T['message'] }
   | { readonly type: 'persisted'; readonly receipt: number }
-  /** A heartbeat round ended, which triggers retransmissions. `reached` is the number of members that answered, this one included. */
+  /**
+   * A heartbeat round ended, which triggers retransmissions. `reached` is the number of members that answered, this one
+   * included.
+   */
   | { readonly type: 'heartbeat-round'; readonly reached: number };
 
 export type RegisterOutcome =
   | { readonly ticket: number; readonly result: unknown }
-  /** No majority answered, and the operation will never take effect. An operation that may have taken effect is retried instead. */
+  /**
+   * No majority answered, and the operation will never take effect. An operation that may have taken effect is retried
+   * instead.
+   */
   | { readonly ticket: number; readonly refusal: 'no-quorum' };
 
 export interface RegisterPersist<T extends RegisterTypes> {

@@ -1,8 +1,9 @@
 /**
  * Measures how long a node's peers take to answer its heartbeats.
  *
- * Only a peer's fastest answer in each round counts. A process that was paused answers all pending requests at once, and the older
- * ones measure the pause, not the network. Over a slow network the answers arrive one by one, and all are slow.
+ * Only a peer's fastest answer in each round counts. A process that was paused answers all pending requests at once,
+ * and the older ones measure the pause, not the network. Over a slow network the answers arrive one by one, and all are
+ * slow.
  */
 import type { NodeId } from '@kvorum/common';
 import { SmoothedTime } from '@kvorum/common';

@@ -1,5 +1,6 @@
 /**
- * Produces the body of `GET /ui/api/clients`. Viewers share nothing, because each node decides what a token may see. Stateless.
+ * Produces the body of `GET /ui/api/clients`. Viewers share nothing, because each node decides what a token may see.
+ * Stateless.
  */
 import type { Client } from '@kvorum/client';
 import { clientsOf } from '@kvorum/client/internal';
@@ -17,7 +18,10 @@ export async function busiestClients(client: Client): Promise<ClientsView> {
   return { clients, unlisted: nodes.filter(({ state }) => state !== 'ok').map(({ node }) => node) };
 }
 
-/** Drops the rows whose traffic also appears at another node. Any client can call itself a gateway, so its token must have callers. */
+/**
+ * Drops the rows whose traffic also appears at another node. Any client can call itself a gateway, so its token must
+ * have callers.
+ */
 export function withoutDuplicates<Row extends Pick<ClientRow, 'token' | 'protocol'>>(rows: readonly Row[]): Row[] {
   const callers = rows.filter(({ protocol }) => protocol === 'http' || protocol === 'redis');
   const tokens = new Set(callers.map(({ token }) => token));

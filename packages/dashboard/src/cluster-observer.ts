@@ -1,7 +1,8 @@
 /**
  * Produces the body of `GET /ui/api/cluster`. It asks each node directly, so it needs no quorum.
  *
- * State: the latest view, which all viewers share, and the events seen so far, which outlive the node that reported them.
+ * State: the latest view, which all viewers share, and the events seen so far, which outlive the node that reported
+ * them.
  * Invariants: at most one collection runs at a time; without a viewer nothing runs.
  */
 import type { NodeStatus } from '@kvorum/client';
@@ -40,7 +41,9 @@ export class ClusterObserver {
     this.#poller = new NodePoller(now);
   }
 
-  /** Returns a `ClusterView` as JSON. The caller must have authenticated the viewer, whose client asks the other nodes. */
+  /**
+   * Returns a `ClusterView` as JSON. The caller must have authenticated the viewer, whose client asks the other nodes.
+   */
   view(node: ObservingNode, client: Inspector): Promise<string> {
     if (this.#latest === undefined || (!this.#isCollecting && this.#now() >= this.#latest.staleAtMs)) {
       this.#isCollecting = true;

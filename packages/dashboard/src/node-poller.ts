@@ -1,7 +1,8 @@
 /**
  * Asks the nodes of a layout for their status, without letting a silent node slow down every poll.
  *
- * State, per node: the request in flight, how long its last answer took, and its latest failure if it has not answered since.
+ * State, per node: the request in flight, how long its last answer took, and its latest failure if it has not answered
+ * since.
  * Invariants: at most one request per node is in flight; nothing runs between polls except those requests.
  */
 import { setTimeout as delay } from 'node:timers/promises';

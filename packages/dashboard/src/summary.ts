@@ -1,6 +1,6 @@
 /**
- * Condenses the statuses of the nodes into a `ClusterView`. Pure. The view has one entry per node and one per group, and none
- * per replica, so that it stays small.
+ * Condenses the statuses of the nodes into a `ClusterView`. Pure. The view has one entry per node and one per group,
+ * and none per replica, so that it stays small.
  */
 import type { GroupView as GroupDetails, NodeStatus } from '@kvorum/client';
 import { viewGroups } from '@kvorum/client';

@@ -5,7 +5,9 @@ import { describe, expect, test } from 'vitest';
 import type { ClusterView } from '../src/index.ts';
 import { ClusterObserver } from '../src/index.ts';
 
-/** Nodes with scripted statuses, seen from n1. Node N listens on port N, and the first live member of a group leads it. */
+/**
+ * Nodes with scripted statuses, seen from n1. Node N listens on port N, and the first live member of a group leads it.
+ */
 class Rig {
   readonly down = new Set<number>();
   readonly hanging = new Set<number>();

@@ -1,9 +1,9 @@
 /**
  * Sends replies.
  *
- * State: the large replies that their callers have not read yet, oldest first. When they exceed the budget, slow readers are
- * disconnected, and then those of the largest holder if the caller is below its share. Otherwise a read is refused as busy. Small replies
- * are not counted: a connection has one at a time.
+ * State: the large replies that their callers have not read yet, oldest first. When they exceed the budget, slow
+ * readers are disconnected, and then those of the largest holder if the caller is below its share. Otherwise a read is
+ * refused as busy. Small replies are not counted: a connection has one at a time.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Limits } from '@kvorum/common';
@@ -21,7 +21,10 @@ const LINGER_MS = 2000;
 const JOINED_BYTES_MAX = 1024;
 const BYTES_PER_TIMEOUT = 256 * 1024;
 
-/** The time in which a reader must take so many bytes. It grows with them, since a socket does not report partial writes. */
+/**
+ * The time in which a reader must take so many bytes. It grows with them, since a socket does not report partial
+ * writes.
+ */
 export function transferMsMax(bytes: number, timeoutMs: number): number {
   return timeoutMs * Math.max(1, bytes / BYTES_PER_TIMEOUT);
 }

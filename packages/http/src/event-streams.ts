@@ -1,9 +1,9 @@
 /**
  * Server-sent events: framing, heartbeats and flow control.
  *
- * State: the streams and their shares, their unsent bytes, and the senders that wait for those to fall. Invariants: there are at most
- * `httpEventStreamsMax` streams; a stream has one event in flight; the unsent bytes exceed their budget by at most one event,
- * and the overdraft of the callers below their share.
+ * State: the streams and their shares, their unsent bytes, and the senders that wait for those to fall. Invariants:
+ * there are at most `httpEventStreamsMax` streams; a stream has one event in flight; the unsent bytes exceed their
+ * budget by at most one event, and the overdraft of the callers below their share.
  */
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
@@ -36,8 +36,8 @@ export interface EventSource {
 /** How long a reader of the largest holder may leave an event unread while memory is short. It is then disconnected. */
 const SLOW_AFTER_MS = 1000;
 /**
- * The size from which an event is large. All streams together build one such event per turn of the event loop. Long turns would
- * delay the WAL, which needs several.
+ * The size from which an event is large. All streams together build one such event per turn of the event loop. Long
+ * turns would delay the WAL, which needs several.
  */
 const LARGE_EVENT_BYTES = 64 * 1024;
 /** JSON escapes CR and LF. Some line readers, such as Python's `splitlines`, also break at these. */
@@ -65,8 +65,9 @@ export class EventStreams {
   }
 
   /**
-   * Streams the source that `open` returns, until it ends. The source must end when the call's signal aborts. Nothing is sent before
-   * `open` has succeeded, so its errors are ordinary replies. An event is built only when there is memory for it.
+   * Streams the source that `open` returns, until it ends. The source must end when the call's signal aborts. Nothing
+   * is sent before `open` has succeeded, so its errors are ordinary replies. An event is built only when there is
+   * memory for it.
    */
   async serve(call: Call, open: () => Promise<EventSource>): Promise<void> {
     const { account, request, response } = call;
@@ -128,8 +129,8 @@ export class EventStreams {
   }
 
   /**
-   * Returns whether the caller may buffer an event now. A caller below its share may exceed the budget. Beyond its overdraft, the
-   * largest holder loses streams.
+   * Returns whether the caller may buffer an event now. A caller below its share may exceed the budget. Beyond its
+   * overdraft, the largest holder loses streams.
    */
   #makeRoom({ account: { holder } }: Call, bytes: number): boolean {
     while (this.#unsent.total > this.#settings.limits.httpBufferedBytesMax * this.#unsent.overdraft(holder, bytes)) {

@@ -1,5 +1,6 @@
 /**
- * Collapses a listing into folders. A folder is the start of a key, up to and including the first separator after the prefix.
+ * Collapses a listing into folders. A folder is the start of a key, up to and including the first separator after the
+ * prefix.
  *
  * Invariant: the scan restarts behind each folder, so the work does not depend on the number of keys in it.
  */

@@ -1,8 +1,9 @@
 /**
  * Serves requests from the route table: route, authenticate, validate, read the body, run the handler, reply.
  *
- * State: the client pool, the memory budgets, and the requests in flight. Invariants: a handler runs only for a request that is
- * complete and valid; no body is read before its caller is authenticated; the requests of one connection run one at a time.
+ * State: the client pool, the memory budgets, and the requests in flight. Invariants: a handler runs only for a request
+ * that is complete and valid; no body is read before its caller is authenticated; the requests of one connection run
+ * one at a time.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { DEFAULT_TIMEOUT_MS } from '@kvorum/client';
@@ -28,8 +29,8 @@ import { reconnectReply } from './routes/watch.ts';
 import { hasBody, Uploads } from './uploads.ts';
 
 /**
- * The spare slots for a token, an address and a name that run no request of a kind. They decrease, so that one token cannot take
- * them all.
+ * The spare slots for a token, an address and a name that run no request of a kind. They decrease, so that one token
+ * cannot take them all.
  */
 const SPARE_PLACES = [3, 2, 1];
 

@@ -1,6 +1,6 @@
 /**
- * Refuses a write with a header that its caller expects to decide what is written, and that the route would ignore. The library's
- * rules for unknown options apply to the names. Stateless.
+ * Refuses a write with a header that its caller expects to decide what is written, and that the route would ignore. The
+ * library's rules for unknown options apply to the names. Stateless.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Risk } from '@kvorum/client/internal';
@@ -19,7 +19,10 @@ const REMEDIES: Partial<Record<Risk, string>> = {
   dryRun: 'the request would be executed as it is',
 };
 
-/** The risks of an ignored header, by method. A repeated PUT or DELETE changes nothing more, and a deleted key has no lifetime. */
+/**
+ * The risks of an ignored header, by method. A repeated PUT or DELETE changes nothing more, and a deleted key has no
+ * lifetime.
+ */
 const RISKS: Record<string, readonly Risk[]> = {
   PUT: ['comparison', 'existence', 'guard', 'dryRun', 'lifetime'],
   POST: ['comparison', 'existence', 'guard', 'dryRun', 'lifetime', 'repeat'],

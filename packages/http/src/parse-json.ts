@@ -1,5 +1,6 @@
 /**
- * Parses a JSON body. Nesting and the number of values are checked first, because they decide what parsing costs. Stateless.
+ * Parses a JSON body. Nesting and the number of values are checked first, because they decide what parsing costs.
+ * Stateless.
  */
 import { isUtf8 } from 'node:buffer';
 import { badRequest } from './errors.ts';

@@ -1,5 +1,6 @@
 /**
- * `If-Match` and `If-None-Match` (RFC 9110, 13.1), where a key's entity tag is its version. An absent key has version 0. Stateless.
+ * `If-Match` and `If-None-Match` (RFC 9110, 13.1), where a key's entity tag is its version. An absent key has
+ * version 0. Stateless.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Version } from '@kvorum/common';

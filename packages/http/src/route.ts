@@ -21,7 +21,10 @@ export type QueryOf<Spec extends QuerySpec> = { readonly [Name in keyof Spec]?: 
 /** @internal */
 export interface ResponseSpec {
   readonly description: string;
-  /** Default: `application/json` if there is a schema, and otherwise no body. From status 400 on, the body is the common error. */
+  /**
+   * Default: `application/json` if there is a schema, and otherwise no body. From status 400 on, the body is the common
+   * error.
+   */
   readonly contentType?: string;
   readonly schema?: JsonSchema;
   /** Descriptions by header name. */

@@ -1,9 +1,9 @@
 /**
- * The session of one request: it starts from `?after=` and ends in the reply's `Kvorum-Session` header. The token is the client
- * library's, so a session can move between the two.
+ * The session of one request: it starts from `?after=` and ends in the reply's `Kvorum-Session` header. The token is
+ * the client library's, so a session can move between the two.
  *
- * State: the latest revision that the caller has seen of each group. Invariant: the caller's client, which other sessions share, has
- * seen at least as much as the request depends on before the request runs.
+ * State: the latest revision that the caller has seen of each group. Invariant: the caller's client, which other
+ * sessions share, has seen at least as much as the request depends on before the request runs.
  */
 import type { Bytes, ReadLevel, ServedBy } from '@kvorum/client';
 import { catchUpWith, formatToken, parseToken } from '@kvorum/client';

@@ -1,9 +1,11 @@
 /**
  * Reads request bodies.
  *
- * State: the bytes that bodies hold, from their arrival until their request has been handled, even if its connection closes first.
- * Invariants: these exceed the budget only for callers below their share; a body is returned only if it is complete. Small bodies are not
- * counted, since the limit on connections bounds them, so they pass even while large ones have used up the budget.
+ * State: the bytes that bodies hold, from their arrival until their request has been handled, even if its connection
+ * closes first.
+ * Invariants: these exceed the budget only for callers below their share; a body is returned only if it is complete.
+ * Small bodies are not counted, since the limit on connections bounds them, so they pass even while large ones have
+ * used up the budget.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ErrorReason, Limits, Settings } from '@kvorum/common';
@@ -110,8 +112,8 @@ export class Uploads {
   }
 
   /**
-   * Raises the bytes that an upload holds, and returns whether it could. When the budget is spent, the largest holder loses its
-   * unfinished uploads to a caller that is below its share.
+   * Raises the bytes that an upload holds, and returns whether it could. When the budget is spent, the largest holder
+   * loses its unfinished uploads to a caller that is below its share.
    */
   #grow(upload: Upload, bytes: number): boolean {
     const { response, account } = upload;

@@ -1,4 +1,7 @@
-/** The routes that list and revert past changes, against a cluster in this process. `api` and `other` stand for two nodes. */
+/**
+ * The routes that list and revert past changes, against a cluster in this process. `api` and `other` stand for two
+ * nodes.
+ */
 import type { TestCluster } from '@kvorum/testing/cluster';
 import { startTestCluster } from '@kvorum/testing/cluster';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';

@@ -1,5 +1,6 @@
 /**
- * The served document is valid OpenAPI, and describes real requests and responses: every status that a route lists occurs here.
+ * The served document is valid OpenAPI, and describes real requests and responses: every status that a route lists
+ * occurs here.
  */
 import { KvorumError } from '@kvorum/common';
 import type { TestCluster } from '@kvorum/testing/cluster';

@@ -1,7 +1,8 @@
 /**
- * Loads the bundled program with the V8 code cache from its build: compiling at each start takes as long as starting Node.js.
- * V8 accepts a corrupt cache, or one from another Node.js build with the same V8 version, and then crashes. So a cache is used
- * only if its checksum matches the code, the source text and the running Node.js; otherwise the text is compiled.
+ * Loads the bundled program with the V8 code cache from its build: compiling at each start takes as long as starting
+ * Node.js. V8 accepts a corrupt cache, or one from another Node.js build with the same V8 version, and then crashes. So
+ * a cache is used only if its checksum matches the code, the source text and the running Node.js; otherwise the text is
+ * compiled.
  */
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

@@ -1,4 +1,6 @@
-/** A git install gets the root manifest and a tarball install gets this package's; both must describe the same package. */
+/**
+ * A git install gets the root manifest and a tarball install gets this package's; both must describe the same package.
+ */
 import { readFileSync } from 'node:fs';
 import { satisfies } from 'semver';
 import { expect, test } from 'vitest';

@@ -15,7 +15,8 @@
  * What a key promises, and what the checkers hold it to: a version is a positive integer, every put, applied cas and
  * delete of an existing key gets a greater one than all before it on that key, also across deletes. A delete that found
  * nothing may report a new version or repeat the latest. A read (or cas mismatch) of a present key reports the version
- * of the write it sees. A store without versions is checked by its values alone: all of its versions are {@link UNTOLD}.
+ * of the write it sees. A store without versions is checked by its values alone: all of its versions are
+ * {@link UNTOLD}.
  */
 
 export const UNTOLD = -1;

@@ -41,7 +41,9 @@ export async function deferExit(run: (stopping: AbortSignal) => Promise<number>)
   }
 }
 
-/** Windows, and process 1 of a container, cannot die of their own signal, and exit with the status that a shell reports. */
+/**
+ * Windows, and process 1 of a container, cannot die of their own signal, and exit with the status that a shell reports.
+ */
 function endBySignal(signal: Signal): never {
   // An abandoned prompt has not restored the terminal, which may also be gone.
   if (process.stdin.isRaw) process.stdin.once('error', () => undefined).setRawMode(false);

@@ -1,10 +1,10 @@
 /**
- * Three server processes on this machine, and those added later, with their data below one directory: folder n1 holds node
- * n1, and so on.
+ * Three server processes on this machine, and those added later, with their data below one directory: folder n1 holds
+ * node n1, and so on.
  *
- * State: the servers, which are restarted when they die while the cluster serves, unless they are held down. Invariants: node
- * ids are given out in the order of checking in, so a server is started only when the one before it has checked in; no server
- * starts after `stop`.
+ * State: the servers, which are restarted when they die while the cluster serves, unless they are held down.
+ * Invariants: node ids are given out in the order of checking in, so a server is started only when the one before it
+ * has checked in; no server starts after `stop`.
  */
 import { addAbortListener } from 'node:events';
 import { chmodSync, existsSync } from 'node:fs';
@@ -25,7 +25,10 @@ export const HOST = '127.0.0.1';
 /** Where clients look first; other ports are used where these are taken. */
 export const FIRST_PORT = 45678;
 export const PORT_MAX = 65535;
-/** The timeout for each step of the start. A step takes a second on an idle machine, and ten times as long on a busy one. */
+/**
+ * The timeout for each step of the start. A step takes a second on an idle machine, and ten times as long on a busy
+ * one.
+ */
 const STEP_TIMEOUT_MS = 60_000;
 const MIGRATION_CALL_TIMEOUT_MS = 60_000;
 const LOOK_MS = 25;
@@ -44,7 +47,11 @@ export interface LocalClusterOptions {
   readonly program?: string | undefined;
   /** Receives messages for the user about data of an earlier release in the directory. */
   readonly onNotice?: (message: string) => void;
-  /** Interrupts `start` and `ready`, and ends the restarts. The caller must still `stop` a cluster that it got. @internal */
+  /**
+   * Interrupts `start` and `ready`, and ends the restarts. The caller must still `stop` a cluster that it got.
+   *
+   * @internal
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -90,7 +97,10 @@ export class LocalCluster {
     return this.#redisPort === undefined ? undefined : `redis://${HOST}:${this.#redisPort}`;
   }
 
-  /** Migrates data of an earlier release and starts the first servers; `ready` starts the others and tells when all of them serve. */
+  /**
+   * Migrates data of an earlier release and starts the first servers; `ready` starts the others and tells when all of
+   * them serve.
+   */
   static async start(directory: string, options: LocalClusterOptions = {}): Promise<LocalCluster> {
     makePrivate(directory);
     if (mayNeedMigration(directory)) {
@@ -133,8 +143,8 @@ export class LocalCluster {
     ).flat();
     const seeds = ports.map((port) => `${HOST}:${port}`);
     for (const [index, name] of [...NODE_FOLDERS, ...added].entries()) {
-      // Every port may have changed, and only the metadata group can record that. In a grown cluster n1 may be no member
-      // of that group, so each server needs all addresses.
+      // Every port may have changed, and only the metadata group can record that. In a grown cluster n1 may be no
+      // member of that group, so each server needs all addresses.
       const contacts = added.length > 0 ? { join: undefined, seeds } : { join: index === 0 ? undefined : seeds[0] };
       cluster.#create(name, ports[index] ?? 0, contacts);
     }
@@ -148,7 +158,9 @@ export class LocalCluster {
     return cluster;
   }
 
-  /** Resolves once every member sees leaders for all its groups. Rejects with what a server said when it ended instead. */
+  /**
+   * Resolves once every member sees leaders for all its groups. Rejects with what a server said when it ended instead.
+   */
   async ready(): Promise<void> {
     for (const [index, server] of this.#servers.entries()) {
       if (index >= 2) {

@@ -1,6 +1,7 @@
 /**
- * The program `kvorum local`, which is also what `npm start` runs: a three-node cluster on this machine, with a prompt and
- * a dashboard. Leaving the prompt stops the servers; their data stays. Without a terminal, standard input is a script.
+ * The program `kvorum local`, which is also what `npm start` runs: a three-node cluster on this machine, with a prompt
+ * and a dashboard. Leaving the prompt stops the servers; their data stays. Without a terminal, standard input is a
+ * script.
  */
 import { once } from 'node:events';
 import path from 'node:path';

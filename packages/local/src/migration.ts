@@ -5,8 +5,8 @@
  * 2. That cluster is stopped and renamed to `migrated/`. This rename is the commit point.
  * 3. Its folders are moved into place.
  *
- * After a crash, the next run discards `migrating/` and finishes moving `migrated/`, before any server starts on n1..n3.
- * The outcome is recorded inside n1..n3, so removing those folders repeats the migration.
+ * After a crash, the next run discards `migrating/` and finishes moving `migrated/`, before any server starts on
+ * n1..n3. The outcome is recorded inside n1..n3, so removing those folders repeats the migration.
  */
 import { createReadStream, existsSync } from 'node:fs';
 import { mkdtemp, readdir, rename, rm, rmdir, writeFile } from 'node:fs/promises';

@@ -1,8 +1,8 @@
 /**
  * Pauses a child process with SIGSTOP.
  *
- * A paused server cannot notice that its parent has died, and would hold its port and data directory forever. So a shell
- * waits for the end of a pipe from this process, and then continues the server, which shuts down.
+ * A paused server cannot notice that its parent has died, and would hold its port and data directory forever. So a
+ * shell waits for the end of a pipe from this process, and then continues the server, which shuts down.
  */
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';

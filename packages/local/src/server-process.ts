@@ -155,7 +155,11 @@ export class ServerProcess {
     return (await this.#ask('/readyz', timeoutMs))?.ok === true;
   }
 
-  /** Whether `cluster drain` or self-healing has removed the node. It then only directs clients to the members. @internal */
+  /**
+   * Whether `cluster drain` or self-healing has removed the node. It then only directs clients to the members.
+   *
+   * @internal
+   */
   async isRemoved(): Promise<boolean> {
     const status = await this.status();
     return status?.state === 'removed' || (status?.state === 'spare' && status.node !== 0);

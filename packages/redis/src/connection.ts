@@ -1,9 +1,10 @@
 /**
- * One client's socket. Its commands pass from the inbox through the session, which makes steps of them, to the executor, which takes as
- * many steps at once as are waiting.
+ * One client's socket. Its commands pass from the inbox through the session, which makes steps of them, to the
+ * executor, which takes as many steps at once as are waiting.
  *
- * State: the inbox, the steps and the task that are due, and the outbox. Invariants: one job or task runs at a time, so commands take
- * effect in order; every command that is executed gets exactly one reply, in order, unless the socket breaks or the node is starting or shutting down.
+ * State: the inbox, the steps and the task that are due, and the outbox. Invariants: one job or task runs at a time, so
+ * commands take effect in order; every command that is executed gets exactly one reply, in order, unless the socket
+ * breaks or the node is starting or shutting down.
  */
 import type { Socket } from 'node:net';
 import type { ClientAccount } from '@kvorum/common/internal';
@@ -120,7 +121,10 @@ export class Connection implements Holder, Outlet {
     return this.#outbox.bytes <= Math.max(SMALL_BACKLOG_BYTES, isCrowded ? 0 : crowdedBytes / 2);
   }
 
-  /** Answers the commands that have arrived, and ends the connection. Resolves when the client has ended it too, and so has the replies. */
+  /**
+   * Answers the commands that have arrived, and ends the connection. Resolves when the client has ended it too, and so
+   * has the replies.
+   */
   async drain(): Promise<void> {
     this.#session.closesOnFailure = this.#session.shared.waitMs > 0;
     this.#endInput();
@@ -134,7 +138,9 @@ export class Connection implements Holder, Outlet {
     this.#advance();
   }
 
-  /** Ends the connection if its login is no longer valid. Clients send their password again only on a new connection. */
+  /**
+   * Ends the connection if its login is no longer valid. Clients send their password again only on a new connection.
+   */
   checkLogin(): void {
     if (!this.#isEnding && this.#session.isRefused) this.dropWaiting();
   }
@@ -234,8 +240,8 @@ export class Connection implements Holder, Outlet {
   }
 
   /**
-   * Whether reading must pause. While the buffers are crowded, a connection with much input first executes what it has, and then
-   * waits for a slot.
+   * Whether reading must pause. While the buffers are crowded, a connection with much input first executes what it has,
+   * and then waits for a slot.
    */
   #isSlowed(inputBytes: number, isIdle: boolean): boolean {
     const kind = this.#slotBySize(inputBytes);
@@ -343,8 +349,9 @@ export class Connection implements Holder, Outlet {
 }
 
 /**
- * The replies to a job that fails during a start or a shutdown. Clients expect a closed connection then, not an error. But ioredis resends what has no
- * reply, so UNKNOWN is left out only for a final EXEC: with its MULTI answered, ioredis rejects it.
+ * The replies to a job that fails during a start or a shutdown. Clients expect a closed connection then, not an error.
+ * But ioredis resends what has no reply, so UNKNOWN is left out only for a final EXEC: with its MULTI answered, ioredis
+ * rejects it.
  */
 function lastReplies(job: readonly Step[], replies: Replies): readonly string[] {
   if (replies.failure === 'retryable') return [];

@@ -1,4 +1,6 @@
-/** Serves the Redis protocol on the sockets that its host has accepted. docs/internals/redis.md describes the design. */
+/**
+ * Serves the Redis protocol on the sockets that its host has accepted. docs/internals/redis.md describes the design.
+ */
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { Connection } from './connection.ts';
@@ -52,7 +54,10 @@ export class RedisGateway {
     }, graceMs).unref();
   }
 
-  /** Gives the commands that have arrived `graceMs` to finish, and starts none in its second half. The host must pass no further socket. */
+  /**
+   * Gives the commands that have arrived `graceMs` to finish, and starts none in its second half. The host must pass no
+   * further socket.
+   */
   async close(graceMs: number): Promise<void> {
     const connections = [...this.#shared.connections.keys()];
     const drained = Promise.all(connections.map((connection) => connection.drain()));

@@ -17,7 +17,10 @@ export const NAME_BYTES_MAX = 1000;
 
 /** About the memory of an argument, besides its bytes. */
 export const ARGUMENT_BYTES = 32;
-/** The size of one command, or all commands of a MULTI, with `ARGUMENT_BYTES` for each argument. Beyond this, the request is large. */
+/**
+ * The size of one command, or all commands of a MULTI, with `ARGUMENT_BYTES` for each argument. Beyond this, the
+ * request is large.
+ */
 export const REQUEST_BYTES_MAX = 2 * MIB;
 /** An unfinished command of a connection that is not authenticated. */
 export const ANONYMOUS_REQUEST_BYTES_MAX = 16 * KIB;
@@ -27,7 +30,10 @@ export const PATTERN_BYTES_MAX = 4 * KIB;
 
 /** What one transaction reads, and what it replies, at any budget. */
 export const RESULT_BYTES_MAX = 32 * MIB;
-/** About the memory of a page of keys from every partition. A reply of SCAN also ends with the key that reaches this size. */
+/**
+ * About the memory of a page of keys from every partition. A reply of SCAN also ends with the key that reaches this
+ * size.
+ */
 export const LISTING_BYTES = MIB;
 /** Requests join a transaction up to these sizes, which the ordinary form holds. */
 export const BATCH_KEYS_MAX = TRANSACTION_OPERATIONS_MAX;
@@ -45,8 +51,8 @@ export const INPUT_BYTES_MAX = MIB;
 export const STALL_MS_MAX = 10_000;
 
 /**
- * How long the watch of subscribers or blocked clients may be stale, unless `redisWaitMs` is longer. They are then disconnected, so
- * that they can try another node.
+ * How long the watch of subscribers or blocked clients may be stale, unless `redisWaitMs` is longer. They are then
+ * disconnected, so that they can try another node.
  */
 export const CUT_OFF_MS_MAX = 20_000;
 
@@ -69,7 +75,10 @@ export function ordinaryLimits(resultBytesMax: number): RunLimits {
   return { isLarge: false, ...sizes, runMs: 2000, retryMs: RETRY_MS_MAX };
 }
 
-/** What a few plain commands may send and read at any budget: one value of the greatest length, and small ones beside it. */
+/**
+ * What a few plain commands may send and read at any budget: one value of the greatest length, and small ones beside
+ * it.
+ */
 export const PLAIN_BYTES_MIN = 9 * MIB;
 
 /** The limits of the one large request that a gateway runs at a time. */

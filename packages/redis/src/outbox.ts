@@ -1,5 +1,6 @@
 /**
- * The replies that a connection has not sent yet. The socket gets them in small pieces, so that each `drain` shows that the client reads.
+ * The replies that a connection has not sent yet. The socket gets them in small pieces, so that each `drain` shows that
+ * the client reads.
  *
  * State: the unsent text. Invariant: text waits here only while the socket needs to drain.
  */

@@ -1,8 +1,8 @@
 /**
  * What the connections of a gateway share.
  *
- * State: the callers' clients, the threads, the services, and the bytes that each connection holds. Invariants: two callers never share an
- * executor, and so no batch; the connections together hold at most `redisBufferedBytesMax`.
+ * State: the callers' clients, the threads, the services, and the bytes that each connection holds. Invariants: two
+ * callers never share an executor, and so no batch; the connections together hold at most `redisBufferedBytesMax`.
  */
 import type { Worker } from 'node:worker_threads';
 import type { Client } from '@kvorum/client';
@@ -58,7 +58,10 @@ export interface Holder {
 }
 
 const TICK_MS = 1000;
-/** The fraction of `redisBufferedBytesMax` beyond which writers are slowed. The rest is for the commands that have begun to arrive. */
+/**
+ * The fraction of `redisBufferedBytesMax` beyond which writers are slowed. The rest is for the commands that have begun
+ * to arrive.
+ */
 const CROWDED_SHARE = 1 / 4;
 /** The fraction of `redisBufferedBytesMax` for requests with a long value. */
 const LONG_SHARE = 1 / 2;
@@ -150,8 +153,8 @@ export class Shared {
   }
 
   /**
-   * Records the bytes that a connection holds. The connection must be `remove`d when it closes. This may evict the largest
-   * connection of the largest holder.
+   * Records the bytes that a connection holds. The connection must be `remove`d when it closes. This may evict the
+   * largest connection of the largest holder.
    */
   hold(holder: Holder, bytes: number): void {
     this.#bufferedBytes += bytes - (this.connections.get(holder) ?? 0);

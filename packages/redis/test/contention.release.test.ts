@@ -142,7 +142,8 @@ describe('a script', () => {
 
   it('commits within four attempts against competing writers, although each outlasts a reservation', async () => {
     const commit = Reflect.get(Store.prototype, 'commit');
-    // Each commit is late until a rival has written the key, or the reservation has been prolonged beyond its usual end.
+    // Each commit is late until a rival has written the key, or the reservation has been prolonged beyond its usual
+    // end.
     const prolong = vi.spyOn(reservations, 'prolong');
     let writes = 0;
     let rival: Promise<unknown> | undefined;

@@ -1,4 +1,6 @@
-/** What the comparison with Redis cannot show about HyperLogLogs: their writes, and the cases that Redis leaves open. */
+/**
+ * What the comparison with Redis cannot show about HyperLogLogs: their writes, and the cases that Redis leaves open.
+ */
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';

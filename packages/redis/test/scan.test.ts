@@ -1,4 +1,6 @@
-/** SCAN stores one record for many pages. Another token has none of the pages that were read ahead, like another node. */
+/**
+ * SCAN stores one record for many pages. Another token has none of the pages that were read ahead, like another node.
+ */
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, beforeEach, expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';

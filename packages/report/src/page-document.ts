@@ -1,6 +1,6 @@
 /**
- * What all pages have in common: the document, its style, and its data. All that comes from a run goes through `escapeHtml`, or
- * through `textContent` in the page's own code.
+ * What all pages have in common: the document, its style, and its data. All that comes from a run goes through
+ * `escapeHtml`, or through `textContent` in the page's own code.
  */
 import { gzipSync } from 'node:zlib';
 

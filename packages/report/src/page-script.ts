@@ -1,7 +1,7 @@
 /**
- * The page's code as one classic script: its compiled modules, each before those that import it, without their imports and
- * exports. That is all a bundler would do here, because the modules keep to a few rules: named imports of each other
- * without renaming, no default exports, no name twice at the top of two modules (the browser would refuse that).
+ * The page's code as one classic script: its compiled modules, each before those that import it, without their imports
+ * and exports. That is all a bundler would do here, because the modules keep to a few rules: named imports of each
+ * other without renaming, no default exports, no name twice at the top of two modules (the browser would refuse that).
  */
 import { readFileSync } from 'node:fs';
 

@@ -1,6 +1,6 @@
 /**
- * What a run leaves behind for its pictures: plain data, in microseconds of simulated time. The recorder writes it during
- * the run; the report page and the ShiViz log are functions of it.
+ * What a run leaves behind for its pictures: plain data, in microseconds of simulated time. The recorder writes it
+ * during the run; the report page and the ShiViz log are functions of it.
  */
 import type { Call } from '@kvorum/linearizability';
 
@@ -62,8 +62,8 @@ export interface Part {
 export const fates = ['delivered', 'lost', 'cut', 'repeated', 'nobody'] as const;
 
 /**
- * `lost`: dropped by chance. `cut`: the link was cut when it would have arrived. `repeated`: delivered, but a second copy.
- * `nobody`: nobody was there to receive it.
+ * `lost`: dropped by chance. `cut`: the link was cut when it would have arrived. `repeated`: delivered, but a second
+ * copy. `nobody`: nobody was there to receive it.
  */
 export type Fate = (typeof fates)[number];
 
@@ -80,8 +80,8 @@ export interface RecordedMessage {
 export const faultKinds = ['cut', 'crash', 'pause', 'disk', 'clock', 'network', 'other'] as const;
 
 /**
- * `cut`: links that carry nothing. `crash`: from power off to the next start. `pause`: the process stands still. `network`:
- * a period of loss, repetition or delay. The others say it in their text.
+ * `cut`: links that carry nothing. `crash`: from power off to the next start. `pause`: the process stands still.
+ * `network`: a period of loss, repetition or delay. The others say it in their text.
  */
 export type FaultKind = (typeof faultKinds)[number];
 

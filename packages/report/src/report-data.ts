@@ -116,7 +116,9 @@ function messageColumns({ messages }: Recording): { columns: MessageColumns; par
   return { columns, parts: [...parts.keys()] };
 }
 
-/** A fault of a moment that puts a node down, such as a power-off that breaks the disk, is one with the time it is down. */
+/**
+ * A fault of a moment that puts a node down, such as a power-off that breaks the disk, is one with the time it is down.
+ */
 function withoutDoubles(faults: readonly RecordedFault[]): RecordedFault[] {
   const nameOf = ({ fromUs, processes }: RecordedFault): string => `${fromUs} ${processes.join()}`;
   const downs = new Set(faults.filter(({ kind }) => kind === 'crash').map(nameOf));

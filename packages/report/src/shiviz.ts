@@ -1,9 +1,10 @@
 /**
- * The recording as a log for ShiViz (https://bestchai.bitbucket.io/shiviz/): the first line is the expression that parses
- * it, the second one would separate executions and is empty, and then come two lines for each event, with its vector clock.
+ * The recording as a log for ShiViz (https://bestchai.bitbucket.io/shiviz/): the first line is the expression that
+ * parses it, the second one would separate executions and is empty, and then come two lines for each event, with its
+ * vector clock.
  *
- * Invariant: an event's clock is at least that of every event that happened before it, along a process or along a message.
- * Messages that are left out of the log leave no order behind.
+ * Invariant: an event's clock is at least that of every event that happened before it, along a process or along a
+ * message. Messages that are left out of the log leave no order behind.
  */
 import { isClient, namesOf } from './names.ts';
 import type { Recording } from './recording.ts';

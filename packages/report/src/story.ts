@@ -186,7 +186,10 @@ function milliseconds(us: number): string {
   return us < 100_000 ? `${(us / 1000).toFixed(1)} ms` : `${Math.round(us / 1000)} ms`;
 }
 
-/** What the window is about; else a violation first, then the first leader change under load, then the first fault, then the beginning of the load. */
+/**
+ * What the window is about; else a violation first, then the first leader change under load, then the first fault, then
+ * the beginning of the load.
+ */
 export function openingOf(
   recording: Recording,
   faults: readonly PageFault[],

@@ -1,5 +1,6 @@
 /**
- * Runs side by side on one self-contained page, at one time: what differs between them is what happens, not when one looks.
+ * Runs side by side on one self-contained page, at one time: what differs between them is what happens, not when one
+ * looks.
  */
 import { escapeHtml, pageDocument } from './page-document.ts';
 import { pageScript } from './page-script.ts';

@@ -1,8 +1,8 @@
 /**
  * Loads and rotates the CA of a security directory.
  *
- * State: ca.crt is the bundle of trusted CAs, and ca.key selects the one that signs. The bundle has more than one certificate
- * only during a rotation.
+ * State: ca.crt is the bundle of trusted CAs, and ca.key selects the one that signs. The bundle has more than one
+ * certificate only during a rotation.
  * Invariant: the bundle holds the certificate of ca.key, also after a command was interrupted.
  */
 import type { KeyObject } from 'node:crypto';

@@ -1,5 +1,6 @@
 /**
- * Creates CAs and issues certificates, in memory. Keys are ECDSA P-256 from Node's WebCrypto; @peculiar/x509 encodes the rest.
+ * Creates CAs and issues certificates, in memory. Keys are ECDSA P-256 from Node's WebCrypto; @peculiar/x509 encodes
+ * the rest.
  */
 // @peculiar/x509 needs this polyfill before it loads.
 import 'reflect-metadata';

@@ -53,7 +53,9 @@ export async function issueHosts(directory: string, options: HostOptions): Promi
   return issue(directory, newHosts(directory, { ...options, altNames }), options);
 }
 
-/** Replaces the key and certificate of the given hosts, or of all. They keep their names, unless `altNames` is given. */
+/**
+ * Replaces the key and certificate of the given hosts, or of all. They keep their names, unless `altNames` is given.
+ */
 export async function renewHosts(directory: string, options: Partial<HostOptions> = {}): Promise<IssuedHost[]> {
   loadAuthority(directory);
   const altNames = options.altNames && checkAltNames(options.altNames);

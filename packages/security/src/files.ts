@@ -4,8 +4,8 @@
  *   DIR/       ca.crt, ca.key, admin.token                       stays with the operator
  *   DIR/HOST/  ca.crt, node.crt, node.key, admin.token.sha256    goes to that host
  *
- * Invariants: only the owner can enter a folder or read a secret, from the moment it exists. A reader never sees half a file.
- * What `write` has written survives a power failure. It changes nothing until all new contents are on disk.
+ * Invariants: only the owner can enter a folder or read a secret, from the moment it exists. A reader never sees half a
+ * file. What `write` has written survives a power failure. It changes nothing until all new contents are on disk.
  */
 import {
   closeSync,
@@ -124,7 +124,10 @@ function makeFolder(folder: string, created: string[]): void {
   syncFolder(parent);
 }
 
-/** The error codes of an fsync that is not possible: on Windows, on some file systems, and in a folder that this user may not read. */
+/**
+ * The error codes of an fsync that is not possible: on Windows, on some file systems, and in a folder that this user
+ * may not read.
+ */
 const CANNOT_SYNC = ['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP', 'ENOSYS', 'EBADF'];
 
 function syncFolder(folder: string): void {

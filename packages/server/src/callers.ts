@@ -26,7 +26,10 @@ export function callerOf(
   };
 }
 
-/** The client for a gateway's own data. It has the node's rights, so it must never act for a caller without a check of theirs. */
+/**
+ * The client for a gateway's own data. It has the node's rights, so it must never act for a caller without a check of
+ * theirs.
+ */
 export function ownClientOf(node: DialingNode): Client {
   const credential: Credential =
     node.tls === undefined ? { type: 'anonymous' } : { type: 'node', mayClaim: () => false };

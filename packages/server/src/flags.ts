@@ -1,6 +1,6 @@
 /**
- * Turns the server's flags, variables and configuration file into ServerFlags, and checks the options against each other.
- * config/options.ts has the table of options.
+ * Turns the server's flags, variables and configuration file into ServerFlags, and checks the options against each
+ * other. config/options.ts has the table of options.
  */
 import { readFileSync } from 'node:fs';
 import { isIP, isIPv4 } from 'node:net';
@@ -147,7 +147,10 @@ function warn(message: string): void {
   logOutput().stream.write(`warning: ${message}\n`);
 }
 
-/** The lines that say where the flags in an error message were set, since the operator may have used a variable or the file. */
+/**
+ * The lines that say where the flags in an error message were set, since the operator may have used a variable or the
+ * file.
+ */
 function origins(message: string, settings: readonly Setting[]): string[] {
   const words = message.split(/[^\w-]+/);
   return settings
@@ -236,8 +239,8 @@ function combine(command: Command): ServerFlags {
 }
 
 /**
- * Returns the flags with the cluster size that the seeds imply. A list of seeds gives the cluster's size. A seed name does not, because its
- * DNS answer may still be incomplete.
+ * Returns the flags with the cluster size that the seeds imply. A list of seeds gives the cluster's size. A seed name
+ * does not, because its DNS answer may still be incomplete.
  */
 function withSizeOfSeeds(command: Command): RawFlags {
   const raw = command.opts<RawFlags>();

@@ -1,8 +1,8 @@
 /**
  * The counters and `events` of a node's status, from which the dashboard draws its charts and its timeline.
  *
- * State: the latest elections that this node won, and the latest moves that it saw complete. The counters are read from the
- * metrics on demand, so they add nothing to the request path.
+ * State: the latest elections that this node won, and the latest moves that it saw complete. The counters are read from
+ * the metrics on demand, so they add nothing to the request path.
  */
 import type { Clock, GroupId, Layout, MetricsRegistry, RequestOperation } from '@kvorum/common';
 import type { NodeStatus, StatusEvent } from '@kvorum/common/internal';

@@ -15,7 +15,9 @@ import type { ProcessMemory } from './core/admission/member-budgets.ts';
 import { limitSegmentPool } from './core/state/history/segment-memory.ts';
 
 interface MemoryParts {
-  /** The node's limits, which change in place while memory is short. The owners of client queues read them at each use. */
+  /**
+   * The node's limits, which change in place while memory is short. The owners of client queues read them at each use.
+   */
   readonly limits: Limits;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -32,8 +34,8 @@ export interface NodeMemory extends ProcessMemory {
 /** The buffered size below which a connection is never disconnected for memory. */
 const LARGE_CONSUMER_BYTES = 128 * 1024;
 /**
- * The free memory below which the reader threads are suspended. The allocator keeps a thread's freed buffers apart from those of the main
- * thread, so their peaks add up.
+ * The free memory below which the reader threads are suspended. The allocator keeps a thread's freed buffers apart from
+ * those of the main thread, so their peaks add up.
  */
 const READER_HEADROOM_BYTES = 96 * 1024 * 1024;
 const CHECK_BYTES = 1024 * 1024;

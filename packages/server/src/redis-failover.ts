@@ -2,8 +2,8 @@
  * `--redis-failover`: closes the Redis port while the node reaches no quorum. The port stops listening, because only a
  * refused connection makes a client try the next address of a DNS name.
  *
- * State: that of the port, and a timer that runs only while the port is open without a quorum. The timer starts when the
- * node notices the loss, so that a process that was paused gets to hear its peers first.
+ * State: that of the port, and a timer that runs only while the port is open without a quorum. The timer starts when
+ * the node notices the loss, so that a process that was paused gets to hear its peers first.
  */
 import type { Logger } from '@kvorum/common';
 

@@ -1,6 +1,6 @@
 /**
- * The port of the Redis protocol: accepts sockets within the node's budget, runs TLS, and tells the gateway who is calling. A server
- * without --redis-port does not load this file.
+ * The port of the Redis protocol: accepts sockets within the node's budget, runs TLS, and tells the gateway who is
+ * calling. A server without --redis-port does not load this file.
  */
 import { once } from 'node:events';
 import type { AddressInfo, Socket } from 'node:net';
@@ -74,8 +74,8 @@ export interface RedisPort {
 
 const YOUNG_GENERATION_MIB = 8;
 /**
- * The stack size of the script thread. Lua's patterns recurse without a limit. With this stack they get as far as in Redis, which crashes
- * beyond that.
+ * The stack size of the script thread. Lua's patterns recurse without a limit. With this stack they get as far as in
+ * Redis, which crashes beyond that.
  */
 const STACK_MIB = 16;
 const BACKLOG = 4096;

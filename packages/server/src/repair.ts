@@ -1,4 +1,7 @@
-/** `kvorum server repair DIR`: prepares a node with a corrupt log or state to fetch both from the other members at its next start. */
+/**
+ * `kvorum server repair DIR`: prepares a node with a corrupt log or state to fetch both from the other members at its
+ * next start.
+ */
 import path from 'node:path';
 import { Command } from 'commander';
 import { repair } from './adapters/storage/repair.ts';

@@ -1,9 +1,9 @@
 /**
- * Ends the server process, after a signal or a failure. A signal fails the probes, waits for `--shutdown-delay`, drains the gateways,
- * transfers leadership, and closes the storage.
+ * Ends the server process, after a signal or a failure. A signal fails the probes, waits for `--shutdown-delay`, drains
+ * the gateways, transfers leadership, and closes the storage.
  *
- * State: when the first stop signal came, and how to end the delay early. Invariant: the process exits only after the log has been
- * written or `lastLinesMs` has passed.
+ * State: when the first stop signal came, and how to end the delay early. Invariant: the process exits only after the
+ * log has been written or `lastLinesMs` has passed.
  */
 import type { Timings } from '@kvorum/common';
 import type { WebServer } from './adapters/http/web-server.ts';
@@ -29,7 +29,10 @@ interface LogWriter {
   end(done: () => void): void;
 }
 
-/** The time within which a repeated signal is ignored. A wrapper such as npx forwards one that its process group has received too. */
+/**
+ * The time within which a repeated signal is ignored. A wrapper such as npx forwards one that its process group has
+ * received too.
+ */
 const SIGNAL_ECHO_MS = 200;
 
 export class Shutdown {

@@ -1,8 +1,9 @@
 /**
- * The server's signal handlers. `main` installs them before it loads anything else: the kernel drops a signal for process 1 that has
- * no handler.
+ * The server's signal handlers. `main` installs them before it loads anything else: the kernel drops a signal for
+ * process 1 that has no handler.
  *
- * State: what each signal does at present. Until the node runs, a stop signal ends the process at once, which is as safe as a crash.
+ * State: what each signal does at present. Until the node runs, a stop signal ends the process at once, which is as
+ * safe as a crash.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
@@ -26,8 +27,8 @@ export function catchSignals(): void {
 }
 
 /**
- * Node.js starts with a one-shot handler for each stop signal, which raises the signal again. Process 1 survives that, and the only
- * trace is that one of the two handlers is gone.
+ * Node.js starts with a one-shot handler for each stop signal, which raises the signal again. Process 1 survives that,
+ * and the only trace is that one of the two handlers is gone.
  */
 function hasMissedStopSignal(): boolean {
   if (process.pid !== 1 || !existsSync(OWN_STATUS)) return false;

@@ -1,6 +1,6 @@
 /**
- * Explains why the server cannot start or continue, in a message that includes the remedy. Only an unexpected error has a stack, in a
- * separate field.
+ * Explains why the server cannot start or continue, in a message that includes the remedy. Only an unexpected error has
+ * a stack, in a separate field.
  */
 import type { Address, LogFields } from '@kvorum/common';
 import { formatAddress, InvalidSettings } from '@kvorum/common';
@@ -101,7 +101,10 @@ function describeThrown(thrown: unknown): string {
   return typeof thrown === 'string' ? thrown : `a value that is not an Error was thrown (${typeof thrown})`;
 }
 
-/** Whether the error comes from the operating system. The usage errors of Node.js, such as ERR_INVALID_ARG_TYPE, have codes too. */
+/**
+ * Whether the error comes from the operating system. The usage errors of Node.js, such as ERR_INVALID_ARG_TYPE, have
+ * codes too.
+ */
 function isSystemError(error: unknown): error is NodeJS.ErrnoException {
   return error instanceof Error && ('syscall' in error || /^E(?!RR_)[A-Z0-9_]+$/.test(systemErrorOf(error).code ?? ''));
 }

@@ -1,4 +1,7 @@
-/** Options from variables and from the configuration file, and the security options. flags.test.ts covers the other flags. */
+/**
+ * Options from variables and from the configuration file, and the security options. flags.test.ts covers the other
+ * flags.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import path from 'node:path';

@@ -1,4 +1,7 @@
-/** Command lines that are wrong, and what is said of them; process/bad-flags.release.test.ts has those that only a server can refuse. */
+/**
+ * Command lines that are wrong, and what is said of them; process/bad-flags.release.test.ts has those that only a
+ * server can refuse.
+ */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { exposureWarning, parseFlags } from '../src/flags.ts';
 

@@ -1,5 +1,6 @@
 /**
- * Bulk transfers between a real client and an in-process node, in virtual time, over a link on which one value takes ten timeouts.
+ * Bulk transfers between a real client and an in-process node, in virtual time, over a link on which one value takes
+ * ten timeouts.
  */
 import { performance } from 'node:perf_hooks';
 import { Readable } from 'node:stream';

@@ -1,6 +1,6 @@
 /**
- * A checked-in list of interface items, one per line. Invariant: updating never drops a line and never creates the file,
- * so regenerating cannot hide a removal.
+ * A checked-in list of interface items, one per line. Invariant: updating never drops a line and never creates the
+ * file, so regenerating cannot hide a removal.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 

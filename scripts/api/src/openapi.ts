@@ -1,6 +1,6 @@
 /**
- * Lists what programs can rely on in the OpenAPI document of `/v1`: operations, parameters, statuses, headers and JSON fields.
- * References and alternatives are flattened, so spelling a schema differently is no removal.
+ * Lists what programs can rely on in the OpenAPI document of `/v1`: operations, parameters, statuses, headers and JSON
+ * fields. References and alternatives are flattened, so spelling a schema differently is no removal.
  */
 interface Reference {
   readonly $ref?: string;

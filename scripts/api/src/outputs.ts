@@ -1,6 +1,6 @@
 /**
- * Lists routes, metrics and JSON fields by querying real servers: a cluster of one, its spare, a server that waits for its
- * peers, a cluster of two that runs a register protocol, and a secured cluster of one.
+ * Lists routes, metrics and JSON fields by querying real servers: a cluster of one, its spare, a server that waits for
+ * its peers, a cluster of two that runs a register protocol, and a secured cluster of one.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -13,7 +13,10 @@ import { run, TIMEOUT_MS, withServer } from './program.ts';
 
 const POLL_MS = 50;
 const AS_JSON = ['--json', '--timeout', `${TIMEOUT_MS}`];
-/** The flags that keep a busy machine from causing a suspicion, because a change that involves a suspected node is refused. */
+/**
+ * The flags that keep a busy machine from causing a suspicion, because a change that involves a suspected node is
+ * refused.
+ */
 const PATIENT = ['--election-timeout', '5s'];
 
 /** Results that the examples of the command table do not produce. Starts on an empty cluster. */
@@ -130,7 +133,10 @@ async function healthy(address: string): Promise<void> {
   while (!(await fetch(`http://${address}/healthz`, { method: 'HEAD' })).ok) await setTimeout(POLL_MS);
 }
 
-/** Waits until the node reports the clock offset of a peer, which takes one exchange with it. Bounded by the lifetime of the server. */
+/**
+ * Waits until the node reports the clock offset of a peer, which takes one exchange with it. Bounded by the lifetime of
+ * the server.
+ */
 async function clockMeasured(address: string): Promise<void> {
   while (!(await (await fetch(`http://${address}/status`)).text()).includes('"clockOffsetMs"'))
     await setTimeout(POLL_MS);

@@ -1,7 +1,9 @@
 /**
- * `npm run check`: the one list of what CI checks. CI passes `--after-tests`, because it runs the README's test command itself.
+ * `npm run check`: the one list of what CI checks. CI passes `--after-tests`, because it runs the README's test command
+ * itself.
  *
- * The steps after `npm test` run in three lanes. A step's output is printed in one piece, and a failed step does not stop the others.
+ * The steps after `npm test` run in three lanes. A step's output is printed in one piece, and a failed step does not
+ * stop the others.
  */
 import { constants } from 'node:os';
 import { parseArgs } from 'node:util';
@@ -10,8 +12,8 @@ import type { Result, Step } from './step.ts';
 import { print, runStep, summaryOf } from './step.ts';
 
 /**
- * The environment of the linters, which make much short-lived garbage. A step that builds or runs the program must not get it: V8
- * rejects a code cache made with other flags.
+ * The environment of the linters, which make much short-lived garbage. A step that builds or runs the program must not
+ * get it: V8 rejects a code cache made with other flags.
  */
 const LARGE_YOUNG_GENERATION = { NODE_OPTIONS: `--max-semi-space-size=64 ${process.env['NODE_OPTIONS'] ?? ''}` };
 const SCENARIOS = 'chaos-3,chaos-5,chaos-limits,chaos-quotas,chaos-coordination,chaos-transactions,aimed-3,power-3';

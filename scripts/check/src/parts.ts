@@ -1,4 +1,7 @@
-/** The parts of the release check. Invariant: every test file belongs to exactly one part, the first whose pattern matches it. */
+/**
+ * The parts of the release check. Invariant: every test file belongs to exactly one part, the first whose pattern
+ * matches it.
+ */
 import type { Package } from './programs.ts';
 import type { Step } from './step.ts';
 

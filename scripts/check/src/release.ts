@@ -1,8 +1,8 @@
 /**
  * `npm run check:release`: see docs/testing/tests.md.
  *
- * State: a folder for each commit, with the log of each part and a file for each part that has passed. Invariant: a pass is recorded,
- * and a recorded one counts, only while the working tree is exactly that commit.
+ * State: a folder for each commit, with the log of each part and a file for each part that has passed. Invariant: a
+ * pass is recorded, and a recorded one counts, only while the working tree is exactly that commit.
  */
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -44,7 +44,10 @@ export async function runStep(step: Step, onOutput?: (text: string) => void): Pr
   return { name: step.name, passed: status === 0, seconds, output: stripVTControlCharacters(output) };
 }
 
-/** One line, which includes the counts of Vitest. A failure adds the start of its first failed tests, or else the end of the output. */
+/**
+ * One line, which includes the counts of Vitest. A failure adds the start of its first failed tests, or else the end of
+ * the output.
+ */
 export function summaryOf({ name, passed, seconds, output }: Result): string {
   const counts = /^ +Tests +(.+) \(\d+\)$/m.exec(output)?.[1];
   const line = `${passed ? 'Passed' : 'FAILED'}: ${name}, ${seconds} s${counts === undefined ? '' : ` (${counts})`}`;

@@ -1,4 +1,6 @@
-/** What a check found wrong, in words: the first ones in full, the rest counted, because one fault breaks everything. */
+/**
+ * What a check found wrong, in words: the first ones in full, the rest counted, because one fault breaks everything.
+ */
 
 export const COMPLAINTS_MAX = 20;
 

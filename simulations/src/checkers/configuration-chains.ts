@@ -1,7 +1,7 @@
 /**
- * Each group has one chain of configurations. A number names one set of members and one start position, later configurations start
- * later, and no configuration decides a position of a later one. Only members vote, and a node that has deleted its replica never votes
- * in that configuration or an earlier one again.
+ * Each group has one chain of configurations. A number names one set of members and one start position, later
+ * configurations start later, and no configuration decides a position of a later one. Only members vote, and a node
+ * that has deleted its replica never votes in that configuration or an earlier one again.
  *
  * State: per group, every configuration that a voter has shown, and the last configuration of each deleted replica.
  */

@@ -1,7 +1,7 @@
 /**
- * What is left to check where members answer from what they have: no value comes out of nowhere, and once nothing is written any
- * more, all have the same, which no acknowledged write is later than (Terry and others, "Managing Update Conflicts in Bayou", 1995:
- * eventual consistency).
+ * What is left to check where members answer from what they have: no value comes out of nowhere, and once nothing is
+ * written any more, all have the same, which no acknowledged write is later than (Terry and others, "Managing Update
+ * Conflicts in Bayou", 1995: eventual consistency).
  */
 import type { Call, PutCall } from '@kvorum/linearizability';
 

@@ -1,6 +1,6 @@
 /**
- * TTLs and leases against true time. Nothing expires early, nothing outlives its TTL by much while the cluster is healthy, and the holder
- * of a lease stops relying on it before it ends.
+ * TTLs and leases against true time. Nothing expires early, nothing outlives its TTL by much while the cluster is
+ * healthy, and the holder of a lease stops relying on it before it ends.
  */
 import { Complaints } from './complaints.ts';
 import type { LogMoment } from './log-moment.ts';
@@ -25,7 +25,10 @@ export interface CalmPeriod {
 /** A lease as its holder saw it. */
 export interface Tenure {
   readonly lease: string;
-  /** True time: the last `heldUntil`, or the moment when the holder revoked the lease or was told of its loss, if that was earlier. */
+  /**
+   * True time: the last `heldUntil`, or the moment when the holder revoked the lease or was told of its loss, if that
+   * was earlier.
+   */
   readonly reliedUntilMs: number;
   /** When the lease's home part, or a part with keys, first ended. */
   readonly ended: LogMoment | undefined;

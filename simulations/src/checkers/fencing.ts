@@ -1,6 +1,7 @@
 /**
- * Locks: a claim holds once fewer than `permits` earlier claims are left, until it ends. That one rule gives both the limit on holders and
- * FIFO order. No client may be granted a claim before it holds, and a guarded write may commit only while its claim holds.
+ * Locks: a claim holds once fewer than `permits` earlier claims are left, until it ends. That one rule gives both the
+ * limit on holders and FIFO order. No client may be granted a claim before it holds, and a guarded write may commit
+ * only while its claim holds.
  */
 import { Complaints } from './complaints.ts';
 import type { LogMoment } from './log-moment.ts';

@@ -1,7 +1,8 @@
 /**
- * What a group's history must show. A read returns consecutive decided changes of its keys, newest first. It leaves out only changes that
- * were decided after it began, and changes that the retention allows to be gone. A watch is reset only if such changes follow its cursor.
- * A purge hides the earlier changes of its keys at once, and in the end no replica stores a value that those changes replaced.
+ * What a group's history must show. A read returns consecutive decided changes of its keys, newest first. It leaves out
+ * only changes that were decided after it began, and changes that the retention allows to be gone. A watch is reset
+ * only if such changes follow its cursor. A purge hides the earlier changes of its keys at once, and in the end no
+ * replica stores a value that those changes replaced.
  */
 import type { LogMoment } from './log-moment.ts';
 import type { KeyChange } from './watch-events.ts';
@@ -15,7 +16,9 @@ export interface PastChange extends KeyChange {
 }
 
 export interface RecordedChange extends PastChange {
-  /** When its revision was decided. For an intent that is the prepare, because a read waits for the intents on its keys. */
+  /**
+   * When its revision was decided. For an intent that is the prepare, because a read waits for the intents on its keys.
+   */
   readonly decidedMs: number;
 }
 
@@ -103,7 +106,10 @@ export function resetComplaints(
   return [`watch ${name}: reset at revision ${revision}, although the history must have every later change`];
 }
 
-/** Checks that `stored`, a replica's state after the sweeps, has no purged value. No value of `changes` may equal or contain another. */
+/**
+ * Checks that `stored`, a replica's state after the sweeps, has no purged value. No value of `changes` may equal or
+ * contain another.
+ */
 export function erasureComplaints(
   name: string,
   stored: string,

@@ -1,4 +1,7 @@
-/** Atomic commitment: a group applies an intent exactly if its home has committed it. In an idle cluster nothing of either is left. */
+/**
+ * Atomic commitment: a group applies an intent exactly if its home has committed it. In an idle cluster nothing of
+ * either is left.
+ */
 import type { GroupId, Version } from '@kvorum/common';
 import type { IntentId } from '@kvorum/common/internal';
 import { Complaints } from './complaints.ts';

@@ -1,7 +1,7 @@
 /**
- * Whether causal and sequential reads kept their level. Both speak of all keys together, so that no key can be judged by itself; the
- * versions of each key tell the order of its writes, which makes the questions cheap that are NP-complete without them (Gibbons and
- * Korach, "Testing Shared Memories", SIAM Journal on Computing 26(4), 1997).
+ * Whether causal and sequential reads kept their level. Both speak of all keys together, so that no key can be judged
+ * by itself; the versions of each key tell the order of its writes, which makes the questions cheap that are
+ * NP-complete without them (Gibbons and Korach, "Testing Shared Memories", SIAM Journal on Computing 26(4), 1997).
  */
 import { addTo } from './add-to.ts';
 import { Complaints } from './complaints.ts';
@@ -59,7 +59,10 @@ function nameOf({ call, version }: Placed): string {
   return `${what} of ${call.key} by client ${call.client} at ${call.invokedMs} ms, version ${version}`;
 }
 
-/** Writes that a client has seen, or that came before one of those: of each client all up to one, and some that were never answered. */
+/**
+ * Writes that a client has seen, or that came before one of those: of each client all up to one, and some that were
+ * never answered.
+ */
 interface Past {
   /** By place of the client, the number of its last one. */
   readonly numbers: Int32Array;
@@ -81,9 +84,9 @@ interface KeyWrites {
 }
 
 /**
- * No causal read misses what came before something that its client had seen, whoever wrote that and in whatever group: each write
- * takes along what its client has seen, as a vector clock (Mattern, "Virtual Time and Global States", 1989), to all who read it.
- * Each client has one call at a time.
+ * No causal read misses what came before something that its client had seen, whoever wrote that and in whatever group:
+ * each write takes along what its client has seen, as a vector clock (Mattern, "Virtual Time and Global States", 1989),
+ * to all who read it. Each client has one call at a time.
  */
 export function checkCausal(entries: readonly Placed[]): readonly string[] {
   const isJudged = (call: LevelRead | LevelWrite): boolean =>
@@ -186,9 +189,9 @@ function joined(a: ReadonlyMap<string, number>, b: ReadonlyMap<string, number>):
 }
 
 /**
- * All writes and all sequential reads have one order, which is that of each client and of the versions of each key, and each read
- * stands between the write that it saw and the next one of its key: what must come before what has no cycle (Adya's serialization graph,
- * of single operations).
+ * All writes and all sequential reads have one order, which is that of each client and of the versions of each key, and
+ * each read stands between the write that it saw and the next one of its key: what must come before what has no cycle
+ * (Adya's serialization graph, of single operations).
  */
 export function checkSequential(entries: readonly Placed[]): readonly string[] {
   const judged = entries.filter(({ call }) => call.kind === 'write' || call.level === 'sequential');

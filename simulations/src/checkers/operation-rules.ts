@@ -1,6 +1,6 @@
 /**
- * What any single operation must keep, whatever else happens: it ends by its deadline, by the clock of its own client, and what
- * it ends with is something that a correct client may tell its caller.
+ * What any single operation must keep, whatever else happens: it ends by its deadline, by the clock of its own client,
+ * and what it ends with is something that a correct client may tell its caller.
  */
 import type { KvorumError } from '@kvorum/common';
 

@@ -1,6 +1,6 @@
 /**
- * What must hold for the layout after a rebalance: every group has its full size and spans as many zones as it can, and the nodes of a
- * zone differ by at most one replica and one preferred leadership of a partition.
+ * What must hold for the layout after a rebalance: every group has its full size and spans as many zones as it can, and
+ * the nodes of a zone differ by at most one replica and one preferred leadership of a partition.
  * Stateless, and independent of the planner.
  */
 import type { GroupLayout, Layout, NodeId } from '@kvorum/common';

@@ -20,7 +20,10 @@ export class Precedence<T> {
     return place;
   }
 
-  /** Some that each come before the next, and the last before the first. By depth first; the stack is a list, because a history is long. */
+  /**
+   * Some that each come before the next, and the last before the first. By depth first; the stack is a list, because a
+   * history is long.
+   */
   cycle(): readonly T[] | undefined {
     const { ends, after } = this.#sorted();
     const next = Int32Array.from(ends, (_, place) => ends[place - 1] ?? 0);
@@ -46,7 +49,9 @@ export class Precedence<T> {
     return undefined;
   }
 
-  /** What comes after each place: those of the first place, then those of the second one; and where those of each end. */
+  /**
+   * What comes after each place: those of the first place, then those of the second one; and where those of each end.
+   */
   #sorted(): { readonly ends: Int32Array; readonly after: Int32Array } {
     const ends = new Int32Array(this.#places.size);
     for (const place of this.#earlier) ends[place] = (ends[place] as number) + 1;

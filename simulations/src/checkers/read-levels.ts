@@ -1,6 +1,7 @@
 /**
- * Whether reads kept the level that they asked for, each among all others. The versions of a group's keys are places in one order
- * of all its commands, so that each question about a read is one about the write that follows the one it saw: O(n log n).
+ * Whether reads kept the level that they asked for, each among all others. The versions of a group's keys are places in
+ * one order of all its commands, so that each question about a read is one about the write that follows the one it saw:
+ * O(n log n).
  */
 import { addTo } from './add-to.ts';
 import { Complaints } from './complaints.ts';
@@ -129,7 +130,10 @@ class WriteOrder {
   readonly #versions: readonly number[];
   readonly #isDelete: readonly boolean[];
   readonly #firstFrom: readonly Acknowledged[];
-  /** By invocation, the latest version that a delete up to this one may have; Infinity from one on whose outcome is not known. */
+  /**
+   * By invocation, the latest version that a delete up to this one may have; Infinity from one on whose outcome is not
+   * known.
+   */
   readonly #deletes: readonly { readonly invokedMs: number; readonly latest: number }[];
 
   constructor(writes: readonly LevelWrite[]) {
@@ -165,7 +169,10 @@ class WriteOrder {
     return this.#versions[this.#placeAfter(version)];
   }
 
-  /** Of the write that a read shows, at least: an absent key is what the last delete left. Undefined where its outcome is not known. */
+  /**
+   * Of the write that a read shows, at least: an absent key is what the last delete left. Undefined where its outcome
+   * is not known.
+   */
   versionShown({ value, version, revision }: LevelRead): number | undefined {
     if (value !== undefined) return version;
     return this.#hasUnknownDelete ? undefined : (this.latestUpTo(revision)?.version ?? 0);
@@ -176,7 +183,9 @@ class WriteOrder {
     return this.versionShown(read) ?? this.#latestDelete(read.returnedMs);
   }
 
-  /** The last write that a state of that revision has; undefined where none is known, or the outcome of a delete is not. */
+  /**
+   * The last write that a state of that revision has; undefined where none is known, or the outcome of a delete is not.
+   */
   latestUpTo(revision: number): { readonly version: number; readonly isDelete: boolean } | undefined {
     const place = this.#placeAfter(revision) - 1;
     const version = this.#versions[place];

@@ -1,14 +1,14 @@
 /**
- * Sequential consistency (Lamport, "How to Make a Multiprocessor Computer That Correctly Executes Multiprocess Programs", 1979): all
- * operations have one order that explains what each saw, and in which those of a process come as it made them. Checked for all
- * keys at once: a history can be in order key by key and have none as a whole.
+ * Sequential consistency (Lamport, "How to Make a Multiprocessor Computer That Correctly Executes Multiprocess
+ * Programs", 1979): all operations have one order that explains what each saw, and in which those of a process come as
+ * it made them. Checked for all keys at once: a history can be in order key by key and have none as a whole.
  *
- * Finding such an order is NP-complete. Versions make it a graph: an operation comes before the next one of its process, a write
- * before its reads and before the next version of its key, and a read before that, too. There is an order if nothing comes
- * before itself (Adya, "Weak Consistency", 1999; Kingsbury and Alvaro, "Elle", VLDB 2020).
+ * Finding such an order is NP-complete. Versions make it a graph: an operation comes before the next one of its
+ * process, a write before its reads and before the next version of its key, and a read before that, too. There is an
+ * order if nothing comes before itself (Adya, "Weak Consistency", 1999; Kingsbury and Alvaro, "Elle", VLDB 2020).
  *
- * Failed calls are left out, and so are writes of unknown outcome that nobody saw. Of keys that were deleted, reads that found nothing
- * say nothing, since they have no version.
+ * Failed calls are left out, and so are writes of unknown outcome that nobody saw. Of keys that were deleted, reads
+ * that found nothing say nothing, since they have no version.
  */
 import type { Call } from '@kvorum/linearizability';
 import { describeCall } from '@kvorum/linearizability';

@@ -1,8 +1,10 @@
 /**
- * Strict serializability of the clients' history. The decided changes give the order of each key's writes, and settle unknown outcomes.
+ * Strict serializability of the clients' history. The decided changes give the order of each key's writes, and settle
+ * unknown outcomes.
  *
  * 1. The writes of a transaction were made all or none, at most once, and as its client was told.
- * 2. The graph of write-write, write-read, read-write and real-time dependencies has no cycle (Adya, "Weak Consistency", 1999).
+ * 2. The graph of write-write, write-read, read-write and real-time dependencies has no cycle (Adya, "Weak
+ *    Consistency", 1999).
  *
  * A change that no transaction of the history names, such as a delete or an expiry, is a transaction of its own.
  */
@@ -74,8 +76,8 @@ function writersOf(
 }
 
 /**
- * The changes whose result the read can have seen, by their place; -1 is the start. A value has one. An absent key can stem from any
- * removal that was current while the reader ran.
+ * The changes whose result the read can have seen, by their place; -1 is the start. A value has one. An absent key can
+ * stem from any removal that was current while the reader ran.
  */
 function placesOf({ value, version }: TransactionRead, reader: Span, changes: readonly DecidedChange[]): number[] {
   return [-1, ...changes.keys()].filter((place) => {
@@ -94,7 +96,10 @@ function impossible({ key, value, version }: TransactionRead): string {
   return `read ${key}=${value} at version ${version}, which nobody committed`;
 }
 
-/** A chain of the moments at which transactions returned keeps the number of edges linear. Simultaneous events are not ordered. */
+/**
+ * A chain of the moments at which transactions returned keeps the number of edges linear. Simultaneous events are not
+ * ordered.
+ */
 function addRealTime(order: Order, spans: readonly Span[]): void {
   const events = [
     ...spans.map((span) => ({ span, atMs: span.invokedMs, isReturn: false })),

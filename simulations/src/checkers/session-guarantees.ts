@@ -11,8 +11,9 @@
  * A linearizable history has all four, and linearizability says more; but these take one pass, hold for consistency
  * levels that are weaker, and name the two operations that do not fit together.
  *
- * Nothing is guessed: calls that failed or whose outcome is unknown have no version and say nothing. A read of an absent
- * key has none either; it counts as the latest delete that may have come before it, which is the most it can have seen.
+ * Nothing is guessed: calls that failed or whose outcome is unknown have no version and say nothing. A read of an
+ * absent key has none either; it counts as the latest delete that may have come before it, which is the most it can
+ * have seen.
  * Invariant: a client's calls are recorded in the order it made them; a client that is found to overlap with itself is
  * complained about, because its session has no order.
  */

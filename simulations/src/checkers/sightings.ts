@@ -1,6 +1,6 @@
 /**
- * What clients saw of keys, leases and locks that got one deadline each, against true time. Nothing is absent before its deadline,
- * nothing is seen 100 ms after it while the cluster is healthy, and nothing returns.
+ * What clients saw of keys, leases and locks that got one deadline each, against true time. Nothing is absent before
+ * its deadline, nothing is seen 100 ms after it while the cluster is healthy, and nothing returns.
  */
 import { Complaints } from './complaints.ts';
 import type { CalmPeriod, Countdown } from './expiry.ts';

@@ -1,6 +1,6 @@
 /**
- * Replicas that have applied the same entries are in the same state: the state machine is deterministic, so whatever the
- * time and whoever reports, an applied index of a group belongs to one state.
+ * Replicas that have applied the same entries are in the same state: the state machine is deterministic, so whatever
+ * the time and whoever reports, an applied index of a group belongs to one state.
  */
 
 import { processName } from '../world/process-name.ts';

@@ -1,8 +1,8 @@
 /**
- * Counters that clients only add 1 to and read: whatever was answered must fit one order of all operations, in which real time
- * is kept. Each addition gives the counter one more than before, so its value is its place in that order, and the check needs no
- * search: values are never given twice, nobody sees a later state before an earlier one, and values that nobody was told of are
- * explained by additions of unknown outcome, each by one that was there in time.
+ * Counters that clients only add 1 to and read: whatever was answered must fit one order of all operations, in which
+ * real time is kept. Each addition gives the counter one more than before, so its value is its place in that order, and
+ * the check needs no search: values are never given twice, nobody sees a later state before an earlier one, and values
+ * that nobody was told of are explained by additions of unknown outcome, each by one that was there in time.
  *
  * That covers `add` as the linearizability search covers the other commands, which has no states for sums.
  */
@@ -10,7 +10,10 @@
 export interface SumCall {
   readonly key: string;
   readonly kind: 'add' | 'read';
-  /** What it returned: the counter after the addition, or as it was read. An addition that certainly did nothing is left out. */
+  /**
+   * What it returned: the counter after the addition, or as it was read. An addition that certainly did nothing is left
+   * out.
+   */
   readonly value: number | 'unknown';
   /** Places in the order of all invocations and returns. A return that never came is Infinity. */
   readonly invoked: number;

@@ -1,4 +1,7 @@
-/** What the clients of a run were told. Plain gets and puts, and snapshots, are transactions too. Written values are unique. */
+/**
+ * What the clients of a run were told. Plain gets and puts, and snapshots, are transactions too. Written values are
+ * unique.
+ */
 
 /** An absent key has version 0 and no value. */
 export interface TransactionRead {

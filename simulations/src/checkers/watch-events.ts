@@ -1,10 +1,11 @@
 /**
- * A watcher receives the decided changes of its keys: in order, without an omission or a duplicate, and up to the last one. A state, at the
- * start or after a reset, is the result of a prefix of those changes, and the events after it continue from there. It may lack a key that
- * was overdue by then, whose removal is still to come.
+ * A watcher receives the decided changes of its keys: in order, without an omission or a duplicate, and up to the last
+ * one. A state, at the start or after a reset, is the result of a prefix of those changes, and the events after it
+ * continue from there. It may lack a key that was overdue by then, whose removal is still to come.
  *
- * The checker does not read cursors. It keeps the positions in the list of changes at which the watcher can be, and each step must leave
- * at least one. A watch that is resumed from a cursor continues the same history, so a wrong cursor shows as an omission or a duplicate.
+ * The checker does not read cursors. It keeps the positions in the list of changes at which the watcher can be, and
+ * each step must leave at least one. A watch that is resumed from a cursor continues the same history, so a wrong
+ * cursor shows as an omission or a duplicate.
  */
 import type { LogMoment } from './log-moment.ts';
 
@@ -45,7 +46,10 @@ interface Span {
   readonly last: number;
 }
 
-/** `changes` are the group's decided changes of the watched keys. The history must have been recorded until the group was quiet. */
+/**
+ * `changes` are the group's decided changes of the watched keys. The history must have been recorded until the group
+ * was quiet.
+ */
 export function watchComplaints({ name, readyMs, steps }: WatchHistory, changes: readonly DecidedChange[]): string[] {
   const missable = changes.filter(({ at }) => at.proposedMs <= readyMs).length;
   let positions = Array.from({ length: missable + 1 }, (_, position) => position);
@@ -67,8 +71,8 @@ export function watchComplaints({ name, readyMs, steps }: WatchHistory, changes:
 }
 
 /**
- * `hasMore` must join the received changes of a transaction. It may join other writes only between the parts of a large one.
- * `changes` are all of the group, and `partBases` identifies the transaction of each revision that is a part.
+ * `hasMore` must join the received changes of a transaction. It may join other writes only between the parts of a large
+ * one. `changes` are all of the group, and `partBases` identifies the transaction of each revision that is a part.
  */
 export function hasMoreComplaints(
   { name, steps }: WatchHistory,

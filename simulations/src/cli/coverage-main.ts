@@ -1,5 +1,6 @@
 /**
- * `npm run simulate:coverage`: runs every stage of the plan. The stages share their processes, which are faster once they are warm.
+ * `npm run simulate:coverage`: runs every stage of the plan. The stages share their processes, which are faster once
+ * they are warm.
  */
 import { scenarios } from '../scenarios/index.ts';
 import { COVERAGE_PLAN } from './coverage-plan.ts';

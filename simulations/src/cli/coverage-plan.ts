@@ -1,5 +1,6 @@
 /**
- * The simulations of the release check, and what they must cover. The seeds are the same at every commit; `npm run simulate:long` explores new ones.
+ * The simulations of the release check, and what they must cover. The seeds are the same at every commit;
+ * `npm run simulate:long` explores new ones.
  */
 import { strikes } from '../scenarios/chaos.ts';
 import type { Batch } from './plan.ts';
@@ -24,8 +25,8 @@ export interface Stage {
 }
 
 /**
- * Coverage marks that simulations reach too seldom to require. A scripted test reaches each of them instead, and asserts the mark
- * by its name.
+ * Coverage marks that simulations reach too seldom to require. A scripted test reaches each of them instead, and
+ * asserts the mark by its name.
  */
 const SCRIPTED_MARKS = [
   'installed-record-at-start',

@@ -84,7 +84,10 @@ export function readLongRunFlags(command: Command, argv: readonly string[]): Lon
   };
 }
 
-/** A run of a chaos scenario takes some ten times less than one under heavy load, and is worth most by being one of many. */
+/**
+ * A run of a chaos scenario takes some ten times less than one under heavy load, and is worth most by being one of
+ * many.
+ */
 const CHAOS_SHARE = 20;
 
 /** Shares of the seeds, each from the first one on; the first scenarios have one more if it does not come out even. */

@@ -1,6 +1,7 @@
 /**
- * Runs one stage of `npm run simulate:coverage`: its seeds, and then further seeds until the runs have reached what the stage requires.
- * Any change to the order of events changes what a seed reaches, so no requirement may depend on the first seeds alone.
+ * Runs one stage of `npm run simulate:coverage`: its seeds, and then further seeds until the runs have reached what the
+ * stage requires. Any change to the order of events changes what a seed reaches, so no requirement may depend on the
+ * first seeds alone.
  */
 import type { Scenario } from '../run/run.ts';
 import type { Stage } from './coverage-plan.ts';

@@ -1,7 +1,8 @@
 /**
- * A search that learns: runs that reached what few runs reach are kept, and run again up to about that moment, from where on their
- * faults, their timing or both are others (as fuzzers that are guided by coverage do; M. Zalewski, "Technical whitepaper for
- * afl-fuzz", and for simulated time W. Wilson's talks on branching where a rare state was seen).
+ * A search that learns: runs that reached what few runs reach are kept, and run again up to about that moment, from
+ * where on their faults, their timing or both are others (as fuzzers that are guided by coverage do; M. Zalewski,
+ * "Technical whitepaper for afl-fuzz", and for simulated time W. Wilson's talks on branching where a rare state was
+ * seen).
  *
  * What runs reach is what `Reached` notes. Invariant: by its seed and its branches any run can be made again.
  */

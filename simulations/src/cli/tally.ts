@@ -1,5 +1,6 @@
 /**
- * What many runs add up to. Plain data, so that a long run can save it; the order in which runs end makes no difference.
+ * What many runs add up to. Plain data, so that a long run can save it; the order in which runs end makes no
+ * difference.
  */
 import { faultKinds } from '../faults/nemesis.ts';
 import { complaintKind } from './complaint-kind.ts';

@@ -7,7 +7,9 @@ import type { RunOptions, Scenario } from '../run/run.ts';
 import { Reached } from '../run/reached.ts';
 import { runScenario } from '../run/run.ts';
 
-/** A smaller group has no majority left when it loses a node: it rightly makes no progress, and that looks like a bug. */
+/**
+ * A smaller group has no majority left when it loses a node: it rightly makes no progress, and that looks like a bug.
+ */
 export const NODES_MIN = 3;
 
 export interface Task {

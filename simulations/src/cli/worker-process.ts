@@ -1,6 +1,6 @@
 /**
- * Runs tasks one after another in a child process, which is started for the first of them and again after it died. A run
- * that takes its process with it is a failed run.
+ * Runs tasks one after another in a child process, which is started for the first of them and again after it died. A
+ * run that takes its process with it is a failed run.
  */
 import type { ChildProcess } from 'node:child_process';
 import { fork } from 'node:child_process';
@@ -11,8 +11,9 @@ import type { Outcome, Task } from './task.ts';
 import { unfinished } from './task.ts';
 
 /**
- * A run makes so much short-lived garbage that a larger young generation saves a good part of its time; and it is so long that what
- * functions are called with is worth noting from the first call on. Each job has its own processor to collect garbage on.
+ * A run makes so much short-lived garbage that a larger young generation saves a good part of its time; and it is so
+ * long that what functions are called with is worth noting from the first call on. Each job has its own processor to
+ * collect garbage on.
  */
 const NODE_FLAGS = ['--max-semi-space-size=64', '--no-lazy-feedback-allocation', '--single-threaded-gc'];
 /** Far more than any run takes: one that goes on for so long goes on for ever. */

@@ -1,6 +1,6 @@
 /**
- * Everything bad that can be done to a simulated cluster. Scenarios inflict faults only through it, so that each fault is
- * counted, told, and can be left out when a failing run is reduced.
+ * Everything bad that can be done to a simulated cluster. Scenarios inflict faults only through it, so that each fault
+ * is counted, told, and can be left out when a failing run is reduced.
  */
 import type { NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
@@ -152,8 +152,8 @@ export class Nemesis {
   }
 
   /**
-   * Power off so long after the process comes to a point of this kind the next time, such as `state commit: written`; with
-   * 0 right there, before anything else of it runs.
+   * Power off so long after the process comes to a point of this kind the next time, such as `state commit: written`;
+   * with 0 right there, before anything else of it runs.
    */
   crashAt(process: ProcessId, what: string, afterMs: number): void {
     const text = `power off ${afterMs} ms after "${what}"`;
@@ -217,8 +217,8 @@ export class Nemesis {
   }
 
   /**
-   * Loses its disk and comes back with an empty one; `join`: whom it asks, where that is not said by seeds; `replaces`: in the place of that
-   * node.
+   * Loses its disk and comes back with an empty one; `join`: whom it asks, where that is not said by seeds; `replaces`:
+   * in the place of that node.
    */
   wipe(process: ProcessId, join?: ProcessId, replaces?: NodeId): void {
     const place = replaces === undefined ? '' : `, in the place of ${nodeName(replaces)}`;
@@ -360,7 +360,9 @@ export class Nemesis {
     this.#do('slow-link', [from, to], text, measure, () => this.#world.network.slowDown(from, to, byMs * 1000));
   }
 
-  /** Loses the fraction `loss` of the packets from each sender to each receiver, nodes or clients. TCP retransmits them. */
+  /**
+   * Loses the fraction `loss` of the packets from each sender to each receiver, nodes or clients. TCP retransmits them.
+   */
   losePackets(senders: readonly ProcessId[], receivers: readonly ProcessId[], loss: number): void {
     const names = (processes: readonly ProcessId[]): string => processes.map(processName).join(', ');
     const text = `${Math.round(loss * 100)} % of the packets from ${names(senders)} to ${names(receivers)} are lost`;

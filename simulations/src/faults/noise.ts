@@ -1,6 +1,6 @@
 /**
- * What noise did to the frames of the network while it lasted. It is to do several things: one that was due again and again and
- * never came leaves the noise without effect, whatever the others did.
+ * What noise did to the frames of the network while it lasted. It is to do several things: one that was due again and
+ * again and never came leaves the noise without effect, whatever the others did.
  */
 import type { Network, NetworkFaults, NetworkFigures } from '../world/network.ts';
 import { calmNetwork } from '../world/network.ts';

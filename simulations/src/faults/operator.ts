@@ -1,5 +1,6 @@
 /**
- * The operator of a simulated cluster: a client process that sends `change` requests to random members, as `kvorum cluster` does.
+ * The operator of a simulated cluster: a client process that sends `change` requests to random members, as
+ * `kvorum cluster` does.
  *
  * State: its client, which starts with the first request so that other scenarios do not have it.
  */

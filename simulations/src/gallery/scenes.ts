@@ -184,7 +184,10 @@ function chained(): Performance {
   };
 }
 
-/** Who is sooner depends on the disks: the writes meet only where both members have sent theirs before they hear the other's. */
+/**
+ * Who is sooner depends on the disks: the writes meet only where both members have sent theirs before they hear the
+ * other's.
+ */
 function collision(): Performance {
   const vote = { kind: 'stored', from: 0, text: 'voted for x' } as const;
   const recording = firstRun(twoWriteOneKey, (recording) => {

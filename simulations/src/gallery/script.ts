@@ -1,6 +1,6 @@
 /**
- * A few operations at chosen nodes and moments, on a network where every hop takes the same time: what a protocol does with
- * them can be followed message by message.
+ * A few operations at chosen nodes and moments, on a network where every hop takes the same time: what a protocol does
+ * with them can be followed message by message.
  */
 import type { GroupReply } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';

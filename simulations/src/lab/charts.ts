@@ -1,5 +1,6 @@
 /**
- * The results of the lab as bar charts. All charts of one quantity share a scale, so that bars can be compared between them.
+ * The results of the lab as bar charts. All charts of one quantity share a scale, so that bars can be compared between
+ * them.
  */
 import { count, several } from '../cli/figures.ts';
 import type { LabFlags } from './flags.ts';

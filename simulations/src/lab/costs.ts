@@ -1,7 +1,7 @@
 /**
- * What one operation costs when nothing is in its way: message delays and disk syncs one after the other, messages and bytes
- * between servers. Counted, not estimated: a hop takes {@link HOP_MS} and a sync {@link SYNC_MS} in the simulated world, and
- * nothing else takes time, so that how long an operation took says how many of each were on its path.
+ * What one operation costs when nothing is in its way: message delays and disk syncs one after the other, messages and
+ * bytes between servers. Counted, not estimated: a hop takes {@link HOP_MS} and a sync {@link SYNC_MS} in the simulated
+ * world, and nothing else takes time, so that how long an operation took says how many of each were on its path.
  */
 import type { Command, GroupReply, OperationType, Query } from '@kvorum/common';
 import { encodeUtf8 } from '@kvorum/common';
@@ -47,8 +47,8 @@ const operations: readonly (Command | Query)[] = [
 ];
 
 /**
- * Of a group with `replication` members, on so many nodes. With another delay than {@link HOP_MS} only `tookMs` means something.
- * Throws when the group does not serve.
+ * Of a group with `replication` members, on so many nodes. With another delay than {@link HOP_MS} only `tookMs` means
+ * something. Throws when the group does not serve.
  */
 export function measureCosts(
   protocol: ReplicationProtocol,
@@ -78,7 +78,9 @@ export function measureCosts(
   return costs;
 }
 
-/** How many delays two writes take that make the same key at the same time, at different members; the earlier one first. */
+/**
+ * How many delays two writes take that make the same key at the same time, at different members; the earlier one first.
+ */
 export function measureCollision(protocol: ReplicationProtocol, nodes: number): number[] {
   const world = worldOf(protocol, nodes, nodes);
   const clients = [0, 1].map((process) => new DirectClient(world, process, GROUP));

@@ -1,6 +1,6 @@
 /**
- * What a protocol does under load when nothing fails: how long operations take, how many messages they cost, and how much of
- * that one node bears. Clients ask for one operation after the other; a hop always takes the same time.
+ * What a protocol does under load when nothing fails: how long operations take, how many messages they cost, and how
+ * much of that one node bears. Clients ask for one operation after the other; a hop always takes the same time.
  */
 import { decodeAll, METADATA_GROUP } from '@kvorum/common';
 import { paxosRegisterCodec } from '@kvorum/consensus';

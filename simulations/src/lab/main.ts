@@ -1,5 +1,6 @@
 /**
- * `npm run lab`: protocols side by side. Ends with status 1 when a history lacks the consistency level that its protocol promises.
+ * `npm run lab`: protocols side by side. Ends with status 1 when a history lacks the consistency level that its
+ * protocol promises.
  */
 import { writeFileSync } from 'node:fs';
 import { writeComparison } from '@kvorum/report';

@@ -1,5 +1,6 @@
 /**
- * For how long nobody's write is acknowledged when something fails, and how many elections it takes: by fault and protocol.
+ * For how long nobody's write is acknowledged when something fails, and how many elections it takes: by fault and
+ * protocol.
  */
 import { roundMsFor } from 'kvorum/cluster-file';
 import { levelOf } from '../run/own-level.ts';
@@ -37,7 +38,10 @@ export const FAULT_TIMEOUTS = 100;
 const BEFORE_TIMEOUTS = 15;
 /** Fewer have no majority without one of them. */
 export const FAULT_NODES_MIN = 3;
-/** So long a node misses what is written. The leader stays meanwhile: none makes room for another one so soon after the start. */
+/**
+ * So long a node misses what is written. The leader stays meanwhile: none makes room for another one so soon after the
+ * start.
+ */
 const BEHIND_TIMEOUTS = 3;
 
 const others = (run: Run, ...but: ProcessId[]): ProcessId[] =>

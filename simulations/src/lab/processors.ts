@@ -1,6 +1,7 @@
 /**
- * How many reads a second a group answers when each member has a processor of its own: every frame takes both its ends time, and a turn of
- * a node takes as long as what came in and went out since the one before. What limits a group then is the member that has most to do.
+ * How many reads a second a group answers when each member has a processor of its own: every frame takes both its ends
+ * time, and a turn of a node takes as long as what came in and went out since the one before. What limits a group then
+ * is the member that has most to do.
  */
 import type { Command } from '@kvorum/common';
 import { encodeUtf8 } from '@kvorum/common';
@@ -11,8 +12,8 @@ import type { SimulatedClient } from '../world/clients.ts';
 import { labWorld } from './lab-world.ts';
 
 /**
- * Processor time of real servers: 57 µs for a read that comes alone, 12.8 µs for each of a hundred that come together, with an answer of
- * a hundred bytes (`npm run bench -- follower-reads`, also with `--outstanding 12`).
+ * Processor time of real servers: 57 µs for a read that comes alone, 12.8 µs for each of a hundred that come together,
+ * with an answer of a hundred bytes (`npm run bench -- follower-reads`, also with `--outstanding 12`).
  */
 const FRAME_US = 22;
 const BYTE_US = 0.07;

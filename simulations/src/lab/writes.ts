@@ -1,6 +1,6 @@
 /**
- * Clients that only write, one write after the other, each to a key of its own: how long each write takes on a simulated network
- * like that of one machine room.
+ * Clients that only write, one write after the other, each to a key of its own: how long each write takes on a
+ * simulated network like that of one machine room.
  */
 import { defaultWorkload, Workload } from '../workload/workload.ts';
 import { labWorld } from './lab-world.ts';

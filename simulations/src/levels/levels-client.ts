@@ -1,5 +1,6 @@
 /**
- * A client that reaches one server only, which passes on what it does not serve itself. It asks for one thing after the other.
+ * A client that reaches one server only, which passes on what it does not serve itself. It asks for one thing after the
+ * other.
  */
 import { decodeUtf8, encodeUtf8, groupOfKey } from '@kvorum/common';
 import type { ClientCore, Freshness, Operation, OperationResult } from '@kvorum/client/core';

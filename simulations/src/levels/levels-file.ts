@@ -1,6 +1,6 @@
 /**
- * The file that says which clients ask what of which servers, and which consistency level their reads are to have. It is that of a
- * course project, whose files run as they are.
+ * The file that says which clients ask what of which servers, and which consistency level their reads are to have. It
+ * is that of a course project, whose files run as they are.
  */
 import { defaultLimits, encodeUtf8, METADATA_PROTOCOL } from '@kvorum/common';
 import { levelNames, parseLevel } from '@kvorum/client/core';
@@ -43,7 +43,10 @@ const requestTypes: Readonly<Record<string, PlannedRequest['type']>> = {
   sleep: 'sleep',
 };
 
-/** `chosen` counts instead of what the file says. Throws a FileProblem, whose message says where in the file it is and what to do. */
+/**
+ * `chosen` counts instead of what the file says. Throws a FileProblem, whose message says where in the file it is and
+ * what to do.
+ */
 export function readLevelsFile(
   file: string,
   chosen: { readonly protocol?: string | undefined; readonly level?: string | undefined } = {},

@@ -1,6 +1,6 @@
 /**
- * How often clients see what a level forbids or allows: `npm run litmus -- --seeds 1000`. Ends with status 1 when something forbidden was
- * seen.
+ * How often clients see what a level forbids or allows: `npm run litmus -- --seeds 1000`. Ends with status 1 when
+ * something forbidden was seen.
  */
 import { Command } from 'commander';
 import { terminalOutput } from '../cli/console.ts';

@@ -1,7 +1,7 @@
 /**
- * Litmus tests: small files whose clients may see something surprising at a weak level, and must not at a stronger one (Alglave and
- * others, "Litmus: Running Tests Against Hardware", TACAS 2011). Each is run with many seeds, on links of which every one takes another
- * time.
+ * Litmus tests: small files whose clients may see something surprising at a weak level, and must not at a stronger one
+ * (Alglave and others, "Litmus: Running Tests Against Hardware", TACAS 2011). Each is run with many seeds, on links of
+ * which every one takes another time.
  */
 import { fileURLToPath } from 'node:url';
 import { labTimes } from '../lab/lab-world.ts';
@@ -51,7 +51,10 @@ export function forbids(level: LitmusLevel, { forbiddenAt }: LitmusTest): boolea
   return strong.includes(level);
 }
 
-/** Between any two, clients too; and what a link between servers adds, so that one hears of a write long before another one does. */
+/**
+ * Between any two, clients too; and what a link between servers adds, so that one hears of a write long before another
+ * one does.
+ */
 const HOP_MS = 10;
 const DELAYS_MS = [0, 0, 100];
 

@@ -42,7 +42,10 @@ export interface AnsweredRequest {
   readonly tookMs: number;
 }
 
-/** Where there is a log, keys are spread: levels differ most between groups. Total-order broadcast has one order for each group. */
+/**
+ * Where there is a log, keys are spread: levels differ most between groups. Total-order broadcast has one order for
+ * each group.
+ */
 const PARTITIONS = 4;
 const STEP_MS = 10;
 /** Until all servers have heard of everything. */

@@ -1,6 +1,6 @@
 /**
- * What each command does to the model. Simulated loads keep the model simple: keys and values are ASCII, only counters are added to, and
- * a transaction writes each key at most once.
+ * What each command does to the model. Simulated loads keep the model simple: keys and values are ASCII, only counters
+ * are added to, and a transaction writes each key at most once.
  */
 import type { Command, LockCommand, TransactionOperation } from '@kvorum/common';
 import { decodeUtf8, KEEP_EXPIRY } from '@kvorum/common';

@@ -1,6 +1,7 @@
 /**
- * The state of a group in plain maps, and a record of everything that happened to it. It shares no code with the server's state machine.
- * Of the limits on sizes and counts it has only an entry's `expiredKeysMax`, because simulated loads stay below the others.
+ * The state of a group in plain maps, and a record of everything that happened to it. It shares no code with the
+ * server's state machine. Of the limits on sizes and counts it has only an entry's `expiredKeysMax`, because simulated
+ * loads stay below the others.
  *
  * Invariant: there is at most one change per key and revision.
  */
@@ -104,7 +105,10 @@ export class GroupModel {
     return this.#revision;
   }
 
-  /** Advances time, then expires the leases and the keys that are due, up to the entry's limit, each at a revision of its own. */
+  /**
+   * Advances time, then expires the leases and the keys that are due, up to the entry's limit, each at a revision of
+   * its own.
+   */
   beginEntry(batch: Batch, at: LogMoment): void {
     const { elapsedMs, outageMs, expiredKeysMax = Infinity } = batch;
     this.#at = at;
@@ -184,7 +188,10 @@ export class GroupModel {
 
   // ---- intents ----
 
-  /** If the intent commits, `write` runs at the revision and the log time of this prepare. Its changes take space in the history either way. */
+  /**
+   * If the intent commits, `write` runs at the revision and the log time of this prepare. Its changes take space in the
+   * history either way.
+   */
   prepare(locks: Locks, write: () => void): void {
     const [revision, logMs, { proposedMs }] = [this.#revision, this.#logMs, this.#at];
     const { origin } = this.retention;
@@ -249,7 +256,10 @@ export class GroupModel {
     this.setLifetime(key, { type: 'none' });
   }
 
-  /** Records a change that is about to be made. Before cluster version 5, the removal of a leased key keeps no previous value. */
+  /**
+   * Records a change that is about to be made. Before cluster version 5, the removal of a leased key keeps no previous
+   * value.
+   */
   #record(type: ModelChange['type'], key: string, value: string | undefined): void {
     const revision = this.#revision;
     const { wallMs, decidedMs, prefixes, keeps } = this.#intentOrigin ?? this.retention.origin;

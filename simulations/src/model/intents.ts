@@ -1,7 +1,8 @@
 /**
  * A group's part in two-phase commit: its intents as a participant, and its decisions as a home.
  *
- * State: the open intents with their locks, the commit records and the watermark. For the checker, also every fate and every commit.
+ * State: the open intents with their locks, the commit records and the watermark. For the checker, also every fate and
+ * every commit.
  */
 import type { LeaseId, Version } from '@kvorum/common';
 import type { IntentId } from '@kvorum/common/internal';

@@ -1,4 +1,7 @@
-/** Which commands an intent keeps from being executed: those that would change what it has locked, or read what it will write. */
+/**
+ * Which commands an intent keeps from being executed: those that would change what it has locked, or read what it will
+ * write.
+ */
 import type { Command } from '@kvorum/common';
 import { decodeUtf8 } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
@@ -13,7 +16,10 @@ export function isBlocked(model: GroupModel, command: Command): boolean {
   return model.intents.blockerOf(wanted) !== undefined;
 }
 
-/** Steps also lock the leases of their keys, those that they name, and those of their guards. After a failed check no operation counts. */
+/**
+ * Steps also lock the leases of their keys, those that they name, and those of their guards. After a failed check no
+ * operation counts.
+ */
 export function locksOf(model: GroupModel, { checks, operations }: Steps): Locks {
   const shared: (Resource | undefined)[] = [];
   const exclusive: Resource[] = [];

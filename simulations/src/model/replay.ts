@@ -1,6 +1,6 @@
 /**
- * Replays a group's decided log through the model: log time, revisions, and sessions, which decide whether a command is executed. Sessions
- * are never evicted here, so a scenario that replays its logs must keep the default limits on them.
+ * Replays a group's decided log through the model: log time, revisions, and sessions, which decide whether a command is
+ * executed. Sessions are never evicted here, so a scenario that replays its logs must keep the default limits on them.
  */
 import type { Limits } from '@kvorum/common';
 import { decodeCommands } from '@kvorum/common';

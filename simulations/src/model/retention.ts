@@ -1,8 +1,10 @@
 /**
- * Bounds on what a group's history holds. The model has no segments: it knows that a group trims whole revisions, oldest first, in steps
- * of a 64th of the age or of the budget. Simulated disks report no shortage, so the budget is the group's share of the policy's size.
+ * Bounds on what a group's history holds. The model has no segments: it knows that a group trims whole revisions,
+ * oldest first, in steps of a 64th of the age or of the budget. Simulated disks report no shortage, so the budget is
+ * the group's share of the policy's size.
  *
- * State: the policy, the recorded changes, the purges of ranges, and every move of the two bounds. Invariant: the bounds only rise.
+ * State: the policy, the recorded changes, the purges of ranges, and every move of the two bounds. Invariant: the
+ * bounds only rise.
  */
 import type { Version } from '@kvorum/common';
 import { decodeUtf8 } from '@kvorum/common';
@@ -85,7 +87,10 @@ export class Retention {
     if (this.#budget === 0) this.#raise(revision, revision);
   }
 
-  /** Records a change whose key and value take `bytes`. A deferred previous value counts only later, so it may not end a step. */
+  /**
+   * Records a change whose key and value take `bytes`. A deferred previous value counts only later, so it may not end a
+   * step.
+   */
   add(revision: Version, bytes: number, previousBytes: number): void {
     const [startByte, ownByte, stepBytes] = [this.#bytes, this.#ownBytes, this.#budget / STEPS];
     const first =

@@ -7,7 +7,10 @@ export interface Lesson {
   readonly title: string;
   /** It opens at `atMs`. */
   readonly run: SharedRun;
-  /** The notes. Each is shown from its time on, and reports no outcome that comes later. The last states the result, and the lesson stops there. */
+  /**
+   * The notes. Each is shown from its time on, and reports no outcome that comes later. The last states the result, and
+   * the lesson stops there.
+   */
   readonly notes: readonly (readonly [atMs: number, text: string])[];
 }
 
@@ -31,7 +34,10 @@ const cuts = (atMs: number, nodes: number[], others: number[]): TimedAction[] =>
 
 export const FREE_PLAY: SharedRun = runOf(START_MS, { nodes: 5, actions: [put(START_MS, ANY_NODE, '1')] });
 
-/** Builds a run whose clients open their sessions beforehand, so that the latency of a first request is the protocol's own. */
+/**
+ * Builds a run whose clients open their sessions beforehand, so that the latency of a first request is the protocol's
+ * own.
+ */
 function runOf(atMs: number, plan: Partial<Plan> & Pick<Plan, 'actions'>, beside?: SharedRun['beside']): SharedRun {
   const connected = [...new Set(plan.actions.flatMap((action) => ('via' in action ? action.via : [])))];
   return { plan: { protocol: 'sequence-paxos', nodes: 3, partitions: 1, seed: 1, connected, ...plan }, beside, atMs };

@@ -1,7 +1,9 @@
 /**
- * A run as a URL fragment: `run=RELEASE~FORMAT~DATA~CHECKSUM`. The data is JSON in base64url; docs/lab/playground.md describes it.
+ * A run as a URL fragment: `run=RELEASE~FORMAT~DATA~CHECKSUM`. The data is JSON in base64url; docs/lab/playground.md
+ * describes it.
  *
- * Invariant: `readLink` returns a plan within all bounds of plan.ts, or throws a `BadLink` that quotes nothing of its input but a release.
+ * Invariant: `readLink` returns a plan within all bounds of plan.ts, or throws a `BadLink` that quotes nothing of its
+ * input but a release.
  */
 import { encodeUtf8, murmur3, protocolNames } from '@kvorum/common';
 import type { Action, SharedRun, TimedAction } from './plan.ts';
@@ -84,7 +86,10 @@ export function writeLink({ plan, beside, atMs }: SharedRun, release: string): s
   return `run=${release}~${FORMAT}~${data}~${checksumOf(data)}`;
 }
 
-/** Takes a URL or its fragment, also one that a mail program has wrapped or percent-encoded, or that ends in a sentence's punctuation. */
+/**
+ * Takes a URL or its fragment, also one that a mail program has wrapped or percent-encoded, or that ends in a
+ * sentence's punctuation.
+ */
 export function readLink(text: string): SharedRun & { readonly release: string } {
   if (text.length > LINK_LENGTH_MAX)
     throw new BadLink(

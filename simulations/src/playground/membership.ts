@@ -1,8 +1,8 @@
 /**
  * Adds and replaces nodes with the operator's requests of production.
  *
- * State: the spares that were started, and the requests that are due. Invariant: one request is in flight, and is repeated until the
- * cluster accepts it or its attempts are used up.
+ * State: the spares that were started, and the requests that are due. Invariant: one request is in flight, and is
+ * repeated until the cluster accepts it or its attempts are used up.
  */
 import type { ClusterChange } from '@kvorum/common';
 import type { Run } from '../run/run.ts';

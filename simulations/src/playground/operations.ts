@@ -1,8 +1,8 @@
 /**
  * Sends the requests of a plan through real client cores, and records their history.
  *
- * State: one client for each `via`, started by `connect` or by its first request, and the operations. Invariant: operations that share a client id do not
- * overlap, as the checkers require.
+ * State: one client for each `via`, started by `connect` or by its first request, and the operations. Invariant:
+ * operations that share a client id do not overlap, as the checkers require.
  */
 import type { Operation, OperationResult } from '@kvorum/client/core';
 import { parseLevel } from '@kvorum/client/core';
@@ -39,8 +39,8 @@ export class Operations {
   }
 
   /**
-   * Makes a client find the leader of x and open a session there, outside the history. Only a write opens a session, so the client submits
-   * a cas that cannot match, and cancels it while it waits for the session.
+   * Makes a client find the leader of x and open a session there, outside the history. Only a write opens a session, so
+   * the client submits a cas that cannot match, and cancels it while it waits for the session.
    */
   connect(via: number): void {
     const { core, clock } = this.#clientOf(via);

@@ -55,7 +55,10 @@ export interface Plan {
   /** One partition is on all nodes. Each of several is on three. */
   readonly partitions: number;
   readonly seed: number;
-  /** The `via` of each client that connects and opens a session before the first action. Any other client does so in its first request. */
+  /**
+   * The `via` of each client that connects and opens a session before the first action. Any other client does so in its
+   * first request.
+   */
   readonly connected?: readonly number[];
   /** In the order of their times. */
   readonly actions: readonly TimedAction[];

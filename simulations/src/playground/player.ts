@@ -1,8 +1,8 @@
 /**
  * Plays a plan in a simulated world.
  *
- * State: the next action, and the faults that are in force. Invariant: the run depends on the plan alone, not on the steps in which
- * `runTo` advances it.
+ * State: the next action, and the faults that are in force. Invariant: the run depends on the plan alone, not on the
+ * steps in which `runTo` advances it.
  */
 import type { Run, Scenario } from '../run/run.ts';
 import { calmNetwork } from '../world/network.ts';

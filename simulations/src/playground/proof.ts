@@ -35,8 +35,8 @@ export function firstFinding(operations: readonly RecordedOperation[]): Finding 
 }
 
 /**
- * A put that nobody has seen can take effect right before any put that lies within its time. So it does not change the verdict, and only
- * multiplies the orders that the checker tries.
+ * A put that nobody has seen can take effect right before any put that lies within its time. So it does not change the
+ * verdict, and only multiplies the orders that the checker tries.
  */
 function withoutHiddenPuts(operations: readonly RecordedOperation[], atUs: number): readonly RecordedOperation[] {
   const calls = new Set(operations.map((each) => callAt(each, atUs)));
@@ -64,7 +64,10 @@ function withoutVersions(call: Call): Call {
     : ({ ...call, result: { ...result, version: UNTOLD } } as Call);
 }
 
-/** A legal history stays legal without a read, or without a write that nobody has seen. So what remains of an illegal one is a proof. */
+/**
+ * A legal history stays legal without a read, or without a write that nobody has seen. So what remains of an illegal
+ * one is a proof.
+ */
 function minimize(operations: readonly RecordedOperation[], atUs: number): readonly RecordedOperation[] {
   let proof = operations;
   for (const candidate of [...operations.toReversed(), ...operations]) {

@@ -1,5 +1,6 @@
 /**
- * Replays a plan with all checkers: those of its own history, and then, after every fault is healed, those of any simulated run.
+ * Replays a plan with all checkers: those of its own history, and then, after every fault is healed, those of any
+ * simulated run.
  *
  * A run fails only if the protocol breaks a promise. A stale read at a weak level breaks none.
  */

@@ -1,4 +1,7 @@
-/** Describes a node's replica of a group: its role, its ballot, and the end of its log or its registers. It does not change the node. */
+/**
+ * Describes a node's replica of a group: its role, its ballot, and the end of its log or its registers. It does not
+ * change the node.
+ */
 import type { Command, Reader } from '@kvorum/common';
 import { decodeAll, decodeCommands, decodeUtf8 } from '@kvorum/common';
 import type { Entry } from '@kvorum/consensus';

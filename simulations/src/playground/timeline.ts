@@ -1,8 +1,9 @@
 /**
- * A recorded run that can be viewed at any instant. The world runs ahead of the viewer, so every message in flight has its fate, and going
- * back in time needs no replay.
+ * A recorded run that can be viewed at any instant. The world runs ahead of the viewer, so every message in flight has
+ * its fate, and going back in time needs no replay.
  *
- * State: the world, what was recorded of it, and the analysis of that. Invariant: recording only watches, so it changes no run.
+ * State: the world, what was recorded of it, and the analysis of that. Invariant: recording only watches, so it changes
+ * no run.
  */
 import { encodeUtf8, groupOfHash, keyHash } from '@kvorum/common';
 import type { Recording } from '@kvorum/report';

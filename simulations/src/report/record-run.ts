@@ -1,5 +1,6 @@
 /**
- * Lets a recorder watch a world and its nemesis, through what they tell any watcher. Call it before the first node starts:
+ * Lets a recorder watch a world and its nemesis, through what they tell any watcher. Call it before the first node
+ * starts:
  *
  *     const recorder = new Recorder(world.processes.length);
  *     recordRun(recorder, world, nemesis);
@@ -7,7 +8,8 @@
  *     const recording = recorder.finish({ scenario, summary, seed, ..., simulatedUs: world.schedule.nowUs });
  *     writeFileSync(file, writeReport(recording));
  *
- * A fault begins when the nemesis says so and ends when the world no longer shows it, looked at after each turn of a node.
+ * A fault begins when the nemesis says so and ends when the world no longer shows it, looked at after each turn of a
+ * node.
  */
 import type { FaultKind } from '@kvorum/report';
 import type { Deed, Nemesis, FaultKind as NemesisKind } from '../faults/nemesis.ts';

@@ -18,8 +18,8 @@
  *
  * `message` is called once per copy of a frame, between nodes (`peer`) and on client connections (`request`, `reply`; a
  * node that joins is a client there), when its fate is known: at the moment it arrives, is found to be cut off or meets
- * nobody; for a lost one at the moment it is sent, with the time it would have arrived at. The second copy of a frame has
- * the fate `repeated` and the same `sentUs`. The frame is decoded at once and not kept.
+ * nobody; for a lost one at the moment it is sent, with the time it would have arrived at. The second copy of a frame
+ * has the fate `repeated` and the same `sentUs`. The frame is decoded at once and not kept.
  *
  * `observe` may be called as often as is convenient with what a node's replica says of itself: it records changes only.
  * Where the world knows the moments itself, it can call `leader` and `decided` instead.
@@ -55,7 +55,10 @@ export interface MessageEvent {
   readonly arrivedUs: number;
   readonly from: number;
   readonly to: number;
-  /** `peer` between nodes; `request` and `reply` on a client connection, whoever dialled it. Told from the frame if left out. */
+  /**
+   * `peer` between nodes; `request` and `reply` on a client connection, whoever dialled it. Told from the frame if left
+   * out.
+   */
   readonly channel?: Channel;
   readonly frame: Uint8Array;
   readonly fate: Fate;

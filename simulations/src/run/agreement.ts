@@ -1,6 +1,6 @@
 /**
- * Watches all replicas while a run goes on: what one shows as decided, every other one shows the same; and stored states
- * that have as many entries applied are equal, whenever they were.
+ * Watches all replicas while a run goes on: what one shows as decided, every other one shows the same; and stored
+ * states that have as many entries applied are equal, whenever they were.
  */
 import { murmur3 } from '@kvorum/common';
 import type { ReplicaState } from '../checkers/index.ts';

@@ -1,9 +1,9 @@
 /**
- * Crash points: one small run is repeated as often as it has points at which the power could go, and each time it does go
- * at another one; twice where a commit is under way: with it on disk, and without it. Points are before and after every write
- * of the log, of the state and of a snapshot that is being installed, before and after every frame, and the end of every
- * turn, in which decided entries are applied. Between two points nothing happens that anyone else could see, so that these
- * are all there are, up to the healing at the end.
+ * Crash points: one small run is repeated as often as it has points at which the power could go, and each time it does
+ * go at another one; twice where a commit is under way: with it on disk, and without it. Points are before and after
+ * every write of the log, of the state and of a snapshot that is being installed, before and after every frame, and the
+ * end of every turn, in which decided entries are applied. Between two points nothing happens that anyone else could
+ * see, so that these are all there are, up to the healing at the end.
  */
 import { decodeAll } from '@kvorum/common';
 import { chainCodec } from '@kvorum/consensus';
@@ -49,7 +49,10 @@ const DONE = /: (sent|written|ended)/;
 /** What is about to happen; or the turn is over, in which nothing more came of it. */
 const NOTHING_SINCE = /: (before|asked|ended)/;
 
-/** Without the points right behind another one, between which there is nothing that outlives a crash: they are the same crash. */
+/**
+ * Without the points right behind another one, between which there is nothing that outlives a crash: they are the same
+ * crash.
+ */
 export function distinctPoints(points: readonly CrashPoint[]): readonly CrashPoint[] {
   return points.filter(({ process, atUs, kind }, place) => {
     const before = points[place - 1];

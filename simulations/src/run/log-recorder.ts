@@ -1,8 +1,9 @@
 /**
- * Records the decided log of each group while a run goes on, with the true times at which each entry was proposed and decided.
+ * Records the decided log of each group while a run goes on, with the true times at which each entry was proposed and
+ * decided.
  *
- * State: for each group, the decided entries so far, and the time at which a replica's log first reached each position. That replicas
- * agree on the entries is checked in agreement.ts.
+ * State: for each group, the decided entries so far, and the time at which a replica's log first reached each position.
+ * That replicas agree on the entries is checked in agreement.ts.
  */
 import type { GroupId } from '@kvorum/common';
 import type { DecidedEntry } from '../model/replay.ts';

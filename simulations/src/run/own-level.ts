@@ -26,8 +26,8 @@ export function divergence(world: World, calls: readonly Call[], withinMs: numbe
 }
 
 /**
- * Why the calls of a group have no one order in which each client made its own. Several groups that are in order need not be so together:
- * sequential consistency does not compose (Herlihy and Wing, "Linearizability", 1990, section 3.3).
+ * Why the calls of a group have no one order in which each client made its own. Several groups that are in order need
+ * not be so together: sequential consistency does not compose (Herlihy and Wing, "Linearizability", 1990, section 3.3).
  */
 export function disorder(world: World, load: Workload): string[] {
   const processOf = (call: Call): string => `client ${call.client} at node ${load.servedBy.get(call) ?? 0}`;

@@ -1,6 +1,6 @@
 /**
- * What a run reaches, and when first: coverage marks, and each pair of the state that a replica is in and a message that meets it
- * there. Of a run that parts from another one only what it reaches after that is its own.
+ * What a run reaches, and when first: coverage marks, and each pair of the state that a replica is in and a message
+ * that meets it there. Of a run that parts from another one only what it reaches after that is its own.
  */
 import { marksPassed, METADATA_PROTOCOL } from '@kvorum/common';
 import { NO_GROUP } from '@kvorum/report';

@@ -86,8 +86,8 @@ export interface RunResult {
   /** How often rare branches of the product were taken. */
   readonly marks: Readonly<Record<string, number>>;
   /**
-   * Events and measurements of the scenario; a name that ends in ` ms` is a time, of which the longest counts, one that ends in
-   * ` share` a share from 0 to 1, of which the least does.
+   * Events and measurements of the scenario; a name that ends in ` ms` is a time, of which the longest counts, one that
+   * ends in ` share` a share from 0 to 1, of which the least does.
    */
   readonly counts: Readonly<Record<string, number>>;
   /** The last lines of the trace. */
@@ -173,7 +173,10 @@ const EQUAL_MS_MAX = 10 * ELECTION_TIMEOUT_MS;
 const TRANSFER_MS_MAX = 1000;
 /** A simulated group never has megabytes to write. */
 const FLUSH_BYTES = 5000;
-/** Whatever was asked is answered by then: the longest wait is for a request that was passed on and lost, 10 rounds of 300 ms. */
+/**
+ * Whatever was asked is answered by then: the longest wait is for a request that was passed on and lost, 10 rounds of
+ * 300 ms.
+ */
 const FORGOTTEN_MS_MAX = 3300;
 /** Faults that are over sooner say nothing of what is answered meanwhile. */
 const FAULTY_MS_MIN = 1000;
@@ -294,7 +297,10 @@ export class Run {
     this.require(this.world.runUntil(holds, limitMs), complaint);
   }
 
-  /** Skips the final checks, but reports the nodes that found damage on a sound disk: they may be why the cluster stalled. */
+  /**
+   * Skips the final checks, but reports the nodes that found damage on a sound disk: they may be why the cluster
+   * stalled.
+   */
   #abandon(): never {
     const damaged = this.world.sound.filter((process) => this.world.brokenBecause(process) !== undefined);
     this.#complaints.push(...damaged.map((process) => this.#notBack(process)));
@@ -558,7 +564,10 @@ export class Run {
     this.#judge('no request is forgotten', `by ${world.up.length} nodes`, complaints);
   }
 
-  /** In whole milliseconds, of heartbeats, of any node: where answers have taken long, rounds and elections stay longer for a while. */
+  /**
+   * In whole milliseconds, of heartbeats, of any node: where answers have taken long, rounds and elections stay longer
+   * for a while.
+   */
   get longestRoundMs(): number {
     const { world } = this;
     const delays = world.up.map((process) => world.node(process)?.report().heartbeatDelayMs ?? 0);
@@ -573,7 +582,8 @@ export class Run {
   /** Once nothing moves any more, since `quietMs`, every replica of a group has the same state on disk. */
   #checkReplicas(quietMs: number): void {
     const differing = (): number[] => differingGroups(this.#agreement.states(), this.#copies);
-    // A part of a state that was lost is asked for again after some rounds, which stay long for a while after links were slow.
+    // A part of a state that was lost is asked for again after some rounds, which stay long for a while after links
+    // were slow.
     const transferMs = Math.max(TRANSFER_MS_MAX, (defaultTimings.snapshotRepeatRounds + 1) * this.longestRoundMs);
     const limitMs = quietMs + EQUAL_MS_MAX + transferMs - this.world.nowMs;
     const settled = this.world.runUntil(() => differing().length === 0, Math.max(0, limitMs), LOOK_MS);

@@ -1,6 +1,7 @@
 /**
- * Faults that strike at the moment when they hurt most, under heavy load: while a leader is being replaced, while a snapshot
- * is on its way, while entries are sent and not decided, while some clients still reach the old leader and others do not.
+ * Faults that strike at the moment when they hurt most, under heavy load: while a leader is being replaced, while a
+ * snapshot is on its way, while entries are sent and not decided, while some clients still reach the old leader and
+ * others do not.
  */
 import type { Run, Scenario } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
@@ -156,8 +157,8 @@ const strokes: readonly Stroke[] = [
 ];
 
 /**
- * A leader without a majority sends a member, in one append, decided entries that it missed and entries that will never be decided. The
- * successor truncates that append, and the member then loses power.
+ * A leader without a majority sends a member, in one append, decided entries that it missed and entries that will never
+ * be decided. The successor truncates that append, and the member then loses power.
  */
 function powerLossAfterCut(run: Run, leader: ProcessId): void {
   const { nemesis, world, random } = run;
@@ -253,7 +254,10 @@ function settledLeader({ world }: Run): ProcessId | undefined {
   return isSettled ? world.processOf(first) : undefined;
 }
 
-/** Nobody has a reason to take over: the leader goes on, unless it makes room itself. Returns what ends the watch and tells. */
+/**
+ * Nobody has a reason to take over: the leader goes on, unless it makes room itself. Returns what ends the watch and
+ * tells.
+ */
 function watchLeader(run: Run, leader: ProcessId): (when: string) => void {
   const { world } = run;
   let madeRoom = false;

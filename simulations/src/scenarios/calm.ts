@@ -62,7 +62,10 @@ export const steadyLoad: Scenario = {
   },
 };
 
-/** Of a node: what it asks six others of its groups, on average, and one of the rest, and what these ask it. All would be two hundred. */
+/**
+ * Of a node: what it asks six others of its groups, on average, and one of the rest, and what these ask it. All would
+ * be two hundred.
+ */
 const FRAMES_PER_ROUND_MAX = 15;
 
 export const manyNodes: Scenario = {

@@ -1,4 +1,7 @@
-/** What the scenarios with membership changes share: their settings, the operator's steps, and the checks of a settled cluster. */
+/**
+ * What the scenarios with membership changes share: their settings, the operator's steps, and the checks of a settled
+ * cluster.
+ */
 import type { ClusterChange, Layout } from '@kvorum/common';
 import { METADATA_PROTOCOL, nodeName } from '@kvorum/common';
 import { placementComplaints } from '../checkers/index.ts';
@@ -76,7 +79,10 @@ export function complete(run: Run, change: ClusterChange): void {
   run.require(failure === undefined, `no progress: ${change.type} failed: ${failure}`);
 }
 
-/** Checks a healthy cluster after a rebalance: its layout is even, its nodes follow that layout, and nothing changes any more. */
+/**
+ * Checks a healthy cluster after a rebalance: its layout is even, its nodes follow that layout, and nothing changes any
+ * more.
+ */
 export function expectBalanced(run: Run, replication: number): void {
   const { world, roster } = run;
   const { layout } = roster;

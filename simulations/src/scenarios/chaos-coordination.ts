@@ -1,9 +1,10 @@
 /**
- * Transactions, watches, history, TTLs, leases and locks amid all faults and membership changes. Rounds of faults alternate with calm periods, in
- * which expiry must be punctual. At the end nothing is written any more: every deadline must pass, and every watcher catch up.
+ * Transactions, watches, history, TTLs, leases and locks amid all faults and membership changes. Rounds of faults
+ * alternate with calm periods, in which expiry must be punctual. At the end nothing is written any more: every deadline
+ * must pass, and every watcher catch up.
  *
- * In `chaos-coordination` the keys of each transaction share a tag. In `chaos-transactions` they are in any groups, and a burst of
- * transactions comes right before each fault.
+ * In `chaos-coordination` the keys of each transaction share a tag. In `chaos-transactions` they are in any groups, and
+ * a burst of transactions comes right before each fault.
  */
 import type { Limits } from '@kvorum/common';
 import { METADATA_PROTOCOL } from '@kvorum/common';

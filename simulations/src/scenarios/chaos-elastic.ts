@@ -1,9 +1,9 @@
 /**
- * Membership changes amid all other faults. Each seed picks its cluster, its changes and its faults. Afterwards the cluster must heal
- * itself where it can, and a rebalance must leave it even.
+ * Membership changes amid all other faults. Each seed picks its cluster, its changes and its faults. Afterwards the
+ * cluster must heal itself where it can, and a rebalance must leave it even.
  *
- * Invariant: at most one member at a time, the victim, has lost data, and only while every group has three members or more. So no group
- * loses its quorum permanently.
+ * Invariant: at most one member at a time, the victim, has lost data, and only while every group has three members or
+ * more. So no group loses its quorum permanently.
  */
 import type { NodeId } from '@kvorum/common';
 import { hostsOf } from '@kvorum/common';

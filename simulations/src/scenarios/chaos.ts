@@ -1,6 +1,7 @@
 /**
- * Everything at once: each seed picks its own mix of faults, its own limits and its own load. Three phases: faults under
- * load; everything heals, and the cluster must serve again; then a partial partition stays, and clients must hardly notice.
+ * Everything at once: each seed picks its own mix of faults, its own limits and its own load. Three phases: faults
+ * under load; everything heals, and the cluster must serve again; then a partial partition stays, and clients must
+ * hardly notice.
  */
 import type { Limits } from '@kvorum/common';
 import { METADATA_PROTOCOL } from '@kvorum/common';
@@ -164,7 +165,10 @@ export function randomLoad(random: RandomStream): Partial<WorkloadOptions> {
 
 export type Strike = (typeof strikes)[number];
 
-/** Clocks that drift do so from the beginning, and slow reads accompany any strike; the others have scenarios of their own. */
+/**
+ * Clocks that drift do so from the beginning, and slow reads accompany any strike; the others have scenarios of their
+ * own.
+ */
 const elsewhere = [
   'clock-drift',
   'slow-reads',
@@ -299,8 +303,8 @@ export function endSomeFaults(run: Run): void {
 }
 
 /**
- * Cuts as many links as may be while every group still has a member that reaches a majority of it: clients must be served,
- * and soon. Returns the phase in which they must, by virtual time.
+ * Cuts as many links as may be while every group still has a member that reaches a majority of it: clients must be
+ * served, and soon. Returns the phase in which they must, by virtual time.
  */
 function stayPartial(run: Run): Phase {
   const { world } = run;

@@ -1,6 +1,6 @@
 /**
- * Reservations under faults. Greedy clients keep writing a few keys, and keep reserving them without a commit. Once the faults have
- * ended, and with that load still running, every transaction must finish and no put may wait long.
+ * Reservations under faults. Greedy clients keep writing a few keys, and keep reserving them without a commit. Once the
+ * faults have ended, and with that load still running, every transaction must finish and no put may wait long.
  */
 import { Reservation } from '@kvorum/client/core/internal';
 import { encodeUtf8 } from '@kvorum/common';

@@ -226,7 +226,9 @@ export const rollingRestart: Scenario = {
   },
 };
 
-/** A node that was given an older copy of its data notices within this time of meeting one that has heard more of it. */
+/**
+ * A node that was given an older copy of its data notices within this time of meeting one that has heard more of it.
+ */
 const NOTICED_MS_MAX = 500;
 /** A member that has forgotten something, and meets all the others, has caught up after so long. */
 export const LEARNT_MS_MAX = 3000;

@@ -89,7 +89,8 @@ const twoDeaths: Scenario = {
     world.runFor(DEAD_AFTER_MS + 2000);
     run.expect(roster.layout.epoch === epoch, 'placement: the layout changed although healing has no target');
 
-    // The two dead founders were a majority of the first configuration. The second one is still a member, but has no quorum.
+    // The two dead founders were a majority of the first configuration. The second one is still a member, but has no
+    // quorum.
     nemesis.crash(third);
     nemesis.crash(3);
     world.runFor(500);

@@ -1,5 +1,6 @@
 /**
- * Scenarios in which an address or a data directory does not identify a node: a second cluster, reused addresses and clones.
+ * Scenarios in which an address or a data directory does not identify a node: a second cluster, reused addresses and
+ * clones.
  */
 import { isSameAddress } from '@kvorum/common';
 import type { Run, Scenario } from '../run/run.ts';

@@ -1,6 +1,7 @@
 /**
- * Large transactions compete for a slot and for a few keys, beside small ones and snapshots. After the faults, a client dies in its
- * slot, and the transactions that wait for it must all commit. Then home's leader is deposed during a decision, of a large and of a small one.
+ * Large transactions compete for a slot and for a few keys, beside small ones and snapshots. After the faults, a client
+ * dies in its slot, and the transactions that wait for it must all commit. Then home's leader is deposed during a
+ * decision, of a large and of a small one.
  */
 import { encodeUtf8, groupOfKey } from '@kvorum/common';
 import { PARTS_HOME } from '@kvorum/common/internal';
@@ -67,7 +68,10 @@ function outlastDeadClient(run: Run, applications: Applications, load: Transacti
   awaitThat(run, () => !hasOpenTransactions(world), 'the last finish');
 }
 
-/** Deposes home's leader after the last part. It hears no peer, so it does not learn that its `decide-parts` is accepted. */
+/**
+ * Deposes home's leader after the last part. It hears no peer, so it does not learn that its `decide-parts` is
+ * accepted.
+ */
 function deposeDuringLargeDecision(run: Run, app: Application, load: TransactionLoad): void {
   const { world } = run;
   const home = run.leaderOf(PARTS_HOME);

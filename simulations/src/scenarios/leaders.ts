@@ -1,5 +1,6 @@
 /**
- * Where groups are led: after whatever happened to a node each one leads its share again, and nobody notices how it came about.
+ * Where groups are led: after whatever happened to a node each one leads its share again, and nobody notices how it
+ * came about.
  */
 import { defaultTimings } from '@kvorum/common';
 import { longestOutage } from '../run/longest-outage.ts';
@@ -9,7 +10,9 @@ import { processName } from '../world/process-name.ts';
 
 /** So soon after a node is well it leads its share. */
 const HOME_MS_MAX = 10_000;
-/** What an operation may take while leaders move and nothing is wrong: a round trip more than usual, with its writes. */
+/**
+ * What an operation may take while leaders move and nothing is wrong: a round trip more than usual, with its writes.
+ */
 const LATENCY_MS_MAX = 15;
 
 /** What a node says that makes room. */
@@ -71,8 +74,8 @@ export const leadersComeHome: Scenario = {
 };
 
 /**
- * What an operation may take while a node shuts down, far less than an election: a read may wait for the word of the node that is gone,
- * and asks another one when the heartbeat round is over.
+ * What an operation may take while a node shuts down, far less than an election: a read may wait for the word of the
+ * node that is gone, and asks another one when the heartbeat round is over.
  */
 const SHUTDOWN_LATENCY_MS_MAX = defaultTimings.heartbeatRoundMs + 10;
 /** So soon a node is gone, and all that it held up is answered. */
@@ -217,7 +220,8 @@ class Moves {
     const sinceMs = nowMs - (this.#movedMs.get(group) ?? -Infinity);
     this.#movedMs.set(group, nowMs);
     this.count += 1;
-    // A move is seen when the successor serves. Where the later one took less time than the earlier, so much is missing.
+    // A move is seen when the successor serves. Where the later one took less time than the earlier, so much is
+    // missing.
     if (sinceMs < defaultTimings.leaderTransferPauseMs - defaultTimings.heartbeatRoundMs)
       this.complaints.push(`group ${group} was moved ${Math.round(sinceMs)} ms after it was moved before`);
   }

@@ -1,5 +1,6 @@
 /**
- * Reads at every consistency level, by any member, while faults are at work: each keeps its promise, and followers do serve them.
+ * Reads at every consistency level, by any member, while faults are at work: each keeps its promise, and followers do
+ * serve them.
  */
 import { encodeUtf8 } from '@kvorum/common';
 import type { Freshness } from '@kvorum/client/core';

@@ -1,6 +1,6 @@
 /**
- * Every limit at its smallest, and groups of every size: a random mix of faults as in chaos, where what is as long as it may be
- * meets room for hardly more than one of it.
+ * Every limit at its smallest, and groups of every size: a random mix of faults as in chaos, where what is as long as
+ * it may be meets room for hardly more than one of it.
  */
 import type { Limits } from '@kvorum/common';
 import { defaultLimits } from '@kvorum/common';
@@ -53,7 +53,10 @@ type MemoryLimit =
   | 'threadGarbageBytesMax'
   | 'readerThreadsMax';
 
-/** Each is at its smallest in half of the seeds. That of connections is in the scenario half-open-connections; the simulator has no sockets. */
+/**
+ * Each is at its smallest in half of the seeds. That of connections is in the scenario half-open-connections; the
+ * simulator has no sockets.
+ */
 function smallestLimits(random: RandomStream): Limits {
   const keyBytesMax = random.int(KEY_BYTES_MIN, 40);
   const valueBytesMax = random.int(KEY_BYTES_MIN, 300);

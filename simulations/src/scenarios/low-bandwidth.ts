@@ -68,7 +68,9 @@ function serve(run: Run, core: ClientCore, operation: Operation): void {
   run.require(isServed === true, `a ${operation.type} of a large value failed`);
 }
 
-/** Counts the bytes that reach a process during `act`, and in the time that a copy of one value would need afterwards. */
+/**
+ * Counts the bytes that reach a process during `act`, and in the time that a copy of one value would need afterwards.
+ */
 function expectSentOnce(run: Run, what: string, receiver: ProcessId, values: number, act: () => void): void {
   let bytes = 0;
   const stop = run.world.network.watch((_from, to, frame) => (bytes += to === receiver ? frame.length : 0));

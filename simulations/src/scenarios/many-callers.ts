@@ -1,5 +1,6 @@
 /**
- * One client with many callers, so that commands travel in blocks: they stay together, and each has an outcome of its own.
+ * One client with many callers, so that commands travel in blocks: they stay together, and each has an outcome of its
+ * own.
  */
 import type { ClientCore } from '@kvorum/client/core';
 import type { Clock } from '@kvorum/common';
@@ -11,7 +12,10 @@ const CALLERS = 60;
 const COUNTERS_EACH = 6;
 const TIMEOUT_MS = 5000;
 const CALM_MS = 100;
-/** Callers who stay together share three frames, 20 in each, until a slow answer parts them for a while. Without lingering a frame has about three. */
+/**
+ * Callers who stay together share three frames, 20 in each, until a slow answer parts them for a while. Without
+ * lingering a frame has about three.
+ */
 const COMMANDS_PER_FRAME_MIN = 10;
 /** Of the commands, those that are cancelled, and those beside which one is asked that no server takes. */
 const CANCELLED_SHARE = 0.02;

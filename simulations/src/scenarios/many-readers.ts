@@ -1,5 +1,6 @@
 /**
- * One client that reads many keys at once, so that gets travel in blocks, and again and again, so that nodes have them in their caches.
+ * One client that reads many keys at once, so that gets travel in blocks, and again and again, so that nodes have them
+ * in their caches.
  */
 import type { Call, ClientCore, Done, Freshness, OperationResult } from '@kvorum/client/core';
 import type { Served } from '@kvorum/common';

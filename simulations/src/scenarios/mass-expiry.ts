@@ -1,4 +1,7 @@
-/** A scenario in which deadlines pass much faster than groups may remove what is due, while leaders crash, stall and get slow disks. */
+/**
+ * A scenario in which deadlines pass much faster than groups may remove what is due, while leaders crash, stall and get
+ * slow disks.
+ */
 import { defaultClientTimings } from '@kvorum/client/core';
 import type { CalmPeriod } from '../checkers/index.ts';
 import { sightingComplaints } from '../checkers/index.ts';

@@ -27,7 +27,8 @@ export const exactlyOnce: Scenario = {
   nodes: 3,
   partitions: 2,
   seconds: 20,
-  // Most seeds have fewer sessions than clients, by count or by memory: one is forgotten while its client waits for an answer.
+  // Most seeds have fewer sessions than clients, by count or by memory: one is forgotten while its client waits for an
+  // answer.
   limits: (random) =>
     random.chance(0.5)
       ? { sessionsPerGroupMax: random.int(2, 5) }

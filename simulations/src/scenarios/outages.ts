@@ -1,6 +1,6 @@
 /**
- * Faults that outlast `--dead-after`, for a cluster that is otherwise sound: a broken link, and a node that is away and returns. Each does
- * nothing unless the cluster settles first, with three replicas or more.
+ * Faults that outlast `--dead-after`, for a cluster that is otherwise sound: a broken link, and a node that is away and
+ * returns. Each does nothing unless the cluster settles first, with three replicas or more.
  */
 import type { Layout } from '@kvorum/common';
 import { hostsOf, METADATA_GROUP, nodeName } from '@kvorum/common';
@@ -29,7 +29,10 @@ export function cutOneLink(run: Run): void {
   run.count('long link cuts', 1);
 }
 
-/** A member is away until self-healing has begun, or has removed it. A new member may be repaired while it receives the replicas. */
+/**
+ * A member is away until self-healing has begun, or has removed it. A new member may be repaired while it receives the
+ * replicas.
+ */
 export function leaveAndReturn(run: Run): void {
   const { world, roster, nemesis, random } = run;
   if (!calmDown(run)) return;

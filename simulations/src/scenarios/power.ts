@@ -1,7 +1,7 @@
 /**
  * The power goes at the moment when something that others rely on is being written: an acceptance that completes a
- * majority, a log that is cut, a state that is flushed or fetched. The moments are the crash points of the node, and what
- * surrounds them is drawn anew each time: slow disks, repeated frames, a leader with a bare majority.
+ * majority, a log that is cut, a state that is flushed or fetched. The moments are the crash points of the node, and
+ * what surrounds them is drawn anew each time: slow disks, repeated frames, a leader with a bare majority.
  */
 import type { Run, Scenario } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
@@ -79,7 +79,9 @@ const strokes: readonly Stroke[] = [
     world.runFor(random.int(10, 60));
   },
 
-  /** The successor lacks what was decided last, and learns that it is decided long before its own disk has written it. */
+  /**
+   * The successor lacks what was decided last, and learns that it is decided long before its own disk has written it.
+   */
   function slowSuccessor(run, leader) {
     const { nemesis, world, random } = run;
     const others = random.shuffle(world.processes.filter((process) => process !== leader));

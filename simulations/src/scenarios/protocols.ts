@@ -1,6 +1,7 @@
 /**
- * Groups whose protocol keeps each key by itself: clients at every node want the same few keys at the same time. One scenario of
- * each protocol has a random mix of faults; in the other one writes reach some members only, and the power goes meanwhile.
+ * Groups whose protocol keeps each key by itself: clients at every node want the same few keys at the same time. One
+ * scenario of each protocol has a random mix of faults; in the other one writes reach some members only, and the power
+ * goes meanwhile.
  */
 import { METADATA_GROUP } from '@kvorum/common';
 import { ELECTION_TIMEOUT_MS } from '../run/run.ts';
@@ -40,7 +41,9 @@ function registersOf(name: string, protocol: string): Scenario[] {
   ];
 }
 
-/** All members take part in every write: one that is away stops them, and one that is gone for good does so for ever. */
+/**
+ * All members take part in every write: one that is away stops them, and one that is gone for good does so for ever.
+ */
 function broadcastOf(protocol: string): Scenario {
   return {
     name: `registers-${protocol}`,
@@ -57,7 +60,10 @@ function broadcastOf(protocol: string): Scenario {
   };
 }
 
-/** Those that no leader asked for, and how many asked: where one did, frames may overtake each other, and another member stands, too. */
+/**
+ * Those that no leader asked for, and how many asked: where one did, frames may overtake each other, and another member
+ * stands, too.
+ */
 function electionsIn(world: World): { readonly unasked: number; readonly transfers: number } {
   const sumOf = (name: 'elections_started_total' | 'leader_transfers_total', cause?: string): number =>
     world.processes

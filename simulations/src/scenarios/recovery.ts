@@ -1,5 +1,6 @@
 /**
- * Unsafe recovery from the permanent loss of a majority. Linearizability ends at a recovery, so the checked load starts after it.
+ * Unsafe recovery from the permanent loss of a majority. Linearizability ends at a recovery, so the checked load starts
+ * after it.
  */
 import type { ClusterChange, GroupLayout } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, groupOfKey, METADATA_GROUP } from '@kvorum/common';

@@ -1,6 +1,7 @@
 /**
- * The stale read at the seal. A drained leader decides its stop-sign but has not applied the entries before it, and one follower misses the decision. The two
- * are a quorum that still confirms the old ballot, while the other members of the next configuration take writes.
+ * The stale read at the seal. A drained leader decides its stop-sign but has not applied the entries before it, and one
+ * follower misses the decision. The two are a quorum that still confirms the old ballot, while the other members of the
+ * next configuration take writes.
  */
 import type { Command, GroupReply, Query } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
@@ -76,7 +77,9 @@ export const removedLeader: Scenario = {
   },
 };
 
-/** Stalls the leader's disk once it copies to the newcomer, so that it cannot apply the entries before its stop-sign. */
+/**
+ * Stalls the leader's disk once it copies to the newcomer, so that it cannot apply the entries before its stop-sign.
+ */
 function stallBeforeSeal(run: Run, leader: ProcessId): void {
   const { world } = run;
   const newcomer = world.processes.find((process) => world.node(process)?.group(GROUP) === undefined) ?? 0;

@@ -1,5 +1,6 @@
 /**
- * Scenarios about the way of a request: it is passed on, it arrives twice and late, its nodes are started again or move.
+ * Scenarios about the way of a request: it is passed on, it arrives twice and late, its nodes are started again or
+ * move.
  */
 import { encodeUtf8 } from '@kvorum/common';
 import type { ClientCore } from '@kvorum/client/core';
@@ -67,7 +68,8 @@ export const forwarding: Scenario = {
     run.heal();
     requireServed(run, neighbours);
     run.heal();
-    // Of what is asked while nothing is cut, half may be lost on connections that a cut killed before: deadlines are short.
+    // Of what is asked while nothing is cut, half may be lost on connections that a cut killed before: deadlines are
+    // short.
     run.finish({ okShareMin: 0.4 * calmShare, faultyShareMin: 0.38 * calmShare, okRateMin: 0.45 * calmShare });
   },
 };
@@ -202,7 +204,10 @@ function requireServed(run: Run, neighbours: readonly Neighbour[]): void {
   if (unserved.size === 0) requireAllAtOnce(run, neighbours);
 }
 
-/** Requires that all requests arrive that a node forwards in one frame. They are scans if possible, because a client joins gets into one request. */
+/**
+ * Requires that all requests arrive that a node forwards in one frame. They are scans if possible, because a client
+ * joins gets into one request.
+ */
 function requireAllAtOnce(run: Run, neighbours: readonly Neighbour[]): void {
   const { world } = run;
   const startMs = world.nowMs;

@@ -6,7 +6,10 @@ import type { Run, Scenario } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
 import { processName } from '../world/process-name.ts';
 
-/** A seed is counted for the two stages of a join request, the handshake and the reply. The rest is time to write the layout. */
+/**
+ * A seed is counted for the two stages of a join request, the handshake and the reply. The rest is time to write the
+ * layout.
+ */
 const SILENCE_MS_MAX = 2 * defaultTimings.checkInAnswerMsMax + 200;
 
 /** Where a cluster's data are: on the disks of the nodes that have entered it. */

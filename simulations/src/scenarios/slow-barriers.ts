@@ -1,4 +1,7 @@
-/** Cluster snapshots whose barriers reach the leaders at different times, while clients write to one group after another. */
+/**
+ * Cluster snapshots whose barriers reach the leaders at different times, while clients write to one group after
+ * another.
+ */
 import { defaultClientTimings } from '@kvorum/client/core';
 import { METADATA_PROTOCOL } from '@kvorum/common';
 import { modelsOf, transactionComplaints } from '../run/judge-coordination.ts';

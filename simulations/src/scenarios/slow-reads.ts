@@ -7,7 +7,10 @@ import { BURST_OPERATIONS } from './chaos.ts';
 
 const COLD_KEYS = Array.from({ length: 300 }, (_, place) => encodeUtf8(`cold-${place}`));
 const HOT_KEY = encodeUtf8('hot');
-/** The cache holds more than one flush writes. Otherwise a flush evicts what a write has prefetched, and the log waits for a load. */
+/**
+ * The cache holds more than one flush writes. Otherwise a flush evicts what a write has prefetched, and the log waits
+ * for a load.
+ */
 const SLOW: ReadFault = { loadUs: [80_000, 120_000], cachedRecordsMax: 120, heldRecordsMax: Infinity };
 const HANGING: ReadFault = { ...SLOW, loadUs: [60_000_000, 60_000_000], cachedRecordsMax: 0 };
 /** Less than any load takes. */

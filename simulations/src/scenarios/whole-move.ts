@@ -1,4 +1,7 @@
-/** The run whose crash points cover whole moves: the request, the copy, the seal, the next configuration and the cleanup. */
+/**
+ * The run whose crash points cover whole moves: the request, the copy, the seal, the next configuration and the
+ * cleanup.
+ */
 import type { Story } from '../run/crash-points.ts';
 import { add, awaitSettled, begin, drain, elastic, expectBalanced } from './changes.ts';
 

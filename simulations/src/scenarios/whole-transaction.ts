@@ -1,4 +1,7 @@
-/** The runs whose crash points cover whole transactions over three groups: from the request to the deletion of the commit records. */
+/**
+ * The runs whose crash points cover whole transactions over three groups: from the request to the deletion of the
+ * commit records.
+ */
 import { defaultClientTimings } from '@kvorum/client/core';
 import type { Layout } from '@kvorum/common';
 import { encodeUtf8, groupOfKey } from '@kvorum/common';
@@ -13,7 +16,10 @@ import { add, awaitSettled, begin, drain, elastic } from './changes.ts';
 const GROUPS = [1, 2, 3];
 const CLEANUP_MS_MAX = 5000;
 
-/** Each transaction reads and writes a key in each group, and has another home. With two, one of them takes the path of conflicts. */
+/**
+ * Each transaction reads and writes a key in each group, and has another home. With two, one of them takes the path of
+ * conflicts.
+ */
 export function wholeTransactions(count: 1 | 2): Story {
   return {
     summary: 'transactions over three groups, with a leader on each node',
@@ -57,8 +63,8 @@ export function wholeTransactions(count: 1 | 2): Story {
 }
 
 /**
- * A large transaction with two parts in each group. With `moves`, home's leader is drained, and transactions follow each other until its groups
- * have moved. With `client`, the client crashes in place of a node.
+ * A large transaction with two parts in each group. With `moves`, home's leader is drained, and transactions follow
+ * each other until its groups have moved. With `client`, the client crashes in place of a node.
  */
 export function wholeLargeTransaction(variant: 'nodes' | 'moves' | 'client'): Story {
   return {

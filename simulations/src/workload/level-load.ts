@@ -1,6 +1,6 @@
 /**
- * Clients that write a few keys and read them at every consistency level, next to the usual load. Each is a process of its own, and
- * so has a session of its own.
+ * Clients that write a few keys and read them at every consistency level, next to the usual load. Each is a process of
+ * its own, and so has a session of its own.
  */
 import type { Page, PageEntry, Query, ScanQuery, TransactionOperation } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, groupOfKey, NO_EXPIRY } from '@kvorum/common';
@@ -16,7 +16,10 @@ export type AskedLevel = LevelRead['level'] | 'linearizable:any';
 
 export interface LevelLoadOptions {
   readonly clients: number;
-  /** So many of them write, the others only read; default: all. Who writes a key leaves a member that has not heard of it. */
+  /**
+   * So many of them write, the others only read; default: all. Who writes a key leaves a member that has not heard of
+   * it.
+   */
   readonly writers?: number;
   readonly keys: number;
   /** So many take turns of their own with one client, each of whom must see what it has seen; default: 1. */
@@ -228,7 +231,10 @@ export class LevelLoad {
     });
   }
 
-  /** An eventual read does not wait for intents, nor an export for later ones. So they may lack a write below their revision. */
+  /**
+   * An eventual read does not wait for intents, nor an export for later ones. So they may lack a write below their
+   * revision.
+   */
   #revisionPastIntents(revision: number, version: number): number {
     return this.#options.transactions === undefined ? revision : version;
   }

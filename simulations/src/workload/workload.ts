@@ -1,9 +1,9 @@
 /**
- * The load on a simulated cluster: logical clients that read, write, compare-and-swap and delete a few keys, increment counters
- * or add to sums, one operation at a time each, and the history of all they did.
+ * The load on a simulated cluster: logical clients that read, write, compare-and-swap and delete a few keys, increment
+ * counters or add to sums, one operation at a time each, and the history of all they did.
  *
- * Written values are unique, so that a read tells which write it saw. Invariant: a client whose operation has an unknown
- * outcome goes on under a new id, because the operation may still take effect next to what follows.
+ * Written values are unique, so that a read tells which write it saw. Invariant: a client whose operation has an
+ * unknown outcome goes on under a new id, because the operation may still take effect next to what follows.
  */
 import type { CommandResult, Limits, NodeId, OperationType } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, KvorumError, operationTypes } from '@kvorum/common';
@@ -32,7 +32,9 @@ export interface WorkloadOptions {
   readonly operationsMax: number;
   /** What the protocol of the groups can do; the rest is left out. */
   readonly asked: ReadonlySet<OperationType>;
-  /** Instead of the usual mix: gets and puts only, this share of them gets, and this share of all on one key, 0 to 1. */
+  /**
+   * Instead of the usual mix: gets and puts only, this share of them gets, and this share of all on one key, 0 to 1.
+   */
   readonly simple?: { readonly reads: number; readonly conflicts: number };
   /** Every second key and value is as long as it may be, and some are longer by a byte. */
   readonly longest?: Pick<Limits, 'keyBytesMax' | 'valueBytesMax'>;
@@ -158,7 +160,10 @@ export class Workload {
     this.#running = false;
   }
 
-  /** About so many operations it begins in that part of its time, if each is answered as soon as it can be: bursts, and the rest. */
+  /**
+   * About so many operations it begins in that part of its time, if each is answered as soon as it can be: bursts, and
+   * the rest.
+   */
   possible(fromMs = 0, untilMs = Infinity): number {
     const { clients, pauseMs, operationsMax } = this.#options;
     const lastedMs = Math.min(untilMs, this.#stoppedMs) - Math.max(fromMs, this.#startedMs);

@@ -1,6 +1,6 @@
 /**
- * Links of limited bandwidth. Each direction transmits one frame after the other, so a heartbeat waits behind everything sent before it,
- * as it does in the buffers of a real link.
+ * Links of limited bandwidth. Each direction transmits one frame after the other, so a heartbeat waits behind
+ * everything sent before it, as it does in the buffers of a real link.
  *
  * State: the queue of each limited direction. Invariant: frames leave a queue in the order in which they entered it.
  */

@@ -1,6 +1,6 @@
 /**
- * The client processes of a simulated world. As nodes they are started, die, stand still and have clocks that drift; unlike them
- * they keep nothing: who is started again is another client.
+ * The client processes of a simulated world. As nodes they are started, die, stand still and have clocks that drift;
+ * unlike them they keep nothing: who is started again is another client.
  */
 import type { Address, Clock, Dialer } from '@kvorum/common';
 import { isSameAddress } from '@kvorum/common';

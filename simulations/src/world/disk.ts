@@ -1,10 +1,11 @@
 /**
- * The disk of a simulated node: survives crashes, and holds what was committed before them. A commit is handed over, and takes
- * time until it is synced and reported; the one that was under way at a crash is there as a whole or not at all, by chance,
- * and those behind it are not. Records have the production format, checksums included.
+ * The disk of a simulated node: survives crashes, and holds what was committed before them. A commit is handed over,
+ * and takes time until it is synced and reported; the one that was under way at a crash is there as a whole or not at
+ * all, by chance, and those behind it are not. Records have the production format, checksums included.
  *
- * Besides it can be slow, read slowly (slow-reads.ts), be full, fail a commit, tear the record it is writing at a crash, and flip a bit of what it holds. For
- * tests of the checks it lies: it forgets commits that it reported, or reports commits of the log before they are synced.
+ * Besides it can be slow, read slowly (slow-reads.ts), be full, fail a commit, tear the record it is writing at a
+ * crash, and flip a bit of what it holds. For tests of the checks it lies: it forgets commits that it reported, or
+ * reports commits of the log before they are synced.
  */
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, mapKeyToBytes, murmur3 } from '@kvorum/common';
@@ -275,7 +276,10 @@ export class Disk {
     return this.#commitCount;
   }
 
-  /** Its logs and states are gone, and what the node knows of itself says so, as the repair of a damaged data directory leaves it. */
+  /**
+   * Its logs and states are gone, and what the node knows of itself says so, as the repair of a damaged data directory
+   * leaves it.
+   */
   repair(): void {
     for (const { name, value } of recordsToRepair({ read: (of) => this.#records.get(of) }, protocols))
       this.#records.set(name, value);
@@ -318,7 +322,9 @@ export class Disk {
     this.#reads = undefined;
   }
 
-  /** Returns how to put everything back as it is now. `keepsOut`: whoever starts on it then can never take part again. */
+  /**
+   * Returns how to put everything back as it is now. `keepsOut`: whoever starts on it then can never take part again.
+   */
   copy(keepsOut: boolean): () => void {
     const copy = new Disk(this.#random, this.#options);
     copy.copyFrom(this);

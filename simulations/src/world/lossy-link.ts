@@ -1,6 +1,6 @@
 /**
- * One direction of a link that loses packets, as TCP shows it: every frame arrives, in order. A lost frame and all later ones wait for a
- * retransmission timeout, which doubles with each further loss.
+ * One direction of a link that loses packets, as TCP shows it: every frame arrives, in order. A lost frame and all
+ * later ones wait for a retransmission timeout, which doubles with each further loss.
  */
 import type { RandomStream } from './random-stream.ts';
 

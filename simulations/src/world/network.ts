@@ -1,7 +1,7 @@
 /**
- * The simulated network: frames between nodes, which may be lost, repeated, delayed and overtaken, and client connections,
- * which keep their order, may be slow to read, half-open, and break. Links are cut by direction and between any two
- * processes, and so is their bandwidth limited.
+ * The simulated network: frames between nodes, which may be lost, repeated, delayed and overtaken, and client
+ * connections, which keep their order, may be slow to read, half-open, and break. Links are cut by direction and
+ * between any two processes, and so is their bandwidth limited.
  */
 import type { Connection, ConnectionHandlers } from '@kvorum/common';
 import type { Transmission } from './bandwidth.ts';
@@ -231,8 +231,9 @@ export class Network {
   }
 
   /**
-   * A frame between nodes; `receive` is asked when it arrives, and gives undefined when nobody is there. What it gives calls
-   * `taken` once the receiver, which may be paused, has taken the frame in. `onProgress` is called while a limited link transmits it.
+   * A frame between nodes; `receive` is asked when it arrives, and gives undefined when nobody is there. What it gives
+   * calls `taken` once the receiver, which may be paused, has taken the frame in. `onProgress` is called while a
+   * limited link transmits it.
    */
   send(
     from: ProcessId,

@@ -1,6 +1,6 @@
 /**
- * A node's end of the simulated links to its peers, since its start: the port of the production transport, with its bounds on
- * silence and backlog, and its rules for two processes that claim one node id.
+ * A node's end of the simulated links to its peers, since its start: the port of the production transport, with its
+ * bounds on silence and backlog, and its rules for two processes that claim one node id.
  */
 import type {
   Address,

@@ -1,8 +1,8 @@
 /**
  * What every simulated process has: a place in time. It can crash, stand still, and have a clock that is wrong.
  *
- * Invariants: a callback that was handed to the world by one incarnation never runs in another; while the process stands
- * still nothing of it runs, and afterwards everything that was due does, in its order.
+ * Invariants: a callback that was handed to the world by one incarnation never runs in another; while the process
+ * stands still nothing of it runs, and afterwards everything that was due does, in its order.
  */
 import type { CancelTimer, Clock } from '@kvorum/common';
 import type { Schedule, ScheduledEvent } from './schedule.ts';
@@ -127,7 +127,8 @@ export class Fence {
       wallMs: () => EPOCH_MS + localMs() + process.wallOffsetMs,
       setTimer: (delayMs, callback): CancelTimer => {
         let cancelled = false;
-        // As in a real process, time passes during any positive delay. Otherwise a wait for the last nanosecond would repeat forever.
+        // As in a real process, time passes during any positive delay. Otherwise a wait for the last nanosecond would
+        // repeat forever.
         const delayUs = delayMs > 0 ? Math.max(1, (delayMs * 1000) / process.clockRate) : 0;
         const event = this.later(delayUs, () => {
           // It may have been due while the process stood still, and cancelled since.

@@ -1,5 +1,6 @@
 /**
- * Seeded randomness. Each purpose has a stream of its own, so that one more draw for the network does not shift the faults.
+ * Seeded randomness. Each purpose has a stream of its own, so that one more draw for the network does not shift the
+ * faults.
  */
 import type { Random } from '@kvorum/common';
 import { encodeUtf8, murmur3 } from '@kvorum/common';

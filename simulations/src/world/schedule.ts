@@ -1,6 +1,6 @@
 /**
- * The simulated world's time: one heap of events ordered by (time, tie, sequence); ties are shuffled by the seed. Times are
- * integer microseconds.
+ * The simulated world's time: one heap of events ordered by (time, tie, sequence); ties are shuffled by the seed. Times
+ * are integer microseconds.
  */
 import TinyQueue from 'tinyqueue';
 

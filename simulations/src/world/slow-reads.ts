@@ -1,9 +1,10 @@
 /**
- * The reads of the state by one incarnation of a node. While the disk reads slowly, a record outside a small cache is cold: a prefetch
- * loads it after a random delay, and any other reader waits for it on the event loop. Such a wait takes no virtual time. Too many of them
- * fail the run instead, with the stack of the reader.
+ * The reads of the state by one incarnation of a node. While the disk reads slowly, a record outside a small cache is
+ * cold: a prefetch loads it after a random delay, and any other reader waits for it on the event loop. Such a wait
+ * takes no virtual time. Too many of them fail the run instead, with the stack of the reader.
  *
- * State: the cache and the loads in flight. Invariant: the cache evicts only when a load or a commit completes, so never between a probe and its work.
+ * State: the cache and the loads in flight. Invariant: the cache evicts only when a load or a commit completes, so
+ * never between a probe and its work.
  */
 import type { GroupId } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
@@ -123,7 +124,9 @@ export class SlowReads {
     }
   }
 
-  /** Starts to load the record, unless the prefetch is full or has asked for it. Returns true if the prefetch holds it. */
+  /**
+   * Starts to load the record, unless the prefetch is full or has asked for it. Returns true if the prefetch holds it.
+   */
   #load(loads: Loads, name: string, fault: ReadFault): boolean {
     if (loads.asked.has(name)) return ![...this.#inFlight].some((load) => load.loads === loads && load.name === name);
     loads.isFull ||= loads.asked.size >= fault.heldRecordsMax;

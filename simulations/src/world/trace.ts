@@ -1,6 +1,6 @@
 /**
- * The trace of a run: a running hash over everything that happened, so that two runs can be compared, and the last lines
- * of it for people.
+ * The trace of a run: a running hash over everything that happened, so that two runs can be compared, and the last
+ * lines of it for people.
  */
 import { murmur3 } from '@kvorum/common';
 

@@ -1,8 +1,8 @@
 /**
  * A simulated cluster: the production node and client on virtual time, network and disks. A seed decides everything.
  *
- * Invariant: every callback that a process gave to the world is fenced by that process's incarnation, so nothing outlives a
- * crash.
+ * Invariant: every callback that a process gave to the world is fenced by that process's incarnation, so nothing
+ * outlives a crash.
  */
 import type { Address, Clock, Dialer, Logger, NodeId, NodeIdentity, PeerTransport, Settings } from '@kvorum/common';
 import { defaultSettings, formatAddress, mapKeyToBytes, MetricsRegistry, murmur3, nodeName } from '@kvorum/common';
@@ -34,7 +34,10 @@ export interface WorldOptions {
   readonly hosts?: readonly string[] | undefined;
   readonly partitions: number;
   readonly replication: number;
-  /** So many of the nodes are named by `--seeds`, with which all are started alike. Default: the others are started with `-s` of the first. */
+  /**
+   * So many of the nodes are named by `--seeds`, with which all are started alike. Default: the others are started with
+   * `-s` of the first.
+   */
   readonly seeds?: number;
   /** Of every node. Default: those of production. */
   readonly settings?: Settings;
@@ -186,7 +189,10 @@ export class World {
     return this.#outsiders.map((machine) => machine.process);
   }
 
-  /** Processes whose disk still is the one that the cluster was formed with, or is to be, and is not damaged. Without retired ones. */
+  /**
+   * Processes whose disk still is the one that the cluster was formed with, or is to be, and is not damaged. Without
+   * retired ones.
+   */
   get sound(): readonly ProcessId[] {
     return this.#machines
       .filter((machine) => (!machine.wiped || machine.isMember) && !machine.disk.damaged && !machine.retired)
@@ -350,7 +356,10 @@ export class World {
     return process;
   }
 
-  /** Power off: whatever was not committed is gone. Half of the time the machine is back at once, and refuses connections. */
+  /**
+   * Power off: whatever was not committed is gone. Half of the time the machine is back at once, and refuses
+   * connections.
+   */
   crash(process: ProcessId): void {
     if (this.#ends.chance(0.5)) this.kill(process);
     else this.#end(process);
@@ -405,8 +414,8 @@ export class World {
   }
 
   /**
-   * Replaces the disk by an empty one; a node that starts on it asks `join`, if that is given, to join its cluster, in the place of `replaces`
-   * if that is given, too.
+   * Replaces the disk by an empty one; a node that starts on it asks `join`, if that is given, to join its cluster, in
+   * the place of `replaces` if that is given, too.
    */
   wipe(process: ProcessId, join?: ProcessId, replaces?: NodeId): void {
     const machine = this.#machine(process);

@@ -1,4 +1,6 @@
-/** What each checker must refuse: inputs that mutants of the checkers are tried on (../planted-bugs/bugs/checkers.js). */
+/**
+ * What each checker must refuse: inputs that mutants of the checkers are tried on (../planted-bugs/bugs/checkers.js).
+ */
 import type * as CheckersModule from '../../src/checkers/index.ts';
 import type { Call, EndedOperation, LevelRead, LevelWrite, ReplicaState, SumCall } from '../../src/checkers/index.ts';
 import { badHistories } from './bad-histories.ts';

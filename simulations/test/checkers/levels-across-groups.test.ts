@@ -1,4 +1,7 @@
-/** Causal and sequential reads: the litmus tests of memory models, and many small histories against the plain definitions. */
+/**
+ * Causal and sequential reads: the litmus tests of memory models, and many small histories against the plain
+ * definitions.
+ */
 import { describe, expect, it } from 'vitest';
 import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import type { LevelRead, LevelWrite } from '../../src/checkers/index.ts';
@@ -80,8 +83,9 @@ it('leaves out writes of unknown outcome that nobody has seen, and places those 
 const levels = ['sequential', 'causal', 'eventual'] as const;
 
 /**
- * Clients with a call at a time each. Reads see any write that has begun, and the versions of a key need not follow time; some writes are never
- * answered. In half of the histories all reads are sequential. Each call has its version here, whoever was told.
+ * Clients with a call at a time each. Reads see any write that has begun, and the versions of a key need not follow
+ * time; some writes are never answered. In half of the histories all reads are sequential. Each call has its version
+ * here, whoever was told.
  */
 function randomCalls(draw: Draw): Call[] {
   const isMixed = draw(1) === 0;
@@ -112,7 +116,9 @@ function randomCalls(draw: Draw): Call[] {
   });
 }
 
-/** What a checker is told: some writes deleted their key, and of a write that was not answered nobody knows the version. */
+/**
+ * What a checker is told: some writes deleted their key, and of a write that was not answered nobody knows the version.
+ */
 function asTold(calls: readonly Call[], isDelete: (key: string, version: number) => boolean): Call[] {
   return calls.map((each) => {
     const { key, version = 0, returnedMs } = each;
@@ -139,7 +145,10 @@ function hasOrder(calls: readonly Call[], latest: Readonly<Record<string, number
 const isFollowedBy = (earlier: Call, { client }: Call): boolean =>
   earlier.client === client && earlier.returnedMs !== Infinity;
 
-/** No read misses a write of its key that came before it, by any chain of one client's calls and of reads of what others wrote. */
+/**
+ * No read misses a write of its key that came before it, by any chain of one client's calls and of reads of what others
+ * wrote.
+ */
 function isCausal(calls: readonly Call[]): boolean {
   const causesOf = (last: Call, found = new Set<Call>()): Set<Call> => {
     const direct = calls.filter(

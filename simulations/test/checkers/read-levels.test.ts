@@ -115,8 +115,8 @@ const judged = ['linearizable', 'bounded', 'session', 'eventual'] as const;
 const AGE_MS = 3;
 
 /**
- * Clients with a call at a time each, on two keys of a group: some write or delete, some are not told what came of their write. Reads see
- * any write that has begun, or nothing, and versions need not follow time.
+ * Clients with a call at a time each, on two keys of a group: some write or delete, some are not told what came of
+ * their write. Reads see any write that has begun, or nothing, and versions need not follow time.
  */
 function randomCalls(draw: Draw): (LevelRead | LevelWrite)[] {
   const free = [0, 0, 0];

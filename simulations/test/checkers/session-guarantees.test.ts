@@ -83,7 +83,8 @@ describe('the session guarantees', () => {
 
 describe('histories of a correct key', () => {
   const SEEDS = 4_000;
-  // Without sequence numbers, operations of a client that meet at a tick have an order here, but not for linearizability.
+  // Without sequence numbers, operations of a client that meet at a tick have an order here, but not for
+  // linearizability.
   const shape = { operations: 12, clients: 3, unknownPercent: 8, failedPercent: 8, values: 0, order: true };
 
   it(`keep all guarantees, ${SEEDS} times`, () => {

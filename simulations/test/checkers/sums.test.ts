@@ -78,7 +78,9 @@ describe('the sum checker, on invalid histories', () => {
   });
 });
 
-/** By brute force: some order of the calls, in which those of unknown outcome may be left out, gives what was answered. */
+/**
+ * By brute force: some order of the calls, in which those of unknown outcome may be left out, gives what was answered.
+ */
 function fitsSomeOrder(calls: readonly SumCall[], final: number, sum = 0): boolean {
   if (calls.every(({ value }) => value === 'unknown') && sum <= final) {
     const rest = calls.length;

@@ -1,6 +1,6 @@
 /**
- * How far the searches go. Three members; n1 and n2 may stand for election, which loses nothing with two elections: members
- * differ in nothing but the order of their ballots, so every pair of candidates is like one of theirs.
+ * How far the searches go. Three members; n1 and n2 may stand for election, which loses nothing with two elections:
+ * members differ in nothing but the order of their ballots, so every pair of candidates is like one of theirs.
  */
 
 export const smallest = {

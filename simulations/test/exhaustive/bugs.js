@@ -1,7 +1,7 @@
 /**
- * Bugs for the exhaustive search to find, in the form of simulations/test/planted-bugs/bugs: some of those, by their names,
- * and some more. `bounds` are those to look within, where the smallest do not do. `actions` is how many a shortest path has,
- * of the bugs that are found; `npm run mutants` repeats those with short ones.
+ * Bugs for the exhaustive search to find, in the form of simulations/test/planted-bugs/bugs: some of those, by their
+ * names, and some more. `bounds` are those to look within, where the smallest do not do. `actions` is how many a
+ * shortest path has, of the bugs that are found; `npm run mutants` repeats those with short ones.
  */
 import { bugs as planted } from '../planted-bugs/bugs/index.js';
 

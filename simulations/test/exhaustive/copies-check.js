@@ -1,6 +1,7 @@
 /**
- * Compares the opened core with the original one: random runs in which every step of an opened replica is taken by a copy of
- * it, while an original replica takes the same inputs. Prints how many steps were the same; throws at the first that is not.
+ * Compares the opened core with the original one: random runs in which every step of an opened replica is taken by a
+ * copy of it, while an original replica takes the same inputs. Prints how many steps were the same; throws at the first
+ * that is not.
  */
 import * as original from '@kvorum/consensus';
 import { deepCopy, textOf } from './copies.js';

@@ -1,6 +1,6 @@
 /**
- * Copies of objects with all that they hold, and texts that are equal exactly if two are: for the replicas of the opened core,
- * whose members are plain data, lists, maps, sets, bytes and objects of classes.
+ * Copies of objects with all that they hold, and texts that are equal exactly if two are: for the replicas of the
+ * opened core, whose members are plain data, lists, maps, sets, bytes and objects of classes.
  */
 
 /** What is frozen, and bytes, never change and are shared; so is what the original shares within itself. */
@@ -38,8 +38,8 @@ export function deepFreeze(value) {
 }
 
 /**
- * The order in maps and sets counts, because the code may go through them. An object of a class counts as itself where it
- * stands again, plain data by what it says.
+ * The order in maps and sets counts, because the code may go through them. An object of a class counts as itself where
+ * it stands again, plain data by what it says.
  */
 export function textOf(value, numbers = new Map()) {
   if (typeof value === 'string') return JSON.stringify(value);

@@ -1,4 +1,7 @@
-/** The disk of a replica in a search: a value. `written` gives the next one, and throws where the contract of `Persist` is broken. */
+/**
+ * The disk of a replica in a search: a value. `written` gives the next one, and throws where the contract of `Persist`
+ * is broken.
+ */
 
 export function blankDisk({ blank }) {
   return { blank: true, hardState: blank, entries: [] };

@@ -1,6 +1,6 @@
 /**
- * The exhaustive search of the consensus core covers small bounds completely and finds no violation, and its copies of replicas behave
- * like the originals. `npm run mutants` shows that it finds violations.
+ * The exhaustive search of the consensus core covers small bounds completely and finds no violation, and its copies of
+ * replicas behave like the originals. `npm run mutants` shows that it finds violations.
  */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';

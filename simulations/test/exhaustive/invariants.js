@@ -1,13 +1,16 @@
 /**
- * What must hold of the whole cluster; what one replica can break by itself is checked in replicas.js. A history is what was
- * decided so far, as a word with the ballot of each letter, and the ballots that were led; it never shrinks.
+ * What must hold of the whole cluster; what one replica can break by itself is checked in replicas.js. A history is
+ * what was decided so far, as a word with the ballot of each letter, and the ballots that were led; it never shrinks.
  */
 
 import { formatTerm } from '@kvorum/consensus';
 
 export const NOTHING_YET = Object.freeze({ decided: '', ballots: [], led: [] });
 
-/** The history after a step that made a replica this value. `began`: the ballot in which it began to accept with that step. */
+/**
+ * The history after a step that made a replica this value. `began`: the ballot in which it began to accept with that
+ * step.
+ */
 export function historyAfter(history, value, began, protocol) {
   const { decided } = value;
   const known = Math.min(decided.length, history.decided.length);

@@ -1,6 +1,6 @@
 /**
- * `npm run simulate:exhaustive`: goes through all that can happen to a few replicas of the consensus core within bounds, and
- * prints how much that was. Ends with exit code 1 when something was violated, or the search was given up.
+ * `npm run simulate:exhaustive`: goes through all that can happen to a few replicas of the consensus core within
+ * bounds, and prints how much that was. Ends with exit code 1 when something was violated, or the search was given up.
  */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { searches, smallest } from './bounds.js';

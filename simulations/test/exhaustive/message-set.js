@@ -1,6 +1,6 @@
 /**
- * Sets of messages, by their numbers: bits in a list of whole numbers. A set may be the end of a longer list, `from` a place on.
- * The last number of a list is not zero, so a shorter set lacks something of a longer one.
+ * Sets of messages, by their numbers: bits in a list of whole numbers. A set may be the end of a longer list, `from` a
+ * place on. The last number of a list is not zero, so a shorter set lacks something of a longer one.
  */
 
 /** As many as a list keeps without a box for each number. */
@@ -28,7 +28,10 @@ export function isWithin(some, all, from) {
   return true;
 }
 
-/** Calls `visit` with each message that is in the list and in the set `chosen`, but not in the set `known`, in ascending order. */
+/**
+ * Calls `visit` with each message that is in the list and in the set `chosen`, but not in the set `known`, in ascending
+ * order.
+ */
 export function forEachOf(list, from, chosen, known, visit) {
   const end = Math.min(list.length - from, chosen.length);
   for (let at = 0; at < end; at += 1) {

@@ -1,8 +1,8 @@
 /**
- * The cluster of a search: its states, what can happen next, and what must hold. A state is a list of numbers: the replicas,
- * what was decided and led so far, what was taken of the bounds, the read under way, then the set of all messages that were ever
- * sent. A message can be delivered at any time and any number of times; one that is never delivered is lost. So
- * loss, repetition and reordering need no actions of their own, and no bounds.
+ * The cluster of a search: its states, what can happen next, and what must hold. A state is a list of numbers: the
+ * replicas, what was decided and led so far, what was taken of the bounds, the read under way, then the set of all
+ * messages that were ever sent. A message can be delivered at any time and any number of times; one that is never
+ * delivered is lost. So loss, repetition and reordering need no actions of their own, and no bounds.
  *
  * What leaves its receiver as it is and makes it send something more costs nothing: it happens at once.
  */
@@ -33,7 +33,9 @@ export class Model {
   #histories = new Interned();
   #majority;
 
-  /** `bounds`: how often each of COUNTED may happen, the ids of the `members`, and of the `candidates` that may stand. */
+  /**
+   * `bounds`: how often each of COUNTED may happen, the ids of the `members`, and of the `candidates` that may stand.
+   */
   constructor(protocol, bounds) {
     this.#protocol = protocol;
     this.#bounds = bounds;
@@ -52,7 +54,10 @@ export class Model {
     return [...this.#ids.map((id) => this.#replicas.fresh(id)), history, 0, 0];
   }
 
-  /** Calls `visit(next state or undefined, violation or undefined, action)` for all that can happen, in the same order each time. */
+  /**
+   * Calls `visit(next state or undefined, violation or undefined, action)` for all that can happen, in the same order
+   * each time.
+   */
   expand(state, visit) {
     for (let place = 0; place < this.#ids.length; place += 1) {
       const value = this.#replicas.at(state[place]);

@@ -1,6 +1,7 @@
 /**
- * The compiled consensus core with its private members opened, so that a search can copy a replica and tell whether two are
- * equal: `#name` becomes `_name`, nothing else changes. Each planted bug gives a core of its own in the same process.
+ * The compiled consensus core with its private members opened, so that a search can copy a replica and tell whether two
+ * are equal: `#name` becomes `_name`, nothing else changes. Each planted bug gives a core of its own in the same
+ * process.
  */
 import { readFileSync } from 'node:fs';
 import { register } from 'node:module';

@@ -1,10 +1,10 @@
 /**
- * One replica with its disk, its writes under way and what it acknowledged: a value with a number. What an action does to such
- * a value is worked out once, on a copy of the replica, and looked up from then on: the same few thousand values meet in
- * millions of states of the cluster.
+ * One replica with its disk, its writes under way and what it acknowledged: a value with a number. What an action does
+ * to such a value is worked out once, on a copy of the replica, and looked up from then on: the same few thousand
+ * values meet in millions of states of the cluster.
  *
- * An outcome is the number of the next value, the numbers of the messages that leave, how reads ended, and the ballot in which
- * the replica began to accept; or what it violates.
+ * An outcome is the number of the next value, the numbers of the messages that leave, how reads ended, and the ballot
+ * in which the replica began to accept; or what it violates.
  */
 import { deepCopy, deepFreeze, textOf } from './copies.js';
 import { blankDisk, recovered, written } from './disk.js';
@@ -51,7 +51,10 @@ export class Replicas {
     return this.#started(id, blankDisk(this.#protocol), 0, false);
   }
 
-  /** The number of what replicas are given more than once: a way to stand, or the answers to a heartbeat round by member. */
+  /**
+   * The number of what replicas are given more than once: a way to stand, or the answers to a heartbeat round by
+   * member.
+   */
   givenOf(given) {
     return this.#givens.numberOf(textOf(given), () => deepFreeze(given));
   }
@@ -64,8 +67,8 @@ export class Replicas {
   }
 
   /**
-   * Tries the messages of a state that are new to the replica, and notes which of them change it. Returns those that leave it as
-   * it is and make it send something.
+   * Tries the messages of a state that are new to the replica, and notes which of them change it. Returns those that
+   * leave it as it is and make it send something.
    */
   echoes(number, state, from) {
     const { id, tried, changing, echoes } = this.at(number);
@@ -89,8 +92,8 @@ export class Replicas {
   }
 
   /**
-   * Its memory is gone, and what was not written. It starts again at once: one that stays down does nothing, and nothing reaches
-   * it, as can happen to one that runs.
+   * Its memory is gone, and what was not written. It starts again at once: one that stays down does nothing, and
+   * nothing reaches it, as can happen to one that runs.
    */
   crash(number) {
     return this.#outcome(number, 2, 0, ({ id, disk, run, isLearner }) => this.#restarted(id, disk, run + 1, isLearner));
@@ -109,8 +112,8 @@ export class Replicas {
   }
 
   /**
-   * It is given what makes it stand until its ballot has risen; undefined when it does not. `way`: the number of one of the
-   * protocol's ways to stand.
+   * It is given what makes it stand until its ballot has risen; undefined when it does not. `way`: the number of one of
+   * the protocol's ways to stand.
    */
   stand(number, way) {
     return this.#outcome(number, 3, way, (value) => {

@@ -4,9 +4,9 @@ import { States } from './states.js';
 import { Waiting } from './waiting.js';
 
 /**
- * `shortest`: breadth first, so that no path to a violation has fewer actions than the one that is found; else in the order of
- * their progress, which leaves the fewest to go through. `statesMax`: gives up after so many. The result has the figures of the
- * search, `complete` if nothing was left out, and the `violation` with its `path` if there is one.
+ * `shortest`: breadth first, so that no path to a violation has fewer actions than the one that is found; else in the
+ * order of their progress, which leaves the fewest to go through. `statesMax`: gives up after so many. The result has
+ * the figures of the search, `complete` if nothing was left out, and the `violation` with its `path` if there is one.
  */
 export function search(model, { shortest = false, statesMax = Infinity } = {}) {
   const states = new States(HEADER, shortest);
@@ -40,8 +40,8 @@ export function search(model, { shortest = false, statesMax = Infinity } = {}) {
 }
 
 /**
- * Takes the actions once more, to tell them: among them the deliveries that change no replica, where a message that they
- * bring forth is delivered later.
+ * Takes the actions once more, to tell them: among them the deliveries that change no replica, where a message that
+ * they bring forth is delivered later.
  */
 function pathTo(model, found) {
   const places = [];

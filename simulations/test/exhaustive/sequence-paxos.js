@@ -36,13 +36,13 @@ export function sequencePaxos(core) {
 }
 
 /**
- * - The ends of accepts that are not answered yet are there to be counted, against a limit that a search does not come near, and
- *   for heartbeat rounds.
- * - What a member has accepted of the decided entries decides nothing any more: the decided index only grows. All of them were
- *   sent to it, because every step of a leader ends with sending what is there.
+ * - The ends of accepts that are not answered yet are there to be counted, against a limit that a search does not come
+ *   near, and for heartbeat rounds.
+ * - What a member has accepted of the decided entries decides nothing any more: the decided index only grows. All of
+ *   them were sent to it, because every step of a leader ends with sending what is there.
  *
- * Heartbeat rounds look at both, to notice a member that stands still. In an election the leader that stands again has only one
- * round to notice it in, and it takes three.
+ * Heartbeat rounds look at both, to notice a member that stands still. In an election the leader that stands again has
+ * only one round to notice it in, and it takes three.
  */
 function forget({ decidedIndex, _role }) {
   if (_role._phase?.type !== 'accepting') return;

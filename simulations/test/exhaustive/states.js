@@ -1,6 +1,7 @@
 /**
- * The states that were reached, without those that can do no more than another one: of two that differ in nothing but the
- * messages in flight, the one with all messages of the other can do what the other can, because nothing has to be delivered.
+ * The states that were reached, without those that can do no more than another one: of two that differ in nothing but
+ * the messages in flight, the one with all messages of the other can do what the other can, because nothing has to be
+ * delivered.
  */
 import { isWithin } from './message-set.js';
 
@@ -12,8 +13,8 @@ export class States {
   #size = 0;
 
   /**
-   * `width`: how many numbers of a state come before its messages. `shortest`: one that was reached in fewer actions is gone on
-   * with, even if another one can do more.
+   * `width`: how many numbers of a state come before its messages. `shortest`: one that was reached in fewer actions is
+   * gone on with, even if another one can do more.
    */
   constructor(width, shortest) {
     this.#width = width;
@@ -26,8 +27,8 @@ export class States {
   }
 
   /**
-   * Adds what was reached unless a state that is there can do as much. What can do less than it need not be gone on with: it is
-   * marked as `covered`.
+   * Adds what was reached unless a state that is there can do as much. What can do less than it need not be gone on
+   * with: it is marked as `covered`.
    */
   add(reached) {
     const { state, depth } = reached;

@@ -1,6 +1,8 @@
 /** Raft and Multi-Paxos in a search: see protocols.js. */
 
-/** The first entry of each of Raft's leaders. In a word it is the number of its term, so that those of two terms differ. */
+/**
+ * The first entry of each of Raft's leaders. In a word it is the number of its term, so that those of two terms differ.
+ */
 const FIRST = '-';
 const emptyPayload = new TextEncoder().encode(FIRST);
 
@@ -60,7 +62,10 @@ function termLog({ entryText }, { checkWrite, ...own }) {
     ballotOf: (replica) => ({ number: replica.heartbeat().term, node: 0 }),
     decidingBallot: (replica) => replica.term,
     compare: (a, b) => a.number - b.number,
-    /** Whoever is asked by a leader to take its place stands at once; whether it was a leader makes no difference to what must hold. */
+    /**
+     * Whoever is asked by a leader to take its place stands at once; whether it was a leader makes no difference to
+     * what must hold.
+     */
     waysToStand: ([[from] = []]) => [{ from }],
     inputToStand(replica, { from }) {
       if (replica.leading) return { type: 'heartbeat-round', replies: new Map() };
@@ -72,7 +77,10 @@ function termLog({ entryText }, { checkWrite, ...own }) {
   };
 }
 
-/** What is there for heartbeat rounds, and how many appends are under way, against a limit that a search does not come near. */
+/**
+ * What is there for heartbeat rounds, and how many appends are under way, against a limit that a search does not come
+ * near.
+ */
 function forget(replica) {
   replica.silentRounds = 0;
   replica._heardLeader = false;

@@ -1,6 +1,6 @@
 /**
- * What each protocol costs, against what follows from its description: N members, nothing in the way, a key that was written
- * before. Delays are those between servers; two more lie between a client and the server it asks.
+ * What each protocol costs, against what follows from its description: N members, nothing in the way, a key that was
+ * written before. Delays are those between servers; two more lie between a client and the server it asks.
  */
 import { protocols } from '@kvorum/server/core';
 import { describe, expect, it } from 'vitest';

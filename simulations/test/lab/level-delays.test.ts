@@ -1,4 +1,6 @@
-/** What a read costs at each consistency level, in messages one after another, counted by time where each takes 100 ms. */
+/**
+ * What a read costs at each consistency level, in messages one after another, counted by time where each takes 100 ms.
+ */
 import { encodeUtf8 } from '@kvorum/common';
 import type { Freshness } from '@kvorum/client/core';
 import { expect, it } from 'vitest';

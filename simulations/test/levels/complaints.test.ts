@@ -1,4 +1,7 @@
-/** That the verdict on a levels file can be a bad one: histories that break a level, and those nearest to them that do not. */
+/**
+ * That the verdict on a levels file can be a bad one: histories that break a level, and those nearest to them that do
+ * not.
+ */
 import { expect, it } from 'vitest';
 import type { Final } from '../../src/checkers/index.ts';
 import type { LevelsCall } from '../../src/levels/complaints.ts';

@@ -1,4 +1,7 @@
-/** That strong levels are as strong as they say on the production nodes and clients, and that the tests would tell if they were not. */
+/**
+ * That strong levels are as strong as they say on the production nodes and clients, and that the tests would tell if
+ * they were not.
+ */
 import { expect, it } from 'vitest';
 import type { LitmusLevel, LitmusTest } from '../../src/levels/litmus.ts';
 import { forbids, litmusLevels, litmusTests, surprises } from '../../src/levels/litmus.ts';

@@ -1,5 +1,6 @@
 /**
- * Whole nodes whose groups of keys run Multi-Paxos, under the faults that Sequence Paxos is tested with, judged by the same checks.
+ * Whole nodes whose groups of keys run Multi-Paxos, under the faults that Sequence Paxos is tested with, judged by the
+ * same checks.
  */
 import { protocols } from '@kvorum/server/core';
 import { describe, expect, it } from 'vitest';

@@ -1,7 +1,7 @@
 /**
- * Finds the places of planted bugs in the compiled cores by name, so that a bug stays where it belongs when a file moves or
- * a similar line appears elsewhere: `Follower.onPrepare` is a method (the constructor, getters and setters too) or a field,
- * `Follower` the class with all that is in it, `joinAppends` a function or a constant of a module.
+ * Finds the places of planted bugs in the compiled cores by name, so that a bug stays where it belongs when a file
+ * moves or a similar line appears elsewhere: `Follower.onPrepare` is a method (the constructor, getters and setters
+ * too) or a field, `Follower` the class with all that is in it, `joinAppends` a function or a constant of a module.
  */
 import { readFileSync } from 'node:fs';
 import ts from 'typescript';
@@ -39,7 +39,10 @@ function nameOf(node, source) {
   return node.name?.getText(source) ?? (ts.isConstructorDeclaration(node) ? 'constructor' : '');
 }
 
-/** The one place that an edit means: the module's url, and from where to where its text stands. Throws when it is not one. */
+/**
+ * The one place that an edit means: the module's url, and from where to where its text stands. Throws when it is not
+ * one.
+ */
 export function locate({ at, module, find }, declarations = declarationsOfCores()) {
   const declaration = declarationCalled(at, module, find, declarations);
   const places = placesOf(find, declaration);
@@ -61,7 +64,9 @@ function declarationCalled(at, module, find, declarations) {
   throw new Error(`${name} is declared ${called.length} times; say with \`module\` which one is meant: ${modules}`);
 }
 
-/** Where the text stands in the declaration. Any white space is like any other: how deep a line stands does not matter. */
+/**
+ * Where the text stands in the declaration. Any white space is like any other: how deep a line stands does not matter.
+ */
 function placesOf(find, { start, text }) {
   const words = find.trim().split(/\s+/).map(escaped);
   return [...text.matchAll(new RegExp(words.join('\\s+'), 'g'))].map((match) => {

@@ -1,5 +1,6 @@
 /**
- * The compiled modules with a bug in them, by url. Throws, with the name of the bug, when it does not fit the code any more.
+ * The compiled modules with a bug in them, by url. Throws, with the name of the bug, when it does not fit the code any
+ * more.
  */
 import { readFileSync } from 'node:fs';
 import { locate } from './anchors.js';

@@ -20,9 +20,9 @@ export class Searches {
   }
 
   /**
-   * Looks for the bug in `seeds` seeds from `first` on. `seconds`: simulated ones of each run, instead of the scenario's own.
-   * `checkers`: only their complaints count, instead of any that fits the bug. `wallSeconds`: no more runs after so long.
-   * The run that was found is made without the bug, too. The result is that of search.js.
+   * Looks for the bug in `seeds` seeds from `first` on. `seconds`: simulated ones of each run, instead of the
+   * scenario's own. `checkers`: only their complaints count, instead of any that fits the bug. `wallSeconds`: no more
+   * runs after so long. The run that was found is made without the bug, too. The result is that of search.js.
    */
   async search(bug, { first = 1, seeds, seconds, checkers, wallSeconds }) {
     const process = this.#idle.pop() ?? new SearchProcess(this.#sources);

@@ -1,8 +1,9 @@
 /**
  * Where each mutant was last caught, by name. A hint only tells the search where to start: it may be stale or missing.
  *
- * `brief` is a run that caught the mutant: a seed, and its simulated seconds unless it had the scenario's length. `checkers` complained
- * in that run. `seeds` is the first seed that caught it in full-length runs. A hint without `brief` marks a mutant that needs a long search.
+ * `brief` is a run that caught the mutant: a seed, and its simulated seconds unless it had the scenario's length.
+ * `checkers` complained in that run. `seeds` is the first seed that caught it in full-length runs. A hint without
+ * `brief` marks a mutant that needs a long search.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { outputFile } from './report.js';

@@ -1,8 +1,8 @@
 /**
  * Module loader hooks that give out a second copy of the project's modules, with a bug planted in it. A module that is
- * imported as `...?planted=NAME` has the changes of that bug, and so does what it imports from packages that the bug can
- * reach: those it is planted in, and all that depend on them. The others are shared, and so is what the process has compiled
- * of them.
+ * imported as `...?planted=NAME` has the changes of that bug, and so does what it imports from packages that the bug
+ * can reach: those it is planted in, and all that depend on them. The others are shared, and so is what the process has
+ * compiled of them.
  * Tests can be imported too: they are compiled on the way, and get the compiled sources that they ask for.
  */
 import { readdirSync, readFileSync } from 'node:fs';

@@ -5,7 +5,10 @@ import { register } from 'node:module';
 import { root } from './compiled.js';
 import { plantedUrl } from './hooks.js';
 
-/** In place of scenarios of the simulator: random schedules of a protocol alone, by the file that runs them and what it exports. */
+/**
+ * In place of scenarios of the simulator: random schedules of a protocol alone, by the file that runs them and what it
+ * exports.
+ */
 const schedules = {
   'random-schedules': ['packages/consensus/test/schedule.ts', ({ runSchedule }) => logRunner(runSchedule)],
   'random-schedules-raft': [

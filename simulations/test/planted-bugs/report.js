@@ -1,6 +1,6 @@
 /**
- * The uncommitted report of a run. A result has the `mutant`, its `status` (caught, survived, stale or skipped), a `detail` and, if a
- * simulation caught the mutant, the `checkers` that complained.
+ * The uncommitted report of a run. A result has the `mutant`, its `status` (caught, survived, stale or skipped), a
+ * `detail` and, if a simulation caught the mutant, the `checkers` that complained.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

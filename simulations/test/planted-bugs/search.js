@@ -1,7 +1,7 @@
 /**
- * Runs a scenario with one bug planted, seed by seed, until a run has complaints of the expected kind; then the same run
- * without the bug. The first line of standard input has the changed sources of all bugs, each other line says what to look
- * for, see children.js; a line of JSON is the result.
+ * Runs a scenario with one bug planted, seed by seed, until a run has complaints of the expected kind; then the same
+ * run without the bug. The first line of standard input has the changed sources of all bugs, each other line says what
+ * to look for, see children.js; a line of JSON is the result.
  */
 import { createInterface } from 'node:readline';
 import { checkerOf, checkersOf, fits } from './checkers.js';

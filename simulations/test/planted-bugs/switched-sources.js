@@ -1,7 +1,7 @@
 /**
- * The compiled modules with all these bugs in them, of which only the one is there that the global variable `plantedBug` names. So
- * one copy of the code, which a process compiles once, is good for every run, with a bug or without ("mutant schemata": Untch,
- * Offutt and Harrold, ISSTA 1993).
+ * The compiled modules with all these bugs in them, of which only the one is there that the global variable
+ * `plantedBug` names. So one copy of the code, which a process compiles once, is good for every run, with a bug or
+ * without ("mutant schemata": Untch, Offutt and Harrold, ISSTA 1993).
  *
  * The switch is where the outermost function that a bug changes begins, or else where the changed value is read.
  */

@@ -1,6 +1,7 @@
 /**
- * Gives what the checkers must refuse to the checkers as they are, and to mutants of them. The changed sources of each mutant are
- * read from standard input, by its name; the result is one line of JSON: by the same names, and `unchanged`, what was taken.
+ * Gives what the checkers must refuse to the checkers as they are, and to mutants of them. The changed sources of each
+ * mutant are read from standard input, by its name; the result is one line of JSON: by the same names, and `unchanged`,
+ * what was taken.
  */
 import { readFileSync } from 'node:fs';
 import { register } from 'node:module';

@@ -1,6 +1,6 @@
 /**
- * The report page works with a hundred thousand messages in view. Needs Chromium, as page.ci.test.ts. With REPORT_FIGURES set, the
- * test prints how long the page took to load and to draw.
+ * The report page works with a hundred thousand messages in view. Needs Chromium, as page.ci.test.ts. With
+ * REPORT_FIGURES set, the test prints how long the page took to load and to draw.
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describePage, open, ReportBrowser } from '@kvorum/test-support/browser/chromium';

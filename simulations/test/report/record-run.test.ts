@@ -6,7 +6,9 @@ import { Recorder, recordRun } from '../../src/report/index.ts';
 import { World } from '../../src/world/world.ts';
 import { factsOf } from './sample-recordings.ts';
 
-/** Formation, a one-way cut from 1.0 to 1.2 s, a pause of 100 ms, a full disk, a crash and a restart; some frames lost. */
+/**
+ * Formation, a one-way cut from 1.0 to 1.2 s, a pause of 100 ms, a full disk, a crash and a restart; some frames lost.
+ */
 function eventfulRun(recorded: boolean): {
   readonly hash: string;
   readonly recording: Recording;

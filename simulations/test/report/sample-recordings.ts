@@ -153,7 +153,9 @@ export function crowded(): Recording {
   return recorder.finish(factsOf({ simulatedUs: 3_000_000 }));
 }
 
-/** So many messages between five nodes about four groups over a minute, none of them a heartbeat, and 10,000 operations. */
+/**
+ * So many messages between five nodes about four groups over a minute, none of them a heartbeat, and 10,000 operations.
+ */
 export function largeRecording(messages: number): Recording {
   const recorder = new Recorder(5);
   const simulatedUs = 60_000_000;

@@ -1,10 +1,10 @@
 /**
- * The smallest register protocol: one member, one copy of each key, no log, no leader, no replication. It shows that a group can
- * run something else than a log, without a change to the node's loop, the router or the simulator; for tests only, since one
- * disk is all that its keys have.
+ * The smallest register protocol: one member, one copy of each key, no log, no leader, no replication. It shows that a
+ * group can run something else than a log, without a change to the node's loop, the router or the simulator; for tests
+ * only, since one disk is all that its keys have.
  *
- * State: each key's value and version, and what each session was answered. Invariants: an answer leaves after what it says is
- * on disk; a command that is repeated gets the answer it had.
+ * State: each key's value and version, and what each session was answered. Invariants: an answer leaves after what it
+ * says is on disk; a command that is repeated gets the answer it had.
  */
 import type {
   Answer,

@@ -1,6 +1,6 @@
 /**
- * A register protocol behind the seam of all protocols, run by the production node in the simulated world and judged by the
- * same checkers as every other: no node loop, router or simulator knows of it.
+ * A register protocol behind the seam of all protocols, run by the production node in the simulated world and judged by
+ * the same checkers as every other: no node loop, router or simulator knows of it.
  */
 import { METADATA_PROTOCOL } from '@kvorum/common';
 import { protocols } from '@kvorum/server/core';

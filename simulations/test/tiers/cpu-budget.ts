@@ -1,7 +1,9 @@
 /**
- * The reporter that keeps `npm test` quick. It names the files that exceed their budget of CPU time, and fails the run for that in CI.
+ * The reporter that keeps `npm test` quick. It names the files that exceed their budget of CPU time, and fails the run
+ * for that in CI.
  *
- * Times are those of a reference machine: a run repeats a fixed calibration beside its tests, and scales its times by the median.
+ * Times are those of a reference machine: a run repeats a fixed calibration beside its tests, and scales its times by
+ * the median.
  */
 import type { Reporter, TestModule } from 'vitest/node';
 

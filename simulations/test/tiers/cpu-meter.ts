@@ -1,4 +1,6 @@
-/** A setup file: records the CPU time of each test file, with its imports, threads and child processes, as `meta.cpuMs`. */
+/**
+ * A setup file: records the CPU time of each test file, with its imports, threads and child processes, as `meta.cpuMs`.
+ */
 import { readFileSync } from 'node:fs';
 import { afterAll } from 'vitest';
 

@@ -1,4 +1,6 @@
-/** A node that dies in the middle of the formation, at any step of it, can be started again: the cluster is complete. */
+/**
+ * A node that dies in the middle of the formation, at any step of it, can be started again: the cluster is complete.
+ */
 import { describe, expect, it } from 'vitest';
 import type { WorldOptions } from '../../src/world/world.ts';
 import { World } from '../../src/world/world.ts';

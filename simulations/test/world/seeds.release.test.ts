@@ -1,4 +1,7 @@
-/** Nodes that are all started with the same `--seeds`: one cluster comes of it, whatever happens, and never a second one. */
+/**
+ * Nodes that are all started with the same `--seeds`: one cluster comes of it, whatever happens, and never a second
+ * one.
+ */
 import { describe, expect, it } from 'vitest';
 import type { WorldOptions } from '../../src/world/world.ts';
 import { World } from '../../src/world/world.ts';

@@ -1,7 +1,8 @@
 /**
  * The program `kvorum token`: its commands, flags and help.
  *
- * Invariants: a secret goes to standard output or to the named file, and nowhere else; a token whose secret cannot be delivered is revoked.
+ * Invariants: a secret goes to standard output or to the named file, and nowhere else; a token whose secret cannot be
+ * delivered is revoked.
  */
 import { lstatSync } from 'node:fs';
 import type { Command } from 'commander';

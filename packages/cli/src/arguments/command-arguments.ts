@@ -44,8 +44,8 @@ export class IncompleteCommand extends UsageError {
 }
 
 /**
- * Splits words into flags and operands. Flags may stand anywhere before "--"; only words that begin with "--" are flags, so "-5" is a
- * value. The last value of a flag wins.
+ * Splits words into flags and operands. Flags may stand anywhere before "--"; only words that begin with "--" are
+ * flags, so "-5" is a value. The last value of a flag wins.
  */
 export function splitFlags(spec: CommandSpec, words: readonly Word[]): Given {
   const known = flagsOf(spec);

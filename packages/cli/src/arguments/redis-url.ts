@@ -8,7 +8,10 @@ const SCHEME = /(?:redis|valkey|unix|socket|sentinel)[\w+-]{0,10}:\/+/i;
 const IMPORT = /(?:^|;|\bkvorum\s[^;]*?)\s*import\s+(?:--prefix\s+\S+\s+|--\S*\s+)*/gi;
 const BARE_LOGIN = /(?<=^|[\s"'])(?=[^\s/"']+@[\w.-]+:\d)/;
 const VARIABLE = /(?=REDISCLI_AUTH=)/;
-/** The commands in which a word like "admin@db:5432" is a key or a value. Recalled from the history, it must be the same. */
+/**
+ * The commands in which a word like "admin@db:5432" is a key or a value. Recalled from the history, it must be the
+ * same.
+ */
 const DATA_COMMAND = /^\s*(?:put|cas|add|m?get|delete)\s/i;
 
 /** The part of a login that is no secret. A user can be told from a password only after a whole scheme. */

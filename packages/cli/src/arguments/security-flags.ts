@@ -1,6 +1,6 @@
 /**
- * The flags for TLS and credentials. Every command that connects to a cluster takes them. None takes a token itself, because other users
- * of a machine can read the arguments of a process.
+ * The flags for TLS and credentials. Every command that connects to a cluster takes them. None takes a token itself,
+ * because other users of a machine can read the arguments of a process.
  */
 import path from 'node:path';
 import type { Command } from 'commander';
@@ -45,7 +45,9 @@ export function securityOptions({ caFile, tokenFile, securityDir }: SecurityFlag
   return { tls: { caFile: caFile ?? file('ca.crt'), certFile: file('node.crt'), keyFile: file('node.key') } };
 }
 
-/** The same credentials as arguments, which hold in another directory and without the variables. They name only files. */
+/**
+ * The same credentials as arguments, which hold in another directory and without the variables. They name only files.
+ */
 export function securityWords({ caFile, tokenFile, securityDir }: SecurityFlags): string[] {
   const env = securityDir === undefined ? process.env : {};
   const files = {

@@ -1,6 +1,6 @@
 /**
- * The frame of the administrative programs, `kvorum cluster`, `token` and `security enforce`: their common flags, one client, one
- * action, and the exit status.
+ * The frame of the administrative programs, `kvorum cluster`, `token` and `security enforce`: their common flags, one
+ * client, one action, and the exit status.
  */
 import { Command, CommanderError } from 'commander';
 import type { Client } from '@kvorum/client';

@@ -108,7 +108,9 @@ export async function runPurgeHistory(context: ClusterCommandContext, flags: Pur
   };
 }
 
-/** Returns what the flags select for a purge, and its name in messages. The subject is undefined for the whole history. */
+/**
+ * Returns what the flags select for a purge, and its name in messages. The subject is undefined for the whole history.
+ */
 function purgeTarget({ key, prefix }: PurgeFlags): { selection: PurgeOptions; subject?: string } {
   if (key === undefined && !prefix) return { selection: {} };
   const { bytes } = shellWord(key ?? '');

@@ -1,6 +1,6 @@
 /**
- * The warnings of `status` about a cluster that still serves: the failures that it would not survive, and the replicas that self-healing
- * cannot rebuild. Pure functions.
+ * The warnings of `status` about a cluster that still serves: the failures that it would not survive, and the replicas
+ * that self-healing cannot rebuild. Pure functions.
  */
 import type { GroupView, NodeAnswer } from '@kvorum/client';
 import type { Layout, NodeId } from '@kvorum/common';

@@ -7,7 +7,9 @@ import type { NodeView } from './cluster-view.ts';
 import type { Paint } from '../text/style.ts';
 
 export interface SecurityView {
-  /** `partial`: only some members have certificates. `unenforced`: all that answer do, and `enforce` is still to be run. */
+  /**
+   * `partial`: only some members have certificates. `unenforced`: all that answer do, and `enforce` is still to be run.
+   */
   readonly state: 'open' | 'partial' | 'unenforced' | 'enforced';
   /** Of each member that answers, by node name. */
   readonly nodes: Readonly<Record<string, SecurityStatus>>;

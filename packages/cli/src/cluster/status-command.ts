@@ -1,5 +1,6 @@
 /**
- * `kvorum cluster status`: the summary of `kvorum client status`, followed by the placement, the change in progress and the quotas.
+ * `kvorum cluster status`: the summary of `kvorum client status`, followed by the placement, the change in progress and
+ * the quotas.
  */
 import type { ChangeProgress } from '@kvorum/client';
 import type { GroupId, Layout, NodeLayout } from '@kvorum/common';

@@ -15,7 +15,9 @@ import { alignColumns } from '../text/table.ts';
 import { versionRows } from './version-view.ts';
 import { counted } from '../text/counted.ts';
 
-/** Of a cluster that is still being formed there is no layout, but its nodes answer. Undefined once there is a layout. */
+/**
+ * Of a cluster that is still being formed there is no layout, but its nodes answer. Undefined once there is a layout.
+ */
 export async function reportForming({ client, signal: outer, timeoutMs }: Caller): Promise<Report | undefined> {
   if (client.layout !== undefined) return undefined;
   const settled = new AbortController();

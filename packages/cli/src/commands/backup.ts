@@ -25,7 +25,9 @@ import { UsageError } from '../text/words.ts';
 import { restore } from './restore.ts';
 import { verify } from './verify.ts';
 
-/** These paths cannot be opened if the stream is a socket, and look like an existing file if it is redirected to one. */
+/**
+ * These paths cannot be opened if the stream is a socket, and look like an existing file if it is redirected to one.
+ */
 const STANDARD_OUTPUT = new Set(['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1']);
 const INTERVALS = { minMs: 1000, maxMs: 365 * 86_400_000 };
 

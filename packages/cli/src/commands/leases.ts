@@ -120,8 +120,8 @@ function rowOf({ id, ttlMs, remainingMs }: LeaseInfo): string[] {
 }
 
 /**
- * Renews a lease until Ctrl-C. The handle of `leases.keep` reports a revocation at once. The loop's own renewals report an outage,
- * and outlast it.
+ * Renews a lease until Ctrl-C. The handle of `leases.keep` reports a revocation at once. The loop's own renewals report
+ * an outage, and outlast it.
  */
 async function keepLease(id: string, context: CommandContext): Promise<number> {
   const { client, signal, timeoutMs, print } = context;

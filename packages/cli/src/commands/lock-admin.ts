@@ -1,5 +1,6 @@
 /**
- * `locks`: lists the locks of all clients, and breaks one. `lock list` cannot do that, because it takes the lock named "list".
+ * `locks`: lists the locks of all clients, and breaks one. `lock list` cannot do that, because it takes the lock named
+ * "list".
  */
 import type { Client, LockHolderInfo, LockInfo, RequestOptions } from '@kvorum/client';
 import { PAGE_KEYS_MAX, showDuration } from '@kvorum/common';

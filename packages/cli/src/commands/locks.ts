@@ -19,7 +19,10 @@ import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
 
 const TTL_MS = 10_000;
-/** A holder gives up its lock this share of the TTL before it can expire, so by default SIGKILL precedes the next holder. */
+/**
+ * A holder gives up its lock this share of the TTL before it can expire, so by default SIGKILL precedes the next
+ * holder.
+ */
 const KILL_AFTER_SHARE = 0.1;
 const KILL_AFTER_MS_MAX = 2000;
 
@@ -129,8 +132,8 @@ function parseLabel(word: Word | undefined): string | undefined {
 }
 
 /**
- * The program follows the arguments and a "--". If an earlier "--" protects the arguments, it needs a second one: otherwise
- * `lock -- make deploy`, which lacks the name, would run "deploy".
+ * The program follows the arguments and a "--". If an earlier "--" protects the arguments, it needs a second one:
+ * otherwise `lock -- make deploy`, which lacks the name, would run "deploy".
  */
 function parseProgram({ spec, operands, verbatimFrom }: Given): string[] {
   const count = spec.arguments.length;

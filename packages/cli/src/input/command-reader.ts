@@ -1,10 +1,10 @@
 /**
  * Reads the commands of a prompt, a script or -e, line by line: quotes, escapes, JSON, comments.
  *
- * Commands are separated by ";" or the end of the line. Outside quotes and in double quotes a backslash starts an escape:
- * \xHH is a byte, \" \' \\ and (outside quotes) \; \# and backslash-space are the character; in double quotes \n \r \t too.
- * Any other backslash stands for itself. Single quotes keep everything as it is; an apostrophe inside a word is plain text.
- * After the word "--" only \" and \\ in double quotes are escapes, as in a POSIX shell.
+ * Commands are separated by ";" or the end of the line. Outside quotes and in double quotes a backslash starts an
+ * escape: \xHH is a byte, \" \' \\ and (outside quotes) \; \# and backslash-space are the character; in double quotes
+ * \n \r \t too. Any other backslash stands for itself. Single quotes keep everything as it is; an apostrophe inside a
+ * word is plain text. After the word "--" only \" and \\ in double quotes are escapes, as in a POSIX shell.
  * A word that is a JSON object or array is taken as it stands. A # at the start of a command begins a comment.
  * A ";" inside a password of `import` is plain text, or an error would show the rest of the password as a command.
  *
@@ -40,8 +40,8 @@ const doubleQuoteEscapes: Readonly<Record<string, string>> = {
 const verbatimQuoteEscapes: Readonly<Record<string, string>> = { '\\': '\\', '"': '"' };
 
 /**
- * A quote after one of these quotes the value and leaves the word a flag: --from="a b". Do not extend the list, or scripts
- * that store such a word would break. For other flags the parser decides, by `Word.quotedFlag`.
+ * A quote after one of these quotes the value and leaves the word a flag: --from="a b". Do not extend the list, or
+ * scripts that store such a word would break. For other flags the parser decides, by `Word.quotedFlag`.
  */
 const inlineFlags = new Set(
   ['from', 'to', 'cursor', 'limit', 'level', 'fallback', 'version', 'timeout'].map((name) => `--${name}=`),

@@ -1,6 +1,6 @@
 /**
- * Opens FIFOs and devices as streams. A FIFO is opened without blocking, because a blocked open or read cannot be cancelled and would
- * keep the process from exiting.
+ * Opens FIFOs and devices as streams. A FIFO is opened without blocking, because a blocked open or read cannot be
+ * cancelled and would keep the process from exiting.
  */
 import type { Stats } from 'node:fs';
 import { closeSync, constants, createReadStream, createWriteStream, openSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * Makes a stream readable twice, as a restore needs. The first pass copies it to a temporary file while it is verified, so input that is
- * no backup is refused at once.
+ * Makes a stream readable twice, as a restore needs. The first pass copies it to a temporary file while it is verified,
+ * so input that is no backup is refused at once.
  */
 import { randomUUID } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';

@@ -1,6 +1,6 @@
 /**
- * Finds out why a lock is not acquired or was lost. A claim waits through outages without an error, so these functions read the
- * lock's state. Stateless.
+ * Finds out why a lock is not acquired or was lost. A claim waits through outages without an error, so these functions
+ * read the lock's state. Stateless.
  */
 import { setTimeout } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';

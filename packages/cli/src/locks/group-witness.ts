@@ -1,6 +1,7 @@
 /**
- * Tells a signal that was sent to this process's whole group (Ctrl-C, `kill %1`, a closed terminal) from one that was sent to this
- * process alone. Node.js does not reveal the sender, so a shell in the same group reports each signal that it receives.
+ * Tells a signal that was sent to this process's whole group (Ctrl-C, `kill %1`, a closed terminal) from one that was
+ * sent to this process alone. Node.js does not reveal the sender, so a shell in the same group reports each signal that
+ * it receives.
  *
  * State: the reports that `take` has not consumed yet, and the questions that the shell has not answered yet.
  */
@@ -8,7 +9,10 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setImmediate } from 'node:timers/promises';
 
-/** Answers each empty line with one, after the reports of all earlier signals. A signal makes `read` fail as the end of input does. */
+/**
+ * Answers each empty line with one, after the reports of all earlier signals. A signal makes `read` fail as the end of
+ * input does.
+ */
 const SCRIPT = `
 for name; do trap "echo SIG$name; trapped=1" "$name"; done
 while :; do trapped=; if read -r line; then echo; elif [ -z "$trapped" ]; then exit; fi; done`;
@@ -51,7 +55,9 @@ export class GroupWitness {
     await setImmediate();
   }
 
-  /** Whether the group has received `name`, once for each time. Undefined if there is no shell to ask, as on Windows. */
+  /**
+   * Whether the group has received `name`, once for each time. Undefined if there is no shell to ask, as on Windows.
+   */
   async take(name: NodeJS.Signals): Promise<boolean | undefined> {
     await this.sync();
     const index = this.#reports.indexOf(name);

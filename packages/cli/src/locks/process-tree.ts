@@ -1,9 +1,9 @@
 /**
  * A child process and its descendants.
  *
- * State: the members found by the latest look, so that an orphan stays a member after its parent has died. A process that was
- * orphaned between two looks is found if it is in the child's own process group, or in the shared group with the mark. Days may
- * pass between two looks, so a pid alone does not identify a member.
+ * State: the members found by the latest look, so that an orphan stays a member after its parent has died. A process
+ * that was orphaned between two looks is found if it is in the child's own process group, or in the shared group with
+ * the mark. Days may pass between two looks, so a pid alone does not identify a member.
  */
 import type { ChildProcess } from 'node:child_process';
 import { spawnSync } from 'node:child_process';

@@ -1,8 +1,9 @@
 /**
  * Starts the program of `lock` or `elect` under a {@link Supervisor}, and connects its input and output.
  *
- * The program gets a process group of its own, by which its orphans can be found. Node.js creates one only together with
- * a session, which has no terminal; so on a terminal the program stays in this group, where it can prompt for a password.
+ * The program gets a process group of its own, by which its orphans can be found. Node.js creates one only together
+ * with a session, which has no terminal; so on a terminal the program stays in this group, where it can prompt for a
+ * password.
  */
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';

@@ -1,9 +1,11 @@
 /**
  * Handles signals for the program of `lock` or `elect`, as an init process does.
  *
- * 1. Each signal is forwarded once, to the child only. Ctrl-C and Ctrl-\ go to the child's group, as a terminal would send them.
+ * 1. Each signal is forwarded once, to the child only. Ctrl-C and Ctrl-\ go to the child's group, as a terminal would
+ *    send them.
  * 2. A signal to this process's group is not forwarded to a process in that group, which has it already.
- * 3. If the child ends on a signal, the descendants that have not had that signal get it. They get later signals in its place.
+ * 3. If the child ends on a signal, the descendants that have not had that signal get it. They get later signals in its
+ *    place.
  * 4. SIGKILL is sent only after the lock is lost, or when the descendants drain for longer than `drainMs`.
  *
  * State: the latest signal that asked the child to stop, and which processes have had which signal.

@@ -1,7 +1,7 @@
 /**
- * Terminates a program and its descendants if this process dies, as by SIGKILL, and so stops renewing the program's lock. A shell in a
- * session of its own waits for the end of a pipe that only this process holds open. It finds the descendants by the rules of
- * {@link ProcessTree}.
+ * Terminates a program and its descendants if this process dies, as by SIGKILL, and so stops renewing the program's
+ * lock. A shell in a session of its own waits for the end of a pipe that only this process holds open. It finds the
+ * descendants by the rules of {@link ProcessTree}.
  *
  * The script must run in dash, bash and BusyBox, whose `kill` refuses "--" and whose `sleep` may refuse fractions.
  */
@@ -66,7 +66,9 @@ export class Watchdog {
     this.#shell.stdin.write(`${pid} ${mark} ${sharedGroup ?? 'none'}\n`);
   }
 
-  /** Names the descendants that are known so far, by `identityOf`. They may be orphans by the time this process dies. */
+  /**
+   * Names the descendants that are known so far, by `identityOf`. They may be orphans by the time this process dies.
+   */
   track(identities: readonly string[]): void {
     const members = identities.join(' ');
     if (members !== this.#members) this.#shell.stdin.write(`${members}\n`);

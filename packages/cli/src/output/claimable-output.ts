@@ -1,7 +1,8 @@
 /**
  * An output whose data stream can be given to a backup.
  *
- * Invariant: a claimed stream carries nothing else. Results and errors, also those of later commands, go to the error stream instead.
+ * Invariant: a claimed stream carries nothing else. Results and errors, also those of later commands, go to the error
+ * stream instead.
  */
 import { Output } from './output.ts';
 import { isTerminal } from '../text/style.ts';
@@ -10,7 +11,10 @@ import { UsageError } from '../text/words.ts';
 export class ClaimableOutput extends Output {
   #state: 'unused' | 'used' | 'claimed' = 'unused';
 
-  /** Writes the chunks as the only data of the stream. Waits for each, so that the failure of the last one is noticed too. */
+  /**
+   * Writes the chunks as the only data of the stream. Waits for each, so that the failure of the last one is noticed
+   * too.
+   */
   async writeExclusively(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     if (isTerminal(this.data))
       throw new UsageError('a backup is binary and is not written to a terminal; redirect the output, or name a file');

@@ -1,8 +1,8 @@
 /**
  * The two ways out: data on one stream, everything else on the other.
  *
- * Invariant: after the first failed write of data (full disk, `| head -1`) no more data is written, `broken` is aborted, and
- * `finish` does not return status 0.
+ * Invariant: after the first failed write of data (full disk, `| head -1`) no more data is written, `broken` is
+ * aborted, and `finish` does not return status 0.
  */
 import type { Writable } from 'node:stream';
 import { exitStatus } from '../process/exit-status.ts';

@@ -1,6 +1,6 @@
 /**
- * What commands return, and how it is printed: as text for people, or as one JSON object to a line. Both are contracts, described by
- * `kvorum client --help`; new JSON fields may be added.
+ * What commands return, and how it is printed: as text for people, or as one JSON object to a line. Both are contracts,
+ * described by `kvorum client --help`; new JSON fields may be added.
  */
 import type { ServedBy } from '@kvorum/client';
 import type { ErrorReason } from '@kvorum/common';

@@ -33,7 +33,10 @@ export const exitStatus = {
 /** What shells add to a signal's number. */
 export const SIGNALLED = 128;
 
-/** Whether a command failed in a way that the next one would repeat, given that no server has accepted the client so far. */
+/**
+ * Whether a command failed in a way that the next one would repeat, given that no server has accepted the client so
+ * far.
+ */
 export function isCutOff(status: number): boolean {
   return status === exitStatus.unreachable || status === exitStatus.denied;
 }

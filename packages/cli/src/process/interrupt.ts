@@ -1,6 +1,6 @@
 /**
- * Ends this process by SIGINT once it has cleaned up after Ctrl-C. A shell stops a script only if the running command died of
- * that signal; after an exit status, even 130, it assumes that the command has handled Ctrl-C, and continues.
+ * Ends this process by SIGINT once it has cleaned up after Ctrl-C. A shell stops a script only if the running command
+ * died of that signal; after an exit status, even 130, it assumes that the command has handled Ctrl-C, and continues.
  *
  * State: whether the program of `lock` has handled a SIGINT that did not come from the keyboard.
  */

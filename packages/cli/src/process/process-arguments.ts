@@ -1,6 +1,6 @@
 /**
- * Node.js decodes the arguments of a process as UTF-8 and silently replaces other bytes with U+FFFD, so different keys, values
- * or file names would become the same one.
+ * Node.js decodes the arguments of a process as UTF-8 and silently replaces other bytes with U+FFFD, so different keys,
+ * values or file names would become the same one.
  */
 import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';

@@ -44,8 +44,9 @@ export function reportLostOutput(
 }
 
 /**
- * When standard output is a file, Node.js ignores how many bytes a write took, so a disk that fills up truncates the output
- * without an error. Writing the remainder raises the error. Pipes and terminals are sockets, which do that themselves.
+ * When standard output is a file, Node.js ignores how many bytes a write took, so a disk that fills up truncates the
+ * output without an error. Writing the remainder raises the error. Pipes and terminals are sockets, which do that
+ * themselves.
  */
 export function completeShortWrites(stream: Writable): void {
   if (stream !== process.stdout || !('fd' in stream) || (stream as Writable) instanceof Socket) return;
@@ -60,7 +61,9 @@ export function completeShortWrites(stream: Writable): void {
   };
 }
 
-/** The chunks of an input. A failed read throws a UsageError, and so does a directory, which Node.js presents as empty. */
+/**
+ * The chunks of an input. A failed read throws a UsageError, and so does a directory, which Node.js presents as empty.
+ */
 export async function* readInput(input: Readable): AsyncGenerator<Uint8Array, void, undefined> {
   if ('fd' in input && input.fd === 0 && fstatSync(0).isDirectory()) {
     throw new UsageError('cannot read standard input: it is a directory');

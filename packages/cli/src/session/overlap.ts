@@ -1,6 +1,6 @@
 /**
- * Lines of a script that are worked on at the same time, though what they show stays in their order. Lines about the same key are worked on one after the
- * other, and one that is not about certain keys has all to itself.
+ * Lines of a script that are worked on at the same time, though what they show stays in their order. Lines about the
+ * same key are worked on one after the other, and one that is not about certain keys has all to itself.
  */
 export interface LinePosition {
   /** Lines that were begun before and have not ended: this one may take as much longer as each of them may take. */

@@ -1,6 +1,7 @@
 /**
- * Lines of commands from a stream, or from an argument. A line that fails does not keep the following ones from running;
- * the exit status is that of the first command that did not give 0. A script that is stopped early never gives 0.
+ * Lines of commands from a stream, or from an argument. A line that fails does not keep the following ones from
+ * running; the exit status is that of the first command that did not give 0. A script that is stopped early never
+ * gives 0.
  */
 import { Readable } from 'node:stream';
 import type { Client } from '@kvorum/client';
@@ -34,8 +35,8 @@ export function runText(text: string, options: ScriptOptions): Promise<number> {
 }
 
 /**
- * Stops early when the output is lost, and when no server could be reached at all: waiting for one again with each line helps
- * nobody. Lost output does not cancel the commands in flight, so their outcomes stay known.
+ * Stops early when the output is lost, and when no server could be reached at all: waiting for one again with each line
+ * helps nobody. Lost output does not cancel the commands in flight, so their outcomes stay known.
  */
 async function runScript(input: Readable, options: ScriptOptions, numbered: boolean): Promise<number> {
   const { client, session, output, signal, parallel } = options;

@@ -83,8 +83,8 @@ export class Session {
   }
 
   /**
-   * Runs the commands of a line in order, and none of them if one is not understood. The status is that of the first that
-   * did not give 0.
+   * Runs the commands of a line in order, and none of them if one is not understood. The status is that of the first
+   * that did not give 0.
    */
   async run(line: readonly (readonly Word[])[], options: RunOptions): Promise<Ran> {
     let commands: ParsedCommand[];
@@ -117,7 +117,9 @@ export class Session {
     return error === undefined ? exitStatus.done : this.showError(error);
   }
 
-  /** The keys that the commands of a line are about; undefined if one could be about any, or changes what others show. */
+  /**
+   * The keys that the commands of a line are about; undefined if one could be about any, or changes what others show.
+   */
   keysOf(line: readonly (readonly Word[])[]): string[] | undefined {
     if (this.#state.transaction.isOpen) return undefined;
     const keys: string[] = [];

@@ -2,8 +2,8 @@
  * The commands of a session between `txn` and `commit` or `discard`.
  *
  * State: the open block, if any, and whether it has failed.
- * Invariant: a script continues after an error, so a block with any error, also in its `txn` line, stays open and applies
- * nothing. Otherwise its remaining steps would be committed without the failed one, or run one by one.
+ * Invariant: a script continues after an error, so a block with any error, also in its `txn` line, stays open and
+ * applies nothing. Otherwise its remaining steps would be committed without the failed one, or run one by one.
  */
 import type { Client } from '@kvorum/client';
 import { findCommand, parseCommand } from '../command-table.ts';

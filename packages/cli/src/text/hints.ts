@@ -68,7 +68,10 @@ export function explainOperands(operands: readonly Word[]): string | undefined {
   return explainLookalike(unquoted.map((text) => text.replaceAll(/(?<=[\p{L}\p{N}])[’\p{Pd}]/gu, '')).join(' '));
 }
 
-/** A warning about a word in curly quotes, which is valid but rarely meant. A shell has removed the real quotes of arguments. */
+/**
+ * A warning about a word in curly quotes, which is valid but rarely meant. A shell has removed the real quotes of
+ * arguments.
+ */
 export function curlyQuoteWarning(words: readonly Word[]): string | undefined {
   const word = words.find(({ literal, argument, text }) => !literal && !argument && /^[{[]*[“”„‘‚«»]/.test(text));
   if (word === undefined) return undefined;

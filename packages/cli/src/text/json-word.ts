@@ -26,8 +26,8 @@ export class JsonScan {
 }
 
 /**
- * Whether somebody surely means JSON: the brackets are followed by a quote, or by nothing in this line. What begins with a
- * bracket otherwise, like {tag}key, [x] or {{name}}, may be JSON too, and is a word like any other if it is not.
+ * Whether somebody surely means JSON: the brackets are followed by a quote, or by nothing in this line. What begins
+ * with a bracket otherwise, like {tag}key, [x] or {{name}}, may be JSON too, and is a word like any other if it is not.
  */
 export function looksLikeJson(line: string): boolean {
   return /^[{[][\s{[]*(?:"|$)/.test(line);

@@ -1,5 +1,6 @@
 /**
- * What text picks up from word processors, web pages and terminals. It looks right or is invisible, so a message has to name it.
+ * What text picks up from word processors, web pages and terminals. It looks right or is invisible, so a message has to
+ * name it.
  */
 
 const lookalikes: readonly (readonly [pattern: RegExp, kind: string, remedy: string])[] = [

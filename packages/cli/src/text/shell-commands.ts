@@ -1,4 +1,7 @@
-/** Hints for commands that belong in a shell, but were given to the client. They repeat no argument, which may be secret. */
+/**
+ * Hints for commands that belong in a shell, but were given to the client. They repeat no argument, which may be
+ * secret.
+ */
 
 const PROGRAMS = ['cluster', 'token', 'security', 'server', 'local', 'migrate', 'playground', 'lab', 'simulate'];
 /** The commands of `kvorum cluster` whose names the client does not use. */

@@ -1,6 +1,6 @@
 /**
- * Makes text safe for a terminal. Messages, names and addresses come from the network, and must not move the cursor, retitle the window
- * or forge lines.
+ * Makes text safe for a terminal. Messages, names and addresses come from the network, and must not move the cursor,
+ * retitle the window or forge lines.
  */
 
 /** Controls, line and paragraph separators, and the characters that reorder text. */

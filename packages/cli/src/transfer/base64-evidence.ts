@@ -9,7 +9,9 @@ export function isPaddedBase64(text: string): boolean {
   return text.length % 4 === 0 && fromBase64(text) !== undefined;
 }
 
-/** Whether base64 decodes to text, which few words do by chance. Numbers of four digits often do, so they do not count. */
+/**
+ * Whether base64 decodes to text, which few words do by chance. Numbers of four digits often do, so they do not count.
+ */
 export function isEncodedText(text: string): boolean {
   const bytes = text.length % 4 === 0 && /^[\d+/]*[a-z]/i.test(text) ? fromBase64(text) : undefined;
   return bytes !== undefined && isUtf8(bytes) && !/[^\P{Cc}\t\r\n]/u.test(bytes.toString());

@@ -32,8 +32,8 @@ export interface Choice extends RecordOrigin {
 type JsonObject = Readonly<Record<string, unknown>>;
 
 /**
- * Matches the start of JSON. An object begins with a name, so "{tag}key,value" is a table, and so is a text under the title "[2024]
- * Prices".
+ * Matches the start of JSON. An object begins with a name, so "{tag}key,value" is a table, and so is a text under the
+ * title "[2024] Prices".
  */
 const JSON_START =
   /^(?!\s*\[[\w :./-]+\]\s*\S)\s*(?:\/\/.*[\r\n]\s*)*(?:\/\*[^]{0,999}?\*\/\s*)?(?:\{\s*(?:["'“}/]|\w+\s*:\s|$)|\[\s*(?:[{["/\d-]|true|false|null|\]\s*$|$))/;
@@ -43,7 +43,10 @@ const LISTING_START =
   /^\s*\{\s*(?:"(?:count|more|next|command)"\s*:\s*"?[\w-]+"?\s*,\s*)*"(header|kvs|entries|results)"\s*:\s*(?:\[\s*)?/;
 const ETCD_HEADER = /^\s*\{\s*"header"\s*:\s*\{\s*"(?:cluster_id|clusterId|member_id|raft_term)"/;
 const EMPTY_LISTING = /^\s*\{\s*"entries"\s*:\s*\[\s*\]\s*(?:\}|,\s*"(?:folders|next)")/;
-/** Matches the start of Consul's export. Consul indents with tabs, unlike the filters that could have decoded its values. */
+/**
+ * Matches the start of Consul's export. Consul indents with tabs, unlike the filters that could have decoded its
+ * values.
+ */
 const CONSUL_EXPORT = /^\[\r?\n\t\{\r?\n\t\t"key": .*\r?\n\t\t"flags": /;
 const CONSUL_VALUE = /(?<=^\t\t"value": ").+(?=",?$)/gm;
 const KEY_COMMANDS: readonly unknown[] = ['get', 'scan', 'keys', 'put', 'history', 'watch'];

@@ -1,4 +1,7 @@
-/** Decodes a file to import, and names the cause if it is no text. Line endings stay, because a CSV value may contain them. */
+/**
+ * Decodes a file to import, and names the cause if it is no text. Line endings stay, because a CSV value may contain
+ * them.
+ */
 import { constants, gunzipSync } from 'node:zlib';
 import { fileKindOf } from '@kvorum/client/internal';
 import type { Encoding } from '@kvorum/common/internal';

@@ -1,9 +1,9 @@
 /**
- * Holds the checked entries of an import until they are written. The input is parsed once, so a pipe works like a file, and a file that
- * changes meanwhile does no harm.
+ * Holds the checked entries of an import until they are written. The input is parsed once, so a pipe works like a file,
+ * and a file that changes meanwhile does no harm.
  *
- * State: blocks of entries, all but the last in a temporary file. An entry is its line and TTL (48 bits each), the lengths of its key
- * (16 bits) and value (32 bits), whether it is a void link (8 bits), the key and the value.
+ * State: blocks of entries, all but the last in a temporary file. An entry is its line and TTL (48 bits each), the
+ * lengths of its key (16 bits) and value (32 bits), whether it is a void link (8 bits), the key and the value.
  */
 import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';

@@ -1,5 +1,6 @@
 /**
- * What the readers of all import formats have in common: the records that they find, the entries that those become, and the error that they throw.
+ * What the readers of all import formats have in common: the records that they find, the entries that those become, and
+ * the error that they throw.
  */
 import type { Bytes } from '@kvorum/client';
 import { defaultLimits, KEY_TTL_MS_MAX, KEY_TTL_MS_MIN } from '@kvorum/common';
@@ -17,7 +18,10 @@ export interface Entry<Data extends Bytes = Bytes> {
 
 export type OnEntry = (entry: Entry) => void;
 
-/** The members of a JSON record or the cells of a row. A string is its content, and any other JSON value except null is its source text. */
+/**
+ * The members of a JSON record or the cells of a row. A string is its content, and any other JSON value except null is
+ * its source text.
+ */
 export type Members = Readonly<Record<string, string | null>>;
 
 export type OnRecord = (members: Members, line: number) => void;

@@ -35,8 +35,9 @@ export async function exportKeys({ prefix, snapshot }: ExportCommand, context: C
   let hasTtls = true;
 
   /**
-   * Adds a key's TTL or lease. Only a snapshot has lifetimes. Otherwise each is read separately, and belongs to the value if the
-   * versions agree. A link and its attachments are never replaced by later values, because they must stay those of one instant.
+   * Adds a key's TTL or lease. Only a snapshot has lifetimes. Otherwise each is read separately, and belongs to the
+   * value if the versions agree. A link and its attachments are never replaced by later values, because they must stay
+   * those of one instant.
    */
   async function withLifetime(scanned: ScanResult): Promise<Exported | undefined> {
     if (snapshot || !hasTtls) return scanned;

@@ -1,6 +1,6 @@
 /**
- * Finds keys that occur twice, in bounded memory: each pass sorts the hashes of one share of the keys, and compares the keys whose hashes
- * are equal.
+ * Finds keys that occur twice, in bounded memory: each pass sorts the hashes of one share of the keys, and compares the
+ * keys whose hashes are equal.
  */
 import { randomInt } from 'node:crypto';
 import type { EntrySpool } from './entry-spool.ts';
@@ -23,7 +23,8 @@ export async function findDuplicates(
 ): Promise<Duplicate[]> {
   const passes = Math.ceil(spool.count / keysPerPass);
   const seed = randomInt(2 ** 31);
-  // With a random seed, only repeated keys can make a share twice as large as the average. The part that fits has repetitions too.
+  // With a random seed, only repeated keys can make a share twice as large as the average. The part that fits has
+  // repetitions too.
   const hashes = new Float64Array(Math.min(spool.count, 2 * keysPerPass));
   for (let pass = 0; pass < passes; pass += 1) {
     let count = 0;

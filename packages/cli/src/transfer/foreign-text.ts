@@ -1,6 +1,6 @@
 /**
- * Recognizes the output of other programs, and of Kvorum's other commands, that would pass for a table or for an object of keys.
- * A text that a user's own data could resemble gets a warning instead of a refusal.
+ * Recognizes the output of other programs, and of Kvorum's other commands, that would pass for a table or for an object
+ * of keys. A text that a user's own data could resemble gets a warning instead of a refusal.
  */
 import { FROM_CONSUL, FROM_ETCD } from '@kvorum/client/internal';
 import { BadInput } from './entry.ts';
@@ -75,8 +75,8 @@ const possibleObjects: Signatures = [
 const HEADER = /(?:^|[,;|\t])[ "]*(?:key|value)[ "]*(?:[,;|\t]|$)/im;
 
 /**
- * Checks that a table is not another program's output. Returns warnings, or throws a BadInput. `isDescribed` tells that the user has
- * named the format or the columns.
+ * Checks that a table is not another program's output. Returns warnings, or throws a BadInput. `isDescribed` tells that
+ * the user has named the format or the columns.
  */
 export function checkIsTable(head: string, isDescribed: boolean): string[] {
   const sample = head.slice(0, SAMPLE_LENGTH);
@@ -86,7 +86,10 @@ export function checkIsTable(head: string, isDescribed: boolean): string[] {
   return warnOfAny(possibleTexts, sample);
 }
 
-/** Checks that JSON which does not begin with a record is not another program's output. Returns warnings, or throws a BadInput. */
+/**
+ * Checks that JSON which does not begin with a record is not another program's output. Returns warnings, or throws a
+ * BadInput.
+ */
 export function checkIsPlainJson(head: string): string[] {
   const sample = head.slice(0, SAMPLE_LENGTH);
   refuseAny(certainObjects, sample);

@@ -95,7 +95,10 @@ export function listingReader(listing: Listing, onRecord: OnRecord): RecordReade
   ]);
 }
 
-/** One record per line. `JSON.parse` reads the usual line several times faster than the walker, which reads and explains the rest. */
+/**
+ * One record per line. `JSON.parse` reads the usual line several times faster than the walker, which reads and explains
+ * the rest.
+ */
 export function linesReader(onRecord: OnRecord): RecordReader {
   const walker = new JsonWalker(recordVisitor(1, onRecord));
   let rest = '';
@@ -125,8 +128,8 @@ export function linesReader(onRecord: OnRecord): RecordReader {
 }
 
 /**
- * Reads a record with `JSON.parse`, if that loses nothing: the key and value are strings, the other members are simple, and no name
- * comes twice.
+ * Reads a record with `JSON.parse`, if that loses nothing: the key and value are strings, the other members are simple,
+ * and no name comes twice.
  */
 function plainMembers(text: string): Members | undefined {
   let record: Record<string, unknown> | null;

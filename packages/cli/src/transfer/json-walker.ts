@@ -1,5 +1,6 @@
 /**
- * Walks a stream of JSON objects or arrays, and reports the values at one depth as their source text, so that numbers keep their digits.
+ * Walks a stream of JSON objects or arrays, and reports the values at one depth as their source text, so that numbers
+ * keep their digits.
  *
  * State: the open containers, and the bytes from the start of the current value or token.
  * Invariant: memory holds one value, however large the document is.
@@ -12,7 +13,10 @@ import { BadInput, ENTRY_TEXT_MAX, quote } from './entry.ts';
 export type Path = readonly (string | undefined)[];
 
 export interface Visitor {
-  /** Every value at this depth, and every scalar above it, goes to `value`. The members of a top-level object have depth 1. */
+  /**
+   * Every value at this depth, and every scalar above it, goes to `value`. The members of a top-level object have
+   * depth 1.
+   */
   readonly depth: number;
   value(path: Path, source: string, line: number): void;
   /** A container above that depth has ended. It began on `line`. */
@@ -31,7 +35,10 @@ export class JsonWalker {
   #expected: Expected = 'a value';
   #mayClose = false;
   #bytes: Buffer = Buffer.alloc(0);
-  /** Offsets in the stream: of `#bytes`, of the latest token, of the name or value being captured, and of the last line count. */
+  /**
+   * Offsets in the stream: of `#bytes`, of the latest token, of the name or value being captured, and of the last line
+   * count.
+   */
   #base = 0;
   #latest = 0;
   #captured: number | undefined;

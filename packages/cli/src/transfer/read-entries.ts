@@ -57,8 +57,8 @@ export async function readEntries(
 }
 
 /**
- * Changes the choice to plain text if the head shows that the records are not base64. An application's own records may have a member
- * such as `flags`.
+ * Changes the choice to plain text if the head shows that the records are not base64. An application's own records may
+ * have a member such as `flags`.
  */
 function withPlainText(choice: Choice, head: string): Choice {
   if (choice.known !== undefined || choice.container === 'array' || !/flags|revision|index/i.test(head)) return choice;

@@ -1,8 +1,9 @@
 /**
- * Turns the records of every format into entries. A record with the members of etcd or Consul is decoded as theirs, in whatever container
- * it comes.
+ * Turns the records of every format into entries. A record with the members of etcd or Consul is decoded as theirs, in
+ * whatever container it comes.
  *
- * State: whether each tool's records are still encoded, the evidence of base64 in what was taken as text, and counts of what was left out.
+ * State: whether each tool's records are still encoded, the evidence of base64 in what was taken as text, and counts of
+ * what was left out.
  * Invariant: each member of a record is used, is a tool's bookkeeping, or is named in a warning.
  */
 import { counted } from '../text/counted.ts';
@@ -43,8 +44,8 @@ export class RecordDecoder {
   readonly #origin: RecordOrigin;
   readonly #onEntry: OnEntry;
   /**
-   * Whether each tool's records are base64. Its first record decides, because a filter may have decoded the keys and values and kept the
-   * other members.
+   * Whether each tool's records are base64. Its first record decides, because a filter may have decoded the keys and
+   * values and kept the other members.
    */
   readonly #isEncoded: Partial<Record<Tool, boolean>> = {};
   /** The tool of the records that have its members and were not decoded as its own. */

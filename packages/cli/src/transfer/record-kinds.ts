@@ -8,8 +8,8 @@ import { BadInput } from './entry.ts';
 export type Tool = 'etcd' | 'consul';
 
 /**
- * The names of the member that holds the key. PowerShell, .NET and Consul's HTTP API capitalize the names. Kvorum's HTTP API has other
- * names for binary data.
+ * The names of the member that holds the key. PowerShell, .NET and Consul's HTTP API capitalize the names. Kvorum's
+ * HTTP API has other names for binary data.
  */
 export const KEY_NAMES = ['key', 'Key', 'keyBase64'];
 export const VALUE_NAMES = ['value', 'Value', 'valueBase64'];

@@ -1,5 +1,6 @@
 /**
- * Finds the delimiter, the header and the columns of a CSV or TSV file in its first lines. What is ambiguous is refused.
+ * Finds the delimiter, the header and the columns of a CSV or TSV file in its first lines. What is ambiguous is
+ * refused.
  */
 import Papa from 'papaparse';
 import type { InputOptions } from './options.ts';
@@ -84,7 +85,9 @@ function split(head: string, line: Line, delimiter: string): Row {
   return { ...line, delimiter, cells };
 }
 
-/** The rows from the first one that has several cells, split at the delimiter that gives most of them the same width. */
+/**
+ * The rows from the first one that has several cells, split at the delimiter that gives most of them the same width.
+ */
 function tableRows(head: string, lines: readonly Line[], delimiters: readonly string[]): Row[] {
   const tables = delimiters.map((delimiter) => {
     const all = lines.slice(0, SAMPLE_ROWS).map((line) => split(head, line, delimiter));

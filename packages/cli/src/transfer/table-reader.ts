@@ -20,7 +20,10 @@ export function tableReader(layout: TableLayout, head: string, onRecord: OnRecor
   const newline = /^[\r\n]*[^\r\n]*\r+(?![\r\n])/.test(head) ? '\r' : '\n';
   const needed = 1 + Math.max(...columns.slice(0, 2).map(([, index]) => index));
   const warnings = [...layout.warnings];
-  /** The ignored columns without a name, which cause a warning once they have data. The layout has warned of the named ones. */
+  /**
+   * The ignored columns without a name, which cause a warning once they have data. The layout has warned of the named
+   * ones.
+   */
   const unnamed = Array.from({ length: width }, (_, index) => index).filter(
     (index) => !header?.[index]?.trim() && columns.every(([, used]) => used !== index),
   );

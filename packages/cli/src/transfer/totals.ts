@@ -1,5 +1,6 @@
 /**
- * Recognizes the rows of totals that a spreadsheet has among its data. They are imported, because a key may be named "total".
+ * Recognizes the rows of totals that a spreadsheet has among its data. They are imported, because a key may be named
+ * "total".
  *
  * State: the sum of the values so far, and the rows that look like totals.
  */

@@ -1,7 +1,8 @@
 /**
  * Sends a write with an idempotency key, and says how to repeat it after an unknown outcome. Stateless.
  *
- * Invariants: a repeat has the key of the first attempt, and so its expiry; a repeat that gets no answer leaves the outcome unknown.
+ * Invariants: a repeat has the key of the first attempt, and so its expiry; a repeat that gets no answer leaves the
+ * outcome unknown.
  */
 import type { CallOptions, IdempotencyOptions } from '@kvorum/client';
 import { createIdempotencyKey, DEFAULT_TIMEOUT_MS, hideTokens, KvorumError } from '@kvorum/client';
@@ -18,8 +19,8 @@ import type { WriteRequest } from './write-request.ts';
 import { argumentsOf, checksumOf, promptLineOf, quoteForShell, readsInput } from './write-request.ts';
 
 /**
- * Matches a printed idempotency key. It ends with a checksum, because the cluster cannot compare a repeat with an attempt that it has
- * not received.
+ * Matches a printed idempotency key. It ends with a checksum, because the cluster cannot compare a repeat with an
+ * attempt that it has not received.
  */
 const WITH_CHECKSUM = /^(.*)\+([\da-f]{8})$/;
 
@@ -74,7 +75,10 @@ async function repeat<Result>(
   }
 }
 
-/** Returns the scope of an idempotency key: the cluster and the access token. A repeat with another token would be a new write. */
+/**
+ * Returns the scope of an idempotency key: the cluster and the access token. A repeat with another token would be a new
+ * write.
+ */
 function scopeOf({ clusterId }: Layout, { client }: CommandContext): string {
   return `${clusterId} ${accessTokenOf(client) ?? ''}`;
 }

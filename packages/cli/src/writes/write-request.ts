@@ -26,7 +26,10 @@ const PLAIN = /^[\w@./-][\w@.,:/+=-]*$/;
 /** Matches a word that means a flag, a file or standard input, unless it is quoted or escaped. */
 const SPECIAL = /^(?:--|@|-$)/;
 
-/** Returns a write's checksum, which covers the contents of files and standard input, and the `scope` in which the key is known. */
+/**
+ * Returns a write's checksum, which covers the contents of files and standard input, and the `scope` in which the key
+ * is known.
+ */
 export function checksumOf(request: WriteRequest, values: ValueSource, scope: string): string {
   const bytesOf = (part: Part): Uint8Array =>
     typeof part === 'string' ? encodeUtf8(part) : (values.originOf(part)?.bytes ?? part.bytes);

@@ -1,4 +1,7 @@
-/** Fails each request and each line of output of every command that writes, and compares its exit status with its effect. */
+/**
+ * Fails each request and each line of output of every command that writes, and compares its exit status with its
+ * effect.
+ */
 import path from 'node:path';
 import { Writable } from 'node:stream';
 import { expect, test } from 'vitest';

@@ -1,4 +1,7 @@
-/** A dialer that fails the n-th request of a client. It works on frames, so the client's own retries are part of the test. */
+/**
+ * A dialer that fails the n-th request of a client. It works on frames, so the client's own retries are part of the
+ * test.
+ */
 import type { Address, Connection, ConnectionHandlers, Dialer, ErrorCode, Request } from '@kvorum/common';
 import { decodeCommands, decodeRequests, encodeReplies, encodeRequests } from '@kvorum/common';
 import { definitionOfCommand } from '@kvorum/common/internal';

@@ -1,8 +1,8 @@
 /**
  * A file with a token, a certificate or a key. It is read again for each connection, so that it can be rotated.
  *
- * State: the last valid content. Invariants: that content stays in use while the file is missing or half-written; a pipe is read only
- * once; no error quotes the content.
+ * State: the last valid content. Invariants: that content stays in use while the file is missing or half-written; a
+ * pipe is read only once; no error quotes the content.
  */
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { KvorumError } from '@kvorum/common';

@@ -94,7 +94,9 @@ export function explainStatus(status: number, body: string, isBusy = false): Dia
   return { reason: `not a Kvorum server (HTTP status ${status})`, refused: true };
 }
 
-/** Explains a response that no Kvorum server sends, such as a proxy's. The title of an HTML page often names the cause. */
+/**
+ * Explains a response that no Kvorum server sends, such as a proxy's. The title of an HTML page often names the cause.
+ */
 function explainProxy(status: number, body: string): DialTrouble {
   const title = /<(?:title|h1)>(?:\d{3} )?([\w .,'-]{1,100})</i.exec(body)?.[1];
   const answered = `answered with HTTP status ${status}${title === undefined ? '' : ` (${title})`}`;

@@ -53,7 +53,8 @@ async function publish(part: string, file: string): Promise<void> {
     // Unlike rename, link fails if the name has been taken in the meantime.
     await fs.link(part, file);
   } catch {
-    // File systems without hard links (FAT, SMB, FUSE) disagree on the error code. A name that is taken fails again here.
+    // File systems without hard links (FAT, SMB, FUSE) disagree on the error code. A name that is taken fails again
+    // here.
     await fs.writeFile(file, '', { flag: 'wx', mode: 0o600 });
     await fs.rename(part, file).catch(async (error: unknown) => {
       await fs.rm(file, { force: true });

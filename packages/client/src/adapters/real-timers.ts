@@ -1,8 +1,9 @@
 /**
- * Timers that the fake timers of a test framework do not affect. A client that set a timer on a fake clock would wait for it forever.
+ * Timers that the fake timers of a test framework do not affect. A client that set a timer on a fake clock would wait
+ * for it forever.
  *
- * The functions of `node:timers` are captured when this module loads. Sinon, Vitest and `node:test` replace those too, so if they are
- * already fake, substitutes use the timers that Node.js keeps for itself.
+ * The functions of `node:timers` are captured when this module loads. Sinon, Vitest and `node:test` replace those too,
+ * so if they are already fake, substitutes use the timers that Node.js keeps for itself.
  */
 import { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
@@ -39,7 +40,10 @@ function isFake(timer: { readonly name: string }): boolean {
   return 'clock' in timer || timer.name.startsWith('bound ');
 }
 
-/** The substitute timers that must keep the process alive. A socket's timeout does not do that, so an open message port does it for them. */
+/**
+ * The substitute timers that must keep the process alive. A socket's timeout does not do that, so an open message port
+ * does it for them.
+ */
 const referenced = new Set<Socket>();
 let port: MessagePort | undefined;
 

@@ -154,8 +154,8 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
     const format = this.#format;
     const range = this.#rangeOf(options);
     let left = checkLimit(options.limit);
-    // A skipped value does not count against the limit, so the scan continues after the last key until the limit is reached.
-    // A second scan would be another cluster snapshot, so a snapshot scan is read without a limit.
+    // A skipped value does not count against the limit, so the scan continues after the last key until the limit is
+    // reached. A second scan would be another cluster snapshot, so a snapshot scan is read without a limit.
     const isOneScan = options.snapshot === true;
     for (let cursor = range.cursor, hasSkipped = true; hasSkipped && left > 0;) {
       hasSkipped = false;

@@ -1,8 +1,8 @@
 /**
  * What the features of a client share: the core, its ports, and promises with cancellation around its callbacks.
  *
- * State: the core, the calls in progress, the close hooks, the layout poll. Invariants: each call settles once, by the core's own deadline; the core
- * stays open until the close hooks have finished.
+ * State: the core, the calls in progress, the close hooks, the layout poll. Invariants: each call settles once, by the
+ * core's own deadline; the core stays open until the close hooks have finished.
  */
 import type { Address, CancelTimer, Clock, GroupId, Layout, Random } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
@@ -48,7 +48,9 @@ export interface ContextOptions {
 /** Resolves once keys of `group` can be attached to the lease. Rejects with `lease-expired` if the lease has ended. */
 export type PrepareLease = (lease: number, group: GroupId, options: CallOptions) => Promise<void>;
 
-/** Runs when the client closes. A hook that returns a promise may still submit operations, and must bound its own time. */
+/**
+ * Runs when the client closes. A hook that returns a promise may still submit operations, and must bound its own time.
+ */
 export type CloseHook = () => Promise<void> | void;
 
 /** The longest timer delay that Node.js supports. A longer timer fires at once. */
@@ -69,10 +71,14 @@ export class ClientContext {
   readonly #clock = new SystemClock();
   readonly calls = new Calls(this.#clock);
   /**
-   * The queue of this client's transactions that have had a conflict. Only the first at a key reserves it, so a client takes one place in the leader's queue.
+   * The queue of this client's transactions that have had a conflict. Only the first at a key reserves it, so a client
+   * takes one place in the leader's queue.
    */
   readonly keyQueue = new KeyQueue();
-  /** How many more transactions reserve instead of only queueing. It is reset when another writer causes a conflict for a queued one. */
+  /**
+   * How many more transactions reserve instead of only queueing. It is reset when another writer causes a conflict for
+   * a queued one.
+   */
   reservingTransactions = 0;
   readonly #giveUpRefusedMs: number;
   readonly #closeHooks = new Set<CloseHook>();
@@ -128,7 +134,10 @@ export class ClientContext {
     return toPromise(connect, options.signal, 'connecting');
   }
 
-  /** Fails a `waiting` action when the client closes, or at once if it is closing. Returns a function that removes the hook. */
+  /**
+   * Fails a `waiting` action when the client closes, or at once if it is closing. Returns a function that removes the
+   * hook.
+   */
   failOnClose(fail: Stop): () => void {
     if (this.#isClosing) fail(clientClosed());
     return this.onClose(() => fail(clientClosed()));
@@ -158,8 +167,8 @@ export class ClientContext {
   }
 
   /**
-   * Runs an operation that is routed by its key, and allocates only one promise. An exception from `create` or `convert` rejects that
-   * promise. `method` and `key` label an error that occurs before the operation exists.
+   * Runs an operation that is routed by its key, and allocates only one promise. An exception from `create` or
+   * `convert` rejects that promise. `method` and `key` label an error that occurs before the operation exists.
    */
   call<Result>(
     create: () => Operation,
@@ -201,15 +210,18 @@ export class ClientContext {
   }
 
   /**
-   * Adds a hook that runs after the grace period of started calls; the hooks of `calls.onDrain` run before that period. Returns a function
-   * that removes the hook. A hook that is added once `isClosing` is true never runs.
+   * Adds a hook that runs after the grace period of started calls; the hooks of `calls.onDrain` run before that period.
+   * Returns a function that removes the hook. A hook that is added once `isClosing` is true never runs.
    */
   onClose(hook: CloseHook): () => void {
     this.#closeHooks.add(hook);
     return () => this.#closeHooks.delete(hook);
   }
 
-  /** Closes the client. With several calls, the grace period that ends first applies. Only the first call has a default grace period. */
+  /**
+   * Closes the client. With several calls, the grace period that ends first applies. Only the first call has a default
+   * grace period.
+   */
   close(graceMs: number | undefined, isForced: boolean): Promise<void> {
     const isFirst = this.#closed === undefined;
     const closed = (this.#closed ??= new Promise((resolve) => (this.#onClosed = resolve)));
@@ -259,7 +271,10 @@ export class ClientContext {
     };
   }
 
-  /** A stack costs more than a put. Under overload, the callers beyond the first of a turn therefore share one plain error. */
+  /**
+   * A stack costs more than a put. Under overload, the callers beyond the first of a turn therefore share one plain
+   * error.
+   */
   #rejectAsBusy(
     resolve: (result: Promise<never>) => void,
     reject: (error: unknown) => void,

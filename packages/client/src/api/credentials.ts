@@ -1,8 +1,9 @@
 /**
  * Decides from the options, the address schemes and the environment whether a client uses TLS, and what it presents.
  *
- * Invariants: a client uses TLS for all of its connections or for none; a token, a CA or one `wss://` address implies TLS; contradicting
- * settings are an error, never plaintext; secrets live in closures, where `util.inspect` does not find them.
+ * Invariants: a client uses TLS for all of its connections or for none; a token, a CA or one `wss://` address implies
+ * TLS; contradicting settings are an error, never plaintext; secrets live in closures, where `util.inspect` does not
+ * find them.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { SecureContext } from 'node:tls';
@@ -49,7 +50,8 @@ export function resolveCredentials(
   if ((cert === undefined) !== (key === undefined))
     throw badRequest('a certificate and its key must be given together');
   const ca = ownCa ?? fromVariable(CA, CA_VARIABLE, env);
-  // With a node certificate, the token variable is ignored: the certificate is the way to connect when that token is lost or revoked.
+  // With a node certificate, the token variable is ignored: the certificate is the way to connect when that token is
+  // lost or revoked.
   const token = ownToken ?? (cert === undefined ? fromVariable(TOKEN, TOKEN_VARIABLE, env) : undefined);
 
   const reasonForTls = [
@@ -67,7 +69,10 @@ export function resolveCredentials(
   return () => ({ context: context(), token: token?.() });
 }
 
-/** Unlike other options, an unknown one is an error here: `rejectUnauthorized` or a misspelled `ca` must not seem to work. */
+/**
+ * Unlike other options, an unknown one is an error here: `rejectUnauthorized` or a misspelled `ca` must not seem to
+ * work.
+ */
 function checkTlsOptions(tls: unknown): TlsOptions {
   if (tls === undefined || typeof tls === 'boolean') return {};
   if (typeof tls !== 'object' || tls === null) throw badRequest('tls must be true, false or an object');
@@ -102,8 +107,8 @@ function fromVariable({ noun, parse }: Kind, variable: string, env: Environment)
 }
 
 /**
- * Returns a source of TLS contexts, which builds a new one only when a file has changed. A certificate and its key are replaced one
- * after the other, so while they mismatch, the last context stays in use.
+ * Returns a source of TLS contexts, which builds a new one only when a file has changed. A certificate and its key are
+ * replaced one after the other, so while they mismatch, the last context stays in use.
  */
 function secureContextOf(ca?: Source, cert?: Source, key?: Source): () => SecureContext {
   let current: { readonly pems: string; readonly context: SecureContext } | undefined;

@@ -1,4 +1,7 @@
-/** Checks what the cluster's version and protocol support. Invariant: no call is refused merely because the cached layout is stale. */
+/**
+ * Checks what the cluster's version and protocol support. Invariant: no call is refused merely because the cached
+ * layout is stale.
+ */
 import type { Layout } from '@kvorum/common';
 import { clusterVersionOf, hasLeader, KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import type { FeatureName } from '@kvorum/common/internal';
@@ -19,7 +22,10 @@ export async function currentLayout(
   return supports(cached, feature) ? cached : refreshLayout(context, cached, options, feature);
 }
 
-/** Asks all nodes, until one has the feature or a majority has answered, because the first to answer may lack the latest change. */
+/**
+ * Asks all nodes, until one has the feature or a majority has answered, because the first to answer may lack the latest
+ * change.
+ */
 export async function refreshLayout(
   context: ClientContext,
   cached: Layout,
@@ -48,7 +54,10 @@ export async function refreshLayout(
   return core.layout ?? cached;
 }
 
-/** The current layout. Throws unless it has the cluster version, because an older node could not decode the feature's requests. */
+/**
+ * The current layout. Throws unless it has the cluster version, because an older node could not decode the feature's
+ * requests.
+ */
 export async function requireFeature(
   context: ClientContext,
   feature: FeatureName,
@@ -63,7 +72,10 @@ export async function requireFeature(
   throw new KvorumError('unsupported-version', `${cause}; upgrade every member, then run "kvorum cluster finalize"`);
 }
 
-/** Throws unless every group has a log, as the protocols with a leader do. Features that only read need this check, because servers would not refuse them. */
+/**
+ * Throws unless every group has a log, as the protocols with a leader do. Features that only read need this check,
+ * because servers would not refuse them.
+ */
 export function requireLog({ groups }: Layout, feature: string): void {
   const register = groups.find(({ protocol }) => !hasLeader(protocol));
   if (register === undefined) return;

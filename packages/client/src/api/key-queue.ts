@@ -1,9 +1,11 @@
 /**
- * Orders the users of each key by arrival: transactions that have had a conflict, a bucket's updates, and the jobs of a Redis gateway.
+ * Orders the users of each key by arrival: transactions that have had a conflict, a bucket's updates, and the jobs of a
+ * Redis gateway.
  *
  * The queue only saves retries: a commit still checks every read. A user may therefore leave before its work is done.
  *
- * State: the positions at each key in use. Invariant: the order of two positions is the same at all keys, so none wait for each other.
+ * State: the positions at each key in use. Invariant: the order of two positions is the same at all keys, so none wait
+ * for each other.
  */
 
 export interface QueuePosition {

@@ -38,7 +38,10 @@ const WRITING = [
   ['cas'],
 ];
 
-/** Wraps every method of an object literal. An error names the operation `prefix.method`, and the key that `keyOf` returns. */
+/**
+ * Wraps every method of an object literal. An error names the operation `prefix.method`, and the key that `keyOf`
+ * returns.
+ */
 export function publicMethods<Target extends object>(
   boundary: Boundary,
   prefix: string,

@@ -1,6 +1,6 @@
 /**
- * The iterator of `client.status()`. In an outage a client has no socket, so a timer keeps the process alive, and looks for the servers,
- * until the iterator or the client is closed.
+ * The iterator of `client.status()`. In an outage a client has no socket, so a timer keeps the process alive, and looks
+ * for the servers, until the iterator or the client is closed.
  */
 import type { ConnectionEvent } from '../core/index.ts';
 import { defaultClientTimings } from '../core/index.ts';

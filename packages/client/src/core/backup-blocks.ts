@@ -1,13 +1,14 @@
 /**
- * The bytes of a backup: blocks, each with its length and checksum, between a header and a trailer with the totals. The keys come in
- * sections. A section is one instant of one group, or of the whole cluster, and counts only if it is complete. So a backup is a cluster snapshot
- * exactly if it has one complete section, and every release can restore it.
+ * The bytes of a backup: blocks, each with its length and checksum, between a header and a trailer with the totals. The
+ * keys come in sections. A section is one instant of one group, or of the whole cluster, and counts only if it is
+ * complete. So a backup is a cluster snapshot exactly if it has one complete section, and every release can restore it.
  *
- * Format 2 adds blocks of entries with TTLs. Such a block starts like a header of format 2, while the file's header stays at format 1.
- * So a backup without TTLs is a backup of format 1, and an older client refuses any other by its format, before it restores anything.
+ * Format 2 adds blocks of entries with TTLs. Such a block starts like a header of format 2, while the file's header
+ * stays at format 1. So a backup without TTLs is a backup of format 1, and an older client refuses any other by its
+ * format, before it restores anything.
  *
- * Format 3 adds an end block with the tokens and revocations, marked in the same way. A backup cannot lose them and still look complete.
- * Format 4 adds one with the quotas, which the tokens may follow.
+ * Format 3 adds an end block with the tokens and revocations, marked in the same way. A backup cannot lose them and
+ * still look complete. Format 4 adds one with the quotas, which the tokens may follow.
  * Format 5 adds one with the groups that a salvage has lost, so that no older client takes the file for a whole backup.
  */
 import type { GroupId, PageEntry, Reader, Version } from '@kvorum/common';
@@ -47,8 +48,8 @@ export type BackupEntry = PageEntry & { readonly value: Uint8Array };
 export const ALL_GROUPS: GroupId = 0;
 
 /**
- * The id of an empty section without an end, which older readers skip as a failed attempt. It states that the backup has the attachments of
- * every link that had any, so a link without them was void in the cluster too.
+ * The id of an empty section without an end, which older readers skip as a failed attempt. It states that the backup
+ * has the attachments of every link that had any, so a link without them was void in the cluster too.
  */
 export const ALL_ATTACHMENTS_SAVED: GroupId = 0xffff;
 

@@ -1,9 +1,11 @@
 /**
- * The client without its IO; it runs unchanged in production and in simulation. This file admits operations, batches them, and hands
- * each attempt to read-path.ts or write-path.ts. Exports are in streams.ts, time limits in deadlines.ts.
+ * The client without its IO; it runs unchanged in production and in simulation. This file admits operations, batches
+ * them, and hands each attempt to read-path.ts or write-path.ts. Exports are in streams.ts, time limits in
+ * deadlines.ts.
  *
- * State: the tasks that wait for the first layout, the callers to reject as busy, and whether the client is closed or has lost its
- * cluster. Invariants: an operation completes once; no task is attempted before the layout is known, or after `close`.
+ * State: the tasks that wait for the first layout, the callers to reject as busy, and whether the client is closed or
+ * has lost its cluster. Invariants: an operation completes once; no task is attempted before the layout is known, or
+ * after `close`.
  */
 import type { Address, GroupId, Layout, NodeId, ReplyBody, RequestBody, Version } from '@kvorum/common';
 import { commandBytes, getBytes, groupOfKey, isQuery, KvorumError } from '@kvorum/common';
@@ -120,14 +122,18 @@ export class ClientCore {
     return this.#channels.leaderOf(group);
   }
 
-  /** The revisions that this client has observed, for a session token. Undefined while it has neither a layout nor a token. */
+  /**
+   * The revisions that this client has observed, for a session token. Undefined while it has neither a layout nor a
+   * token.
+   */
   get seen(): Seen | undefined {
     return this.#channels.seen;
   }
 
   /**
-   * Starts an operation and calls `done` once, possibly before it returns. `group` addresses an operation that no key routes, such as
-   * a scan page, a lease command or a restore marker. A `failed` result arrives as an error with its code.
+   * Starts an operation and calls `done` once, possibly before it returns. `group` addresses an operation that no key
+   * routes, such as a scan page, a lease command or a restore marker. A `failed` result arrives as an error with its
+   * code.
    */
   submit(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, group: GroupId = 0): Call {
     const weight = isQuery(operation) ? getBytes(operation.key) : commandBytes(operation);
@@ -150,8 +156,8 @@ export class ClientCore {
   }
 
   /**
-   * Passes a `busy` error to `tell` at the end of the turn. All callers of a turn share one error, which saves CPU time under overload.
-   * An immediate rejection would let a caller's retry loop starve the event loop of replies.
+   * Passes a `busy` error to `tell` at the end of the turn. All callers of a turn share one error, which saves CPU time
+   * under overload. An immediate rejection would let a caller's retry loop starve the event loop of replies.
    */
   sayBusy(tell: (error: KvorumError) => void): void {
     if (this.#busyCallers.push(tell) > 1) return;
@@ -183,8 +189,8 @@ export class ClientCore {
   }
 
   /**
-   * Streams a group's keys as of one revision from one member, in pages, within the granted credit. `done` receives the final reply or the failure.
-   * After a failure the next export uses another member, unless `member` names one.
+   * Streams a group's keys as of one revision from one member, in pages, within the granted credit. `done` receives the
+   * final reply or the failure. After a failure the next export uses another member, unless `member` names one.
    */
   export(
     group: GroupId,
@@ -222,7 +228,10 @@ export class ClientCore {
     this.#routes.poll();
   }
 
-  /** Calls `done` with the layout once it is known, or with an error after `timeoutMs`. Returns a function that cancels the wait. */
+  /**
+   * Calls `done` with the layout once it is known, or with an error after `timeoutMs`. Returns a function that cancels
+   * the wait.
+   */
   whenReady(timeoutMs: number, done: (outcome: Layout | KvorumError) => void): () => void {
     const deadlineMs = this.#ports.clock.monotonicMs() + timeoutMs;
     let cancelled = false;
@@ -257,7 +266,10 @@ export class ClientCore {
     this.sayBusy((error) => this.#tasks.end(call, error));
   }
 
-  /** Replaces all connections after the process was frozen. Otherwise each dead one would cost an attempt timeout to detect. */
+  /**
+   * Replaces all connections after the process was frozen. Otherwise each dead one would cost an attempt timeout to
+   * detect.
+   */
   #checkForFreeze(): void {
     if (this.#inactivity.restart() >= this.#ports.timings.frozenAfterMs) this.#routes.replaceConnections();
   }

@@ -1,4 +1,7 @@
-/** The consistency levels of reads, as callers name them. Any member of the key's group serves the weaker levels, in one round trip if it is fresh enough. */
+/**
+ * The consistency levels of reads, as callers name them. Any member of the key's group serves the weaker levels, in one
+ * round trip if it is fresh enough.
+ */
 import type { GroupId, Version } from '@kvorum/common';
 import { AGE_MS_MAX, readDuration } from '@kvorum/common';
 

@@ -1,5 +1,6 @@
 /**
- * The timings of a client, and the bounds on the work that it gives to servers. The comments become docs/reference/timings.md.
+ * The timings of a client, and the bounds on the work that it gives to servers. The comments become
+ * docs/reference/timings.md.
  */
 export const defaultClientTimings = {
   /** An unanswered attempt is repeated at another node after this time, or after twice the usual latency. */
@@ -12,7 +13,9 @@ export const defaultClientTimings = {
   backlogMax: 16_384,
   /** Commands are delayed for batching only if this many callers write again in the turn of their replies. */
   lingerCommandsMin: 4,
-  /** Fewer concurrent callers than this do not keep a server busy, so their commands are delayed only under congestion. */
+  /**
+   * Fewer concurrent callers than this do not keep a server busy, so their commands are delayed only under congestion.
+   */
   lingerCallersMin: 48,
   /** The longest batching delay, before the addition for each batch. */
   lingerMsMax: 5,
@@ -22,7 +25,10 @@ export const defaultClientTimings = {
   lingerMsPerBlock: 0.4,
   /** Added to that size for each waiting batch. */
   lingerBytesPerBlock: 1024,
-  /** The batching delay of few callers while a server is congested. Replies then take tens of milliseconds, so less would gather little. */
+  /**
+   * The batching delay of few callers while a server is congested. Replies then take tens of milliseconds, so less
+   * would gather little.
+   */
   congestedLingerMsMax: 50,
   /** Commands whose deadlines differ by at most this can share a batch. */
   sharedDeadlineMsMax: 20,
@@ -32,7 +38,10 @@ export const defaultClientTimings = {
   layoutAgeMsMax: 5000,
   /** An idle client asks a connected node for the layout this often, so that it outlives the nodes that it knows. */
   layoutPollMs: 2000,
-  /** A client that has not even polled for this long was frozen. Servers and NATs may have dropped its connections without its noticing. */
+  /**
+   * A client that has not even polled for this long was frozen. Servers and NATs may have dropped its connections
+   * without its noticing.
+   */
   frozenAfterMs: 20_000,
   /** A session that was unused for this long is replaced before the next write. Servers keep one for twice as long. */
   sessionIdleMsMax: 5 * 60_000,
@@ -40,13 +49,17 @@ export const defaultClientTimings = {
   backoffMsMin: 10,
   /** The longest such pause. */
   backoffMsMax: 60,
-  /** Requests leave a node whose connection has not opened by then, or after twice as long as connecting took before. */
+  /**
+   * Requests leave a node whose connection has not opened by then, or after twice as long as connecting took before.
+   */
   connectTimeoutMs: 1000,
   /** The same with TLS, which adds one round trip to the two of TCP and WebSocket. */
   tlsConnectTimeoutMs: 1500,
   /** The dial itself goes on for this long, or for the client's timeout if that is longer. */
   dialMsMax: 30_000,
-  /** If a node's own address has not answered by then, the client also asks one of its servers to relay the connection. */
+  /**
+   * If a node's own address has not answered by then, the client also asks one of its servers to relay the connection.
+   */
   relayAfterMs: 250,
   /** If only another cluster has answered for this long, the client concludes that it has replaced its own. */
   foreignAfterMs: 2000,
@@ -74,13 +87,18 @@ export const defaultClientTimings = {
   handshakeTimeoutMs: 5000,
   /** The timeout for a server to answer a close frame. */
   closeTimeoutMs: 500,
-  /** How long `close` waits for started calls: longer than an election, and well within the grace period of a process manager. */
+  /**
+   * How long `close` waits for started calls: longer than an election, and well within the grace period of a process
+   * manager.
+   */
   closeGraceMs: 3000,
   /** The bytes of a backup that a server sends before it waits for the client to read them. */
   backupCreditBytes: 1024 * 1024,
   /** The attempts to export one group. With their pauses they outlast an election or a restart. */
   backupAttemptsMax: 10,
-  /** The pause between those attempts is random, in the upper half of a ceiling that starts at twice this and doubles. */
+  /**
+   * The pause between those attempts is random, in the upper half of a ceiling that starts at twice this and doubles.
+   */
   backupPauseMsMin: 65,
   /** The highest such ceiling. */
   backupPauseMsMax: 2700,
@@ -92,7 +110,10 @@ export const defaultClientTimings = {
   watchCheckMs: 100,
   /** The longest back-off before a watch subscribes again. */
   watchBackoffMsMax: 500,
-  /** After one member lacks a watch's history, members that do not answer are tried for this long before the watch resets. */
+  /**
+   * After one member lacks a watch's history, members that do not answer are tried for this long before the watch
+   * resets.
+   */
   watchSearchMs: 1000,
   /** The bytes that servers may push to one watch before it grants more. */
   watchCreditBytes: 512 * 1024,

@@ -1,8 +1,8 @@
 /**
  * A gateway's clients: one per credential, shared by that credential's requests so that they are batched together.
  *
- * State: the clients, with the requests that use each. Invariants: there are at most `clientsMax`; a client is never closed while
- * it is in use, except by `close`; an empty pool has no timer.
+ * State: the clients, with the requests that use each. Invariants: there are at most `clientsMax`; a client is never
+ * closed while it is in use, except by `close`; an empty pool has no timer.
  */
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
@@ -37,7 +37,10 @@ export class ClientPool {
     this.#idleMs = idleMs;
   }
 
-  /** Returns the caller's client, which must be released afterwards. Throws `busy` if the pool is full of clients in use. */
+  /**
+   * Returns the caller's client, which must be released afterwards. Throws `busy` if the pool is full of clients in
+   * use.
+   */
   acquire(caller: Caller): PooledClient {
     const entry = this.#entries.get(caller.id) ?? this.#add(caller);
     entry.users += 1;

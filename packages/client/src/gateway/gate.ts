@@ -1,9 +1,10 @@
 /**
- * Limits how many requests of one kind a gateway runs at once. A free slot goes to the holder that has recently used the least time, so a
- * client with one request does not wait behind hundreds from another. A `Slot` is one request's, granted or awaited.
+ * Limits how many requests of one kind a gateway runs at once. A free slot goes to the holder that has recently used
+ * the least time, so a client with one request does not wait behind hundreds from another. A `Slot` is one request's,
+ * granted or awaited.
  *
- * State: the granted slots, the awaited ones in order of arrival, and the durations of the last slots that made others wait. Invariant: no
- * request waits while a slot is free.
+ * State: the granted slots, the awaited ones in order of arrival, and the durations of the last slots that made others
+ * wait. Invariant: no request waits while a slot is free.
  */
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount, Holder } from '@kvorum/common/internal';
@@ -31,8 +32,8 @@ export class Gate {
   readonly #spares: readonly number[];
 
   /**
-   * `subject` names the requests in a refusal. A request is not interrupted, so a holder that runs none may exceed `capacity`: by
-   * `spares[0]` if its token runs none, and so on for each level.
+   * `subject` names the requests in a refusal. A request is not interrupted, so a holder that runs none may exceed
+   * `capacity`: by `spares[0]` if its token runs none, and so on for each level.
    */
   constructor(capacity: number, subject: string, spares: readonly number[] = []) {
     this.#capacity = capacity;
@@ -65,7 +66,10 @@ export class Gate {
     }
   }
 
-  /** Asks for a slot, and calls `onStart` when it is granted, which may be at once. The caller must call `leave` exactly once. */
+  /**
+   * Asks for a slot, and calls `onStart` when it is granted, which may be at once. The caller must call `leave` exactly
+   * once.
+   */
   enter(holder: Holder, onStart: () => void): Slot {
     const slot = { holder, onStart };
     if (this.#hasCapacityFor(slot)) this.#start(slot);

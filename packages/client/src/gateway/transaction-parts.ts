@@ -1,4 +1,7 @@
-/** The reads and the commit of an optimistic transaction, for a gateway that decides itself what to batch and when to retry. Stateless. */
+/**
+ * The reads and the commit of an optimistic transaction, for a gateway that decides itself what to batch and when to
+ * retry. Stateless.
+ */
 import type {
   AtomicCommand,
   GroupId,
@@ -81,7 +84,10 @@ export class TransactionParts {
     );
   }
 
-  /** Repeats `readAll` until its results are those of one instant. If the keys keep changing, it pauses the writers or rejects with `conflict`. */
+  /**
+   * Repeats `readAll` until its results are those of one instant. If the keys keep changing, it pauses the writers or
+   * rejects with `conflict`.
+   */
   async snapshot(
     keys: readonly Uint8Array[],
     readAll: (keys: readonly Uint8Array[]) => Promise<RecordRead[]>,
@@ -166,7 +172,9 @@ export class TransactionParts {
     return reply.reach;
   }
 
-  /** The prefixes of `--keep-previous`, from the partition with this number modulo their count. Needs the role admin. */
+  /**
+   * The prefixes of `--keep-previous`, from the partition with this number modulo their count. Needs the role admin.
+   */
   async keptPrefixes(partition: number, timeoutMs: number): Promise<readonly Uint8Array[]> {
     const groups = await this.#context.dataGroups({ timeoutMs });
     const { reply } = await this.#context.submit(

@@ -12,7 +12,9 @@ const LEADER = 1;
 const put = (key: string): Operation => ({ type: 'put', key: encodeUtf8(key), value: encodeUtf8('v') });
 const get: Operation = { type: 'get', key: encodeUtf8('k') };
 
-/** Three nodes and one partition. `stale` nodes keep connections and refuse requests; `denying` ones refuse connections. */
+/**
+ * Three nodes and one partition. `stale` nodes keep connections and refuse requests; `denying` ones refuse connections.
+ */
 class World {
   readonly clock = new ManualClock();
   readonly group = new ModelGroup();

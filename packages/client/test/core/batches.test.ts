@@ -1,6 +1,6 @@
 /**
- * Batches of puts and gets against a model cluster that loses replies, forces splits, expires sessions and reads from lagging
- * replicas. Each caller must get its own outcome once, and that outcome must be true.
+ * Batches of puts and gets against a model cluster that loses replies, forces splits, expires sessions and reads from
+ * lagging replicas. Each caller must get its own outcome once, and that outcome must be true.
  */
 import type { ErrorCode, GroupId, Version } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';

@@ -68,7 +68,9 @@ function answering(
 ): {
   readonly core: ClientCore;
   readonly close: (node: number, reason: string) => void;
-  /** Nodes that refuse connections from now on, those they have too, and nodes that leave whoever dials them waiting. */
+  /**
+   * Nodes that refuse connections from now on, those they have too, and nodes that leave whoever dials them waiting.
+   */
   readonly refuse: (nodes: readonly number[], hung?: readonly number[]) => void;
 } {
   const addresses = [1, 2].map((port) => ({ host: 'a', port }));
@@ -242,7 +244,10 @@ it('retries pending reads on another node after one second of silence', () => {
 });
 
 describe('a leader that falls silent', () => {
-  /** Node 1 takes `tookMs` for each put, on either path, and says nothing to the fourth; `leader` says who answers a question for the revision, 0 for nobody. */
+  /**
+   * Node 1 takes `tookMs` for each put, on either path, and says nothing to the fourth; `leader` says who answers a
+   * question for the revision, 0 for nobody.
+   */
   function silentLeader(
     leader: (atMs: number) => number,
     { tookMs = 0, answered = 3, protocol = 'sequence-paxos' } = {},
@@ -665,7 +670,10 @@ describe('the commands of a block', () => {
   const written = { type: 'written', version: 1 } as const;
   const refusal = (code: ErrorCode) => ({ type: 'refused', code, message: code, leader: 0, epoch: 0 }) as const;
 
-  /** Puts of a, b and c in one turn, before the layout is known. The node has these answers, and writes everything afterwards. */
+  /**
+   * Puts of a, b and c in one turn, before the layout is known. The node has these answers, and writes everything
+   * afterwards.
+   */
   function three(...answers: (CommandOutcome[] | ReplyBody | 'none')[]) {
     const clock = new ManualClock();
     const by = { node: 1, ballot: 1, revision: 1 };

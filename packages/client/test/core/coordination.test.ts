@@ -9,7 +9,10 @@ import { layout } from './model-cluster.ts';
 
 const served = { node: 1, ballot: 1, revision: 9 };
 
-/** Submits the commands before the layout is known. The servers answer each with `result`, after `unknowns` uncertain refusals. */
+/**
+ * Submits the commands before the layout is known. The servers answer each with `result`, after `unknowns` uncertain
+ * refusals.
+ */
 function run(commands: readonly [Command, number?][], result: CommandResult, unknowns = 0) {
   const clock = new ManualClock();
   const requests: ExecuteRequest[] = [];

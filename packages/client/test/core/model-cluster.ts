@@ -1,6 +1,6 @@
 /**
- * A model of a cluster behind a `Dialer`: each group is a list of writes with a session table. It executes puts and gets, and
- * answers each request with the next fault of a script.
+ * A model of a cluster behind a `Dialer`: each group is a list of writes with a session table. It executes puts and
+ * gets, and answers each request with the next fault of a script.
  */
 import type {
   Clock,

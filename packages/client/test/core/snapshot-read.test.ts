@@ -1,4 +1,7 @@
-/** The snapshot read against a model store, in which other clients write between any two reads. A key's first letter is its group. */
+/**
+ * The snapshot read against a model store, in which other clients write between any two reads. A key's first letter is
+ * its group.
+ */
 import type { Versioned } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, KvorumError } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';

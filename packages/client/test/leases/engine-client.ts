@@ -1,4 +1,7 @@
-/** A lease engine and a client core on the manual clock of a cluster in memory. It records its operations, and can lose replies. */
+/**
+ * A lease engine and a client core on the manual clock of a cluster in memory. It records its operations, and can lose
+ * replies.
+ */
 import type { Credential, Dialer } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { countingRandom } from '@kvorum/testing';

@@ -1,4 +1,6 @@
-/** Listing and breaking locks: through the public interface, and against nodes on a manual clock for faults and rights. */
+/**
+ * Listing and breaking locks: through the public interface, and against nodes on a manual clock for faults and rights.
+ */
 import { once } from 'node:events';
 import { hostname } from 'node:os';
 import type { Layout } from '@kvorum/common';

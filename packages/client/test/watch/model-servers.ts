@@ -1,5 +1,6 @@
 /**
- * A model of the servers for the watch engine: one log per group, and members with their own floor, faults and stream credit.
+ * A model of the servers for the watch engine: one log per group, and members with their own floor, faults and stream
+ * credit.
  */
 import type {
   Change,

@@ -1,7 +1,8 @@
 /**
  * The requests that manage tokens, their replies, and the encodings of both. Stateless.
  *
- * Invariants: each request is safe to retry; a request's index in `accessKinds` is its tag on the wire, so new ones are appended.
+ * Invariants: each request is safe to retry; a request's index in `accessKinds` is its tag on the wire, so new ones are
+ * appended.
  */
 import type { Reader, Writer } from '../codec.ts';
 import { readKind } from '../key-value/fields.ts';
@@ -26,7 +27,10 @@ export type AccessRequest =
   | { readonly type: 'revoke'; readonly name: string }
   /** Ends the transitional mode on every node, permanently. */
   | { readonly type: 'enforce' }
-  /** A node without peer links asks a member for the token table. `version` is that of the sender's table, or 0 if it has none. */
+  /**
+   * A node without peer links asks a member for the token table. `version` is that of the sender's table, or 0 if it
+   * has none.
+   */
   | { readonly type: 'fetch'; readonly clusterId: string; readonly version: number }
   /** Reads the tokens with their hashes, and the revocations. */
   | { readonly type: 'backup' }
@@ -61,7 +65,10 @@ export interface TokenMerge {
   /** The names of the cluster's tokens that the backup revokes. */
   readonly revoked: readonly string[];
   readonly skipped: readonly SkippedToken[];
-  /** Present if the sender's token is among the revoked. It stays valid under this name, briefly, until the sender revokes it. */
+  /**
+   * Present if the sender's token is among the revoked. It stays valid under this name, briefly, until the sender
+   * revokes it.
+   */
   readonly senderName: string | undefined;
 }
 

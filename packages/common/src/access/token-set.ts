@@ -19,7 +19,9 @@ export interface HashedToken extends TokenInfo {
 /** @internal */
 export interface TokenSet {
   readonly tokens: readonly HashedToken[];
-  /** The fingerprints of the latest revoked tokens, so that neither a delayed `create` nor a restore can bring one back. */
+  /**
+   * The fingerprints of the latest revoked tokens, so that neither a delayed `create` nor a restore can bring one back.
+   */
   readonly revoked: readonly number[];
   /** The fingerprints of all initial admin tokens. Nodes keep their hashes in files, so these are never forgotten. */
   readonly seeded: readonly number[];

@@ -1,13 +1,17 @@
 /**
  * Tokens, their roles, and the credential of a connection. Stateless.
  *
- * A token is `kvorum_` and 32 random bytes in base64url. The cluster stores only its hash, the SHA-256 of that text in hex.
+ * A token is `kvorum_` and 32 random bytes in base64url. The cluster stores only its hash, the SHA-256 of that text in
+ * hex.
  */
 
 /** In wire order, so new roles are appended. @internal */
 export const roles = ['admin', 'writer', 'reader', 'monitor'] as const;
 
-/** Each role includes the next: `admin` manages the cluster and its tokens, `writer` writes, `reader` reads, `monitor` sees the status. */
+/**
+ * Each role includes the next: `admin` manages the cluster and its tokens, `writer` writes, `reader` reads, `monitor`
+ * sees the status.
+ */
 export type Role = (typeof roles)[number];
 
 export interface TokenInfo {
@@ -25,8 +29,8 @@ export interface TokenInfo {
 export interface SkippedToken {
   readonly name: string;
   /**
-   * `revoked`: the cluster has revoked it. `name-taken`: the cluster has another token of that name. `maybe-revoked`: the cluster has
-   * revoked more tokens than it remembers.
+   * `revoked`: the cluster has revoked it. `name-taken`: the cluster has another token of that name. `maybe-revoked`:
+   * the cluster has revoked more tokens than it remembers.
    */
   readonly reason: 'revoked' | 'name-taken' | 'maybe-revoked';
 }
@@ -35,7 +39,10 @@ export interface SkippedToken {
 export type Credential =
   | { readonly type: 'anonymous' }
   | { readonly type: 'token'; readonly hash: string }
-  /** A verified node certificate. `mayClaim` tells whether it is valid for a host. `host` is the first name in the certificate, for logs. */
+  /**
+   * A verified node certificate. `mayClaim` tells whether it is valid for a host. `host` is the first name in the
+   * certificate, for logs.
+   */
   | { readonly type: 'node'; readonly host?: string | undefined; mayClaim(host: string): boolean };
 
 /** The `security` field of a node's status. */

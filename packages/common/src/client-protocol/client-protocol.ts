@@ -1,9 +1,9 @@
 /**
- * The messages between clients and nodes. A node that joins a cluster uses this protocol too. The encodings are in request-codec.ts,
- * reply-codec.ts and join-protocol.ts.
+ * The messages between clients and nodes. A node that joins a cluster uses this protocol too. The encodings are in
+ * request-codec.ts, reply-codec.ts and join-protocol.ts.
  *
- * Invariants: a frame is a list of messages, and a reply repeats the id of its request. Ids increase on a connection; an id that
- * does not is a duplicate, and the node closes the connection.
+ * Invariants: a frame is a list of messages, and a reply repeats the id of its request. Ids increase on a connection;
+ * an id that does not is a duplicate, and the node closes the connection.
  */
 import type {
   AccessReply,
@@ -36,7 +36,10 @@ export type GroupRequest =
   /** Opens a session through the log; the reply carries the session id. */
   | { readonly type: 'open-session'; readonly group: GroupId; readonly principal?: number }
   | ExecuteRequest
-  /** A linearizable read, served by the node that accepts the group's commands, or a get or scan of the open cluster snapshot `snapshot`. */
+  /**
+   * A linearizable read, served by the node that accepts the group's commands, or a get or scan of the open cluster
+   * snapshot `snapshot`.
+   */
   | { readonly type: 'read'; readonly group: GroupId; readonly query: Query | GetBlock; readonly snapshot?: number }
   /** A read that any member serves from its applied state, once that state is fresh enough. */
   | LocalRead
@@ -47,9 +50,10 @@ export type GroupRequest =
   | { readonly type: 'revision'; readonly group: GroupId; readonly atLeast: Version };
 
 /**
- * Executes commands in order, each at most once: a retry carries the same session and sequence, even in a different batch.
- * `floor` is the session's lowest pending sequence; the group may discard cached replies below it. `after` is the highest
- * revision that the client has seen in any group. The commands get higher revisions, so revisions respect causality (Lamport, 1978).
+ * Executes commands in order, each at most once: a retry carries the same session and sequence, even in a different
+ * batch. `floor` is the session's lowest pending sequence; the group may discard cached replies below it. `after` is
+ * the highest revision that the client has seen in any group. The commands get higher revisions, so revisions respect
+ * causality (Lamport, 1978).
  */
 export interface ExecuteRequest {
   readonly type: 'execute';
@@ -59,11 +63,19 @@ export interface ExecuteRequest {
   readonly after: Version;
   /** At least one. Several commands total at most `COMMAND_BYTES_PER_REQUEST_MAX` bytes. */
   readonly commands: CommandBlock;
-  /** Who sent the request; absent for an anonymous client. The node that authenticated the client sets it, and only peers encode it. */
+  /**
+   * Who sent the request; absent for an anonymous client. The node that authenticated the client sets it, and only
+   * peers encode it.
+   */
   readonly principal?: number;
   /** The name of the principal's token, for the history. It needs cluster version 3. @internal */
   readonly author?: string;
-  /** The reservation that a `reserve` command is about, or that a commit ends. It needs cluster version 4, and is not logged. @internal */
+  /**
+   * The reservation that a `reserve` command is about, or that a commit ends. It needs cluster version 4, and is not
+   * logged.
+   *
+   * @internal
+   */
   readonly reservation?: number | undefined;
 }
 
@@ -74,8 +86,8 @@ export interface LocalRead {
   /** The minimum revision that the member must have applied. Undefined for a read outside a session. */
   readonly floor: Version | undefined;
   /**
-   * The member must have applied every write acknowledged this many milliseconds before the request arrived; 0 makes the read
-   * linearizable. Undefined allows any staleness.
+   * The member must have applied every write acknowledged this many milliseconds before the request arrived; 0 makes
+   * the read linearizable. Undefined allows any staleness.
    */
   readonly ageMsMax: number | undefined;
   /** The causal dependency of the read, across groups. Undefined for none. */
@@ -83,9 +95,9 @@ export interface LocalRead {
 }
 
 /**
- * The highest revision that the client has seen in any group. A member that has reached it answers at once; otherwise it asks
- * the leader for the group's revision. With `inOneOrder` (sequential consistency) the group must also advance to `revision`, so that
- * no later write gets a revision below that of this read.
+ * The highest revision that the client has seen in any group. A member that has reached it answers at once; otherwise
+ * it asks the leader for the group's revision. With `inOneOrder` (sequential consistency) the group must also advance
+ * to `revision`, so that no later write gets a revision below that of this read.
  */
 export interface ReadAfter {
   readonly revision: Version;
@@ -119,7 +131,10 @@ export type RequestBody =
   | { readonly type: 'group'; readonly forward: boolean; readonly request: GroupRequest }
   /** Streams one group's keys and values, as of one revision, in pages. The last reply has the type `revision`. */
   | { readonly type: 'export'; readonly group: GroupId }
-  /** Opens a cluster snapshot. The node pushes its id, and the snapshot stays open on this connection until the stream ends. */
+  /**
+   * Opens a cluster snapshot. The node pushes its id, and the snapshot stays open on this connection until the stream
+   * ends.
+   */
   | {
       readonly type: 'snapshot';
       /** Present if the snapshot is to outlive its connection. It needs cluster version 6. @internal */
@@ -130,9 +145,15 @@ export type RequestBody =
         readonly resumes: { readonly coordinator: NodeId; readonly id: number } | undefined;
       };
     }
-  /** Raises the cluster version to the highest that the node supports. The reply is the layout once that is done, and a refusal until then. */
+  /**
+   * Raises the cluster version to the highest that the node supports. The reply is the layout once that is done, and a
+   * refusal until then.
+   */
   | { readonly type: 'finalize' }
-  /** Starts a change of the cluster. The reply is the layout with the change's moves; with `dryRun`, that layout is not proposed. */
+  /**
+   * Starts a change of the cluster. The reply is the layout with the change's moves; with `dryRun`, that layout is not
+   * proposed.
+   */
   | { readonly type: 'change'; readonly change: ClusterChange; readonly dryRun: boolean }
   /** Streams the changes of a key, a range or a lock. */
   | WatchRequest
@@ -152,7 +173,9 @@ export type RequestBody =
       readonly zone?: string | undefined;
       /** Whether self-healing may make the node a member. A former member never volunteers. */
       readonly volunteers?: boolean;
-      /** The highest cluster version that an older binary supports. Not encoded: the connection's dialect supplies it. */
+      /**
+       * The highest cluster version that an older binary supports. Not encoded: the connection's dialect supplies it.
+       */
       readonly clusterVersionMax?: number;
     };
 
@@ -164,8 +187,8 @@ export interface Served {
   /** The group's revision when the result was read from its state; 0 if the protocol has no total order. */
   readonly revision: Version;
   /**
-   * The staleness bound of a follower read: it observes every write acknowledged this many milliseconds before the request.
-   * Absent if unknown.
+   * The staleness bound of a follower read: it observes every write acknowledged this many milliseconds before the
+   * request. Absent if unknown.
    */
   readonly ageMs?: number;
   /** @deprecated Use `revision`. Results of the client library set it to the same value. */
@@ -175,7 +198,10 @@ export interface Served {
 /** The result of one command, or the reason why it was not executed. */
 export type CommandOutcome = CommandResult | ({ readonly type: 'refused' } & Problem);
 
-/** Results for a non-empty prefix of a batch of gets, in order. The reply ends at its size limit; the client requests the rest again. */
+/**
+ * Results for a non-empty prefix of a batch of gets, in order. The reply ends at its size limit; the client requests
+ * the rest again.
+ */
 export interface Values {
   readonly type: 'values';
   readonly found: readonly (Versioned | undefined)[];
@@ -207,8 +233,8 @@ export type GroupReply =
 
 export type CheckInState =
   /**
-   * Bootstrap is in progress: `present` of `wanted` nodes have asked to join. `protocol` is the replication protocol of the data
-   * groups; a node that expects another one is not counted.
+   * Bootstrap is in progress: `present` of `wanted` nodes have asked to join. `protocol` is the replication protocol of
+   * the data groups; a node that expects another one is not counted.
    */
   | { readonly type: 'forming'; readonly present: number; readonly wanted: number; readonly protocol: string }
   /** The layout includes this node, which persists the layout and starts. */
@@ -245,9 +271,9 @@ export interface Request {
   readonly id: number;
   readonly body: RequestBody;
   /**
-   * Asks for a stream of replies, and gives its initial credit in bytes. The stream runs until it ends or is cancelled. Without
-   * credit there is one reply. Streamed replies count against the credit, never against the connection's backlog, so a slow consumer
-   * stalls only its own stream.
+   * Asks for a stream of replies, and gives its initial credit in bytes. The stream runs until it ends or is cancelled.
+   * Without credit there is one reply. Streamed replies count against the credit, never against the connection's
+   * backlog, so a slow consumer stalls only its own stream.
    */
   readonly credit?: number;
 }

@@ -41,9 +41,14 @@ export interface ClientAccount {
   heldBytes: number;
   /** Functions that each return further bytes in memory, such as those in the watch of an event stream. */
   meters?: Set<() => number> | undefined;
-  /** Reports bytes that were buffered, however briefly. One turn of the event loop can move more bytes than the node's memory budget allows. */
+  /**
+   * Reports bytes that were buffered, however briefly. One turn of the event loop can move more bytes than the node's
+   * memory budget allows.
+   */
   onTraffic(bytes: number): void;
-  /** Reports that the node has run out of the resource, and has refused it to this client or reassigned it to another. */
+  /**
+   * Reports that the node has run out of the resource, and has refused it to this client or reassigned it to another.
+   */
   onRefused(resource: SharedResource): void;
 }
 
@@ -56,8 +61,8 @@ export function unlistedAccount(
 }
 
 /**
- * Selects client connections. Each field that is present must match exactly. The empty string matches a client without a token or a
- * name.
+ * Selects client connections. Each field that is present must match exactly. The empty string matches a client without
+ * a token or a name.
  */
 export interface ClientFilter {
   readonly token?: string | undefined;
@@ -90,8 +95,8 @@ export interface ClientGroup {
   readonly via: string;
   readonly name: string;
   /**
-   * How the clients connect. A `relay` connection is forwarded to another node. A `gateway` connection carries the HTTP and Redis
-   * requests that another node has received.
+   * How the clients connect. A `relay` connection is forwarded to another node. A `gateway` connection carries the HTTP
+   * and Redis requests that another node has received.
    */
   readonly protocol: 'websocket' | 'http' | 'redis' | 'relay' | 'gateway';
   /** The number of open connections. A group stays listed with 0 for a few seconds after its last one has closed. */

@@ -1,6 +1,6 @@
 /**
- * Older versions of the client protocol. A new version only adds encodings, so one decoder reads them all. A dialect translates
- * messages at the connection, and the code behind it sees the current version only.
+ * Older versions of the client protocol. A new version only adds encodings, so one decoder reads them all. A dialect
+ * translates messages at the connection, and the code behind it sees the current version only.
  */
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 import { protocol10 } from './protocol-10.ts';

@@ -3,7 +3,12 @@
  */
 import { hasPhrase } from '../error-texts.ts';
 
-/** The header that carries the error code of a refusal. The status is ambiguous, because proxies use the same ones as a server. @internal */
+/**
+ * The header that carries the error code of a refusal. The status is ambiguous, because proxies use the same ones as a
+ * server.
+ *
+ * @internal
+ */
 export const REFUSAL_HEADER = 'x-kvorum-error';
 const BODY_LENGTH_MAX = 512;
 

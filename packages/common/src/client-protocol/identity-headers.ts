@@ -1,6 +1,7 @@
 /**
- * The identity of a node in the headers of a WebSocket handshake. A response names the node that accepted the connection. A client's
- * request may name the node that it wants, and the server then relays the connection to that node.
+ * The identity of a node in the headers of a WebSocket handshake. A response names the node that accepted the
+ * connection. A client's request may name the node that it wants, and the server then relays the connection to that
+ * node.
  */
 import type { NodeIdentity } from '../ports.ts';
 

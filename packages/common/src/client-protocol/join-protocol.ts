@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes the join handshake: a node that wants to join sends `check-in`, and the `checked-in` reply gives its state.
- * Stateless. The request and reply codecs write the message's tag; this file covers the fields after it.
+ * Encodes and decodes the join handshake: a node that wants to join sends `check-in`, and the `checked-in` reply gives
+ * its state. Stateless. The request and reply codecs write the message's tag; this file covers the fields after it.
  *
  * Invariant: a state's index in `joinStateKinds` is its tag on the wire, so new states are appended.
  */
@@ -15,7 +15,10 @@ type JoinReply = Extract<ReplyBody, { type: 'checked-in' }>;
 
 const joinStateKinds = ['forming', 'member', 'spare', 'elsewhere', 'rejected', 'not-yet'] as const;
 
-/** Whether the request has fields that client protocol 10 lacks. It then has a tag of its own, and these fields follow the others. */
+/**
+ * Whether the request has fields that client protocol 10 lacks. It then has a tag of its own, and these fields follow
+ * the others.
+ */
 export function isExtendedJoin(request: RequestBody): boolean {
   return request.type === 'check-in' && (request.zone !== undefined || request.volunteers === true);
 }

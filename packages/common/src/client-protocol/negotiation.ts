@@ -1,6 +1,6 @@
 /**
- * Wire version negotiation. The dialling side offers one WebSocket subprotocol per version it speaks, and the listening side picks the
- * highest one that both speak.
+ * Wire version negotiation. The dialling side offers one WebSocket subprotocol per version it speaks, and the listening
+ * side picks the highest one that both speak.
  */
 import { CLIENT_PROTOCOL_VERSION } from './client-protocol.ts';
 

@@ -1,6 +1,7 @@
 /**
- * The dialect of client protocol 10, spoken by release b16603c. It lacks the requests `finalize`, `change`, `access`, `watch` and `snapshot`, the
- * extended join request and all but the basic operations. It knows only layout format 1, and no expiring keys.
+ * The dialect of client protocol 10, spoken by release b16603c. It lacks the requests `finalize`, `change`, `access`,
+ * `watch` and `snapshot`, the extended join request and all but the basic operations. It knows only layout format 1,
+ * and no expiring keys.
  */
 import { CommandCursor } from '../key-value/command-block.ts';
 import { hasExpiringKeys } from '../key-value/export-page.ts';

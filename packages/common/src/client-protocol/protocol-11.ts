@@ -1,6 +1,6 @@
 /**
- * The dialect of client protocol 11, spoken by release 0.2. It knows the layout formats up to 3 and the operations of cluster version 2,
- * has no cluster snapshots, and cannot back up or restore tokens.
+ * The dialect of client protocol 11, spoken by release 0.2. It knows the layout formats up to 3 and the operations of
+ * cluster version 2, has no cluster snapshots, and cannot back up or restore tokens.
  */
 import { CommandCursor } from '../key-value/command-block.ts';
 import type { Command } from '../key-value/commands.ts';
@@ -28,7 +28,10 @@ export const protocol11 = {
       : protocol12.downgradeReply(reply),
 };
 
-/** Returns the first feature of the request that needs a later protocol. A client never sends a feature with `isNegotiated` to an older node. */
+/**
+ * Returns the first feature of the request that needs a later protocol. A client never sends a feature with
+ * `isNegotiated` to an older node.
+ */
 export function featureAfterProtocol11(request: GroupRequest): Feature | undefined {
   if (request.type === 'execute') {
     for (const command = new CommandCursor(request.commands); command.next();) {

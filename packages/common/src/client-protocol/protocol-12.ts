@@ -1,4 +1,7 @@
-/** The dialect of client protocol 12, spoken by release 0.3. A node that joins with it supports cluster version 3 at most. */
+/**
+ * The dialect of client protocol 12, spoken by release 0.3. A node that joins with it supports cluster version 3 at
+ * most.
+ */
 import type { CommandOutcome, ReplyBody, RequestBody } from './client-protocol.ts';
 import { protocol13 } from './protocol-13.ts';
 

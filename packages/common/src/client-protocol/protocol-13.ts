@@ -1,4 +1,7 @@
-/** The dialect of client protocol 13, spoken by release 0.4. It knows no quotas. A node that joins with it supports cluster version 4 at most. */
+/**
+ * The dialect of client protocol 13, spoken by release 0.4. It knows no quotas. A node that joins with it supports
+ * cluster version 4 at most.
+ */
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 import { withAliases, withStoredBounds } from './key-aliases.ts';
 

@@ -1,8 +1,8 @@
 /**
  * Encodes and decodes frames of replies. Stateless.
  *
- * Invariants: the decoder throws only DecodeError, whatever the input. A kind's index in its table is its tag on the wire, so new
- * kinds are appended.
+ * Invariants: the decoder throws only DecodeError, whatever the input. A kind's index in its table is its tag on the
+ * wire, so new kinds are appended.
  */
 import {
   readAccessReply,
@@ -229,7 +229,10 @@ function readReplyBody(reader: Reader): ReplyBody {
   }
 }
 
-/** Outcome tags. Most outcomes are writes whose version follows the previous one; WRITTEN_NEXT encodes these in one byte. */
+/**
+ * Outcome tags. Most outcomes are writes whose version follows the previous one; WRITTEN_NEXT encodes these in one
+ * byte.
+ */
 const RESULT = 0;
 const REFUSED = 1;
 const WRITTEN_NEXT = 2;

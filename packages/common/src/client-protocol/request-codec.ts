@@ -1,8 +1,8 @@
 /**
  * Encodes and decodes frames of requests. Stateless.
  *
- * Invariants: the decoder bounds the requests and operations in a frame, and throws only DecodeError, whatever the input. A kind's
- * index in its table is its tag on the wire, so new kinds are appended.
+ * Invariants: the decoder bounds the requests and operations in a frame, and throws only DecodeError, whatever the
+ * input. A kind's index in its table is its tag on the wire, so new kinds are appended.
  */
 import { readAccessRequest, writeAccessRequest } from '../access/access-protocol.ts';
 import type { Arena } from '../arena.ts';

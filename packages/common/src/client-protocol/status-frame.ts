@@ -1,4 +1,7 @@
-/** Asks a node for its identity in a way that every release supports: with a `status` request as the first frame of a connection. */
+/**
+ * Asks a node for its identity in a way that every release supports: with a `status` request as the first frame of a
+ * connection.
+ */
 import { tryDecode } from '../codec.ts';
 import type { NodeIdentity } from '../ports.ts';
 import { statusFieldsOf } from '../status.ts';
@@ -11,7 +14,8 @@ export function encodeIdentityRequest(): Uint8Array {
 }
 
 /**
- * Decodes a node's identity. Returns undefined if the frame is not a status reply. `address` is the one that the node advertises.
+ * Decodes a node's identity. Returns undefined if the frame is not a status reply. `address` is the one that the node
+ * advertises.
  * @internal
  */
 export function decodeIdentityReply(frame: Uint8Array): (NodeIdentity & { readonly address: unknown }) | undefined {

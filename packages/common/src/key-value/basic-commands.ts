@@ -1,4 +1,7 @@
-/** The commands on one key. They need nothing but {@link Records}, so their effects are defined here, for logs and registers alike. */
+/**
+ * The commands on one key. They need nothing but {@link Records}, so their effects are defined here, for logs and
+ * registers alike.
+ */
 import { decodeUtf8, encodeUtf8, equalBytes, tryDecode } from '../codec.ts';
 import type { CommandDefinition, ResultDefinitions } from './definitions.ts';
 import { keyValueProblem } from './definitions.ts';
@@ -153,7 +156,10 @@ export const basicResults: ResultDefinitions<BasicResult> = {
   },
 };
 
-/** Parses a counter's value. Returns undefined unless it is a 64-bit decimal integer without leading zeros, a plus sign or spaces. */
+/**
+ * Parses a counter's value. Returns undefined unless it is a 64-bit decimal integer without leading zeros, a plus sign
+ * or spaces.
+ */
 export function parseCounter(value: Uint8Array): bigint | undefined {
   // A sign and 19 digits.
   if (value.length > 20) return undefined;

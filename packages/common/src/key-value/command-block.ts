@@ -1,6 +1,7 @@
 /**
- * A batch of one client's commands for one group, in encoded form. The client encodes the commands once. The receiving node and the
- * followers validate them in place, and frames, log entries and the disk carry the same bytes. A put is also applied without decoding it.
+ * A batch of one client's commands for one group, in encoded form. The client encodes the commands once. The receiving
+ * node and the followers validate them in place, and frames, log entries and the disk carry the same bytes. A put is
+ * also applied without decoding it.
  */
 import type { Arena } from '../arena.ts';
 import { DecodeError, Reader, Writer } from '../codec.ts';
@@ -14,7 +15,9 @@ export interface NumberedCommand {
   readonly command: Command;
 }
 
-/** Encoded commands. Only {@link encodeCommands} and {@link readCommandBlock} create blocks, so a block always decodes. */
+/**
+ * Encoded commands. Only {@link encodeCommands} and {@link readCommandBlock} create blocks, so a block always decodes.
+ */
 export interface CommandBlock {
   /** The number of commands. */
   readonly length: number;
@@ -80,7 +83,9 @@ export function writeCommandBlock(writer: Writer, { length, bytes }: CommandBloc
   writer.uint(length).raw(bytes);
 }
 
-/** Returns a block that is a view of the input. Throws a DecodeError if the block is empty or any command is malformed. */
+/**
+ * Returns a block that is a view of the input. Throws a DecodeError if the block is empty or any command is malformed.
+ */
 export function readCommandBlock(reader: Reader): CommandBlock {
   const length = reader.uint(COMMANDS_PER_REQUEST_MAX);
   if (length === 0) throw new DecodeError('no command to execute');

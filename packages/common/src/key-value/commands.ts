@@ -1,6 +1,6 @@
 /**
- * The tables of commands, which go through the log or change a register, and of their results. Each family defines both in its own
- * file, so clients, routers and logs need no knowledge of single commands.
+ * The tables of commands, which go through the log or change a register, and of their results. Each family defines both
+ * in its own file, so clients, routers and logs need no knowledge of single commands.
  *
  * This package executes the basic commands. All others need the state machine of a protocol with a log.
  */
@@ -111,8 +111,8 @@ const definitionsByTag = commandsByTag.map((type) => type && definitionOfCommand
 const resultsByTag = byTag(results);
 
 /**
- * Returns the definition of a type of command. The cast is needed because the compiler cannot relate a command to the table entry
- * for its type.
+ * Returns the definition of a type of command. The cast is needed because the compiler cannot relate a command to the
+ * table entry for its type.
  */
 export function definitionOfCommand(type: Command['type']): CommandDefinition<Command> {
   return commands[type] as CommandDefinition<Command>;
@@ -204,7 +204,10 @@ export function commandBytes(command: Command): number {
   return COMMAND_HEAD_BYTES + command.key.length + definitionOfCommand(command.type).payloadBytes(command);
 }
 
-/** Executes a command whose type is in `operationTypes`, with `version` as its revision. Throws `unsupported` for any other. */
+/**
+ * Executes a command whose type is in `operationTypes`, with `version` as its revision. Throws `unsupported` for any
+ * other.
+ */
 export function applyCommand(records: Records, command: Command, version: Version): CommandResult {
   if (!isBasicType(command.type)) throw new KvorumError('unsupported', `${command.type} needs a protocol with a log`);
   const definition = basicCommands[command.type] as BasicDefinition<Command>;

@@ -1,6 +1,7 @@
 /**
- * The shape of a definition, and the checks that definitions share. A definition says everything about a command or query except how
- * a state machine executes it. Clients, authorization, validation, the disk guard and metrics read it instead of naming types.
+ * The shape of a definition, and the checks that definitions share. A definition says everything about a command or
+ * query except how a state machine executes it. Clients, authorization, validation, the disk guard and metrics read it
+ * instead of naming types.
  */
 import type { Reader, Writer } from '../codec.ts';
 import type { ErrorCode } from '../errors.ts';
@@ -27,7 +28,10 @@ export interface Feature {
   readonly isNegotiated?: true;
 }
 
-/** The keys and lock names, or the range, that a token's prefixes must cover. `group` means the whole group, which no prefix covers. */
+/**
+ * The keys and lock names, or the range, that a token's prefixes must cover. `group` means the whole group, which no
+ * prefix covers.
+ */
 export type Scope = readonly Uint8Array[] | KeyRange | 'group';
 
 /** Where a server is about to send an operation. */
@@ -51,8 +55,8 @@ export interface Definition<Operation> extends Feature {
   /** Only nodes send it. It is refused from every client. */
   readonly isInternal?: true;
   /**
-   * Whether the command is served even if its client is overloaded or other commands fill its log entry. Replicas must agree on this
-   * flag, so it never changes after a release.
+   * Whether the command is served even if its client is overloaded or other commands fill its log entry. Replicas must
+   * agree on this flag, so it never changes after a release.
    */
   readonly hasPriority?: true;
   /** Writes the fields that follow the tag and the key. */
@@ -62,7 +66,10 @@ export interface Definition<Operation> extends Feature {
   problem(operation: Operation, limits: KeyLimits): Problem | undefined;
   /** Checks valid arguments against the cluster. The state machine knows no layout, and relies on this. */
   targetProblem?(operation: Operation, target: Target): Problem | undefined;
-  /** Returns the feature of an option that the operation uses, if the option needs a higher cluster version than the operation's type. */
+  /**
+   * Returns the feature of an option that the operation uses, if the option needs a higher cluster version than the
+   * operation's type.
+   */
   newerOption?(operation: Operation): Feature | undefined;
 }
 
@@ -129,7 +136,9 @@ export function rangeScope({ key, end }: RangeOperation): Scope {
   return { start: key, end };
 }
 
-/** Whether a named key fits the limit only without its prefix, if at all. It needs the feature `longNames`. @internal */
+/**
+ * Whether a named key fits the limit only without its prefix, if at all. It needs the feature `longNames`. @internal
+ */
 export function isLongNamedKey(key: Uint8Array, { keyBytesMax }: KeyLimits): boolean {
   return key.length > keyBytesMax && isOfKind(key, 'named');
 }
@@ -152,7 +161,9 @@ export function sizeProblem(keyBytes: number, valueBytes: number, limits: KeyLim
   return valueBytes > limits.valueBytesMax ? tooLarge('value', valueBytes, limits.valueBytesMax) : undefined;
 }
 
-/** Returns the longest bound of a range: one byte longer than a key, so that it can be the successor of the longest key. */
+/**
+ * Returns the longest bound of a range: one byte longer than a key, so that it can be the successor of the longest key.
+ */
 export function rangeEndBytesMax({ keyBytesMax }: Pick<Limits, 'keyBytesMax'>): number {
   return keyBytesMax + 1;
 }

@@ -1,4 +1,7 @@
-/** When a key expires: the option of a write that sets it, and the query that reads it. A key has a TTL or a lease, never both. */
+/**
+ * When a key expires: the option of a write that sets it, and the query that reads it. A key has a TTL or a lease,
+ * never both.
+ */
 import type { Reader, Writer } from '../codec.ts';
 import { KEY_TTL_MS_MAX } from '../limits.ts';
 import type { AnswerDefinition, Definition, Problem } from './definitions.ts';

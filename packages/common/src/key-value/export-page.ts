@@ -1,6 +1,6 @@
 /**
- * The encoding of an export's page that has expiring keys. Any other page has the encoding of a scan, which clients of every release
- * can read.
+ * The encoding of an export's page that has expiring keys. Any other page has the encoding of a scan, which clients of
+ * every release can read.
  */
 import type { Reader, Writer } from '../codec.ts';
 import { readOptionalUint, writeOptionalUint } from './fields.ts';

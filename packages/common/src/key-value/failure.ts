@@ -48,8 +48,8 @@ const failureTexts = {
 export type FailureCode = keyof typeof failureTexts;
 
 /**
- * The kinds of failures, by tag. An `out-of-range` with a breach is encoded as a kind of its own, with the last tag, so that codes
- * can still be appended.
+ * The kinds of failures, by tag. An `out-of-range` with a breach is encoded as a kind of its own, with the last tag, so
+ * that codes can still be appended.
  */
 const failureKinds: (FailureCode | 'breach')[] = Object.keys(failureTexts) as FailureCode[];
 failureKinds[255] = 'breach';

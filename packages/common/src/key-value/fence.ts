@@ -12,9 +12,15 @@ export interface FenceCommand {
   readonly type: 'fence';
   /** Empty. */
   readonly key: Uint8Array;
-  /** The new revision is more than `FENCE_REVISION_JUMP` above this one. Repeated fences do not add up, so they cannot use up the revisions. */
+  /**
+   * The new revision is more than `FENCE_REVISION_JUMP` above this one. Repeated fences do not add up, so they cannot
+   * use up the revisions.
+   */
   readonly after: Version;
-  /** Needs the role admin. Without it, the command fails with `forbidden` if the group has keys or leases of other principals. */
+  /**
+   * Needs the role admin. Without it, the command fails with `forbidden` if the group has keys or leases of other
+   * principals.
+   */
   readonly force: boolean;
 }
 

@@ -1,10 +1,15 @@
-/** Encodings of the fields that several operations and results share. Stateless; the decoders throw only DecodeError. */
+/**
+ * Encodings of the fields that several operations and results share. Stateless; the decoders throw only DecodeError.
+ */
 import type { Reader, Writer } from '../codec.ts';
 import { DecodeError, OtherFormat } from '../codec.ts';
 import { FRAME_BYTES_MAX } from '../limits.ts';
 import type { Versioned } from './records.ts';
 
-/** The decoder's bound on a key or value. It is loose, so that an oversized one gets an error that names the limit, instead of a malformed frame. */
+/**
+ * The decoder's bound on a key or value. It is loose, so that an oversized one gets an error that names the limit,
+ * instead of a malformed frame.
+ */
 export const anyBytes = FRAME_BYTES_MAX;
 
 export function writeOptionalBytes(writer: Writer, value: Uint8Array | undefined): void {
@@ -25,7 +30,10 @@ export function readOptionalUint(reader: Reader): number | undefined {
   return reader.bool() ? reader.uint() : undefined;
 }
 
-/** Writes a boolean, with 2 added if the fields of a later version follow. Earlier versions wrote a plain boolean in its place. */
+/**
+ * Writes a boolean, with 2 added if the fields of a later version follow. Earlier versions wrote a plain boolean in its
+ * place.
+ */
 export function writeExtendedBool(writer: Writer, value: boolean, isExtended: boolean): Writer {
   return writer.u8(Number(value) + (isExtended ? 2 : 0));
 }

@@ -1,4 +1,7 @@
-/** A batch of one client's gets for one group, in encoded form. The gets share one request, one freshness check and one reply. */
+/**
+ * A batch of one client's gets for one group, in encoded form. The gets share one request, one freshness check and one
+ * reply.
+ */
 import type { Arena } from '../arena.ts';
 import { Reader, Writer } from '../codec.ts';
 import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX } from '../limits.ts';

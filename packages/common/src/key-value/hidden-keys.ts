@@ -1,7 +1,9 @@
 /**
- * The hidden key space, in which gateways keep their own data from cluster version 4 on. docs/internals/hidden-keys.md describes it.
+ * The hidden key space, in which gateways keep their own data from cluster version 4 on. docs/internals/hidden-keys.md
+ * describes it.
  *
- * Invariants: only a range that starts in the hidden space contains hidden keys; the history records none; their tags always route them.
+ * Invariants: only a range that starts in the hidden space contains hidden keys; the history records none; their tags
+ * always route them.
  */
 import { bytesToMapKey, mapKeyToBytes } from '../codec.ts';
 import type { KeyRange } from './records.ts';
@@ -10,7 +12,11 @@ import { keysWith } from './records.ts';
 /** The prefix of all hidden keys. No UTF-8 text begins with it. */
 const HIDDEN = '\xff\0kvorum:';
 
-/** The prefix of each kind of hidden key, with one character per byte. Backups carry the kinds before `temporary`. @internal */
+/**
+ * The prefix of each kind of hidden key, with one character per byte. Backups carry the kinds before `temporary`.
+ *
+ * @internal
+ */
 export const hiddenKinds = {
   /** Attachments. An id in braces follows. A value that begins with this prefix and the id links to all such keys. */
   attachment: `${HIDDEN}a`,
@@ -73,7 +79,12 @@ export function kindPrefixOf(bytes: Uint8Array, start: number, end: number): Uin
   return Uint8Array.from(bytes.subarray(start, Math.min(end, start + KIND_BYTES)));
 }
 
-/** Splits a range into parts that skip the hidden keys, in ascending order. A range that starts in the hidden space is returned whole. @internal */
+/**
+ * Splits a range into parts that skip the hidden keys, in ascending order. A range that starts in the hidden space is
+ * returned whole.
+ *
+ * @internal
+ */
 export function visibleParts(range: KeyRange): KeyRange[] {
   const { start, end } = range;
   if (end !== undefined && end[0] !== PREFIX[0]) return [range];
@@ -93,7 +104,12 @@ export function hiddenPrefixes(prefixes: readonly Uint8Array[], key: Uint8Array)
   return prefixes.map((prefix) => Uint8Array.of(...key.subarray(0, nameStart), ...prefix));
 }
 
-/** Returns an attachment id that begins with `random` and routes to the group of `key`. This is only an optimization: it saves two-phase commits. @internal */
+/**
+ * Returns an attachment id that begins with `random` and routes to the group of `key`. This is only an optimization: it
+ * saves two-phase commits.
+ *
+ * @internal
+ */
 export function attachmentIdBeside(key: Uint8Array, random: string, groupOf: (key: Uint8Array) => number): string {
   const [group, start] = [groupOf(key), random.slice(0, ATTACHMENT_ID_BYTES - 5)];
   for (let tries = 0; ; tries += 1) {
@@ -122,7 +138,12 @@ export function keyOfId(kind: 'attachment' | 'owner', id: string): Uint8Array {
   return mapKeyToBytes(hiddenKinds[kind] + id);
 }
 
-/** The offset of the user's name in the key between these offsets; undefined for a hidden key that stores nothing under a name. @internal */
+/**
+ * The offset of the user's name in the key between these offsets; undefined for a hidden key that stores nothing under
+ * a name.
+ *
+ * @internal
+ */
 export function nameStartOf(bytes: Uint8Array, start = 0, end = bytes.length): number | undefined {
   if (!isHidden(bytes, start, end)) return start;
   return end - start > KIND_BYTES && bytes[start + PREFIX.length] === NAMED ? start + NAMED_PREFIX_BYTES : undefined;

@@ -9,8 +9,10 @@ import { PAGE_KEYS_MAX } from './scan.ts';
 export const NEVER = Number.MAX_SAFE_INTEGER;
 
 /**
- * How a past value was set to expire: its TTL in milliseconds, `lease`, or undefined if it was permanent. It is `unknown` if the value got
- * its TTL by a touch or before cluster version 4. @internal
+ * How a past value was set to expire: its TTL in milliseconds, `lease`, or undefined if it was permanent. It is
+ * `unknown` if the value got its TTL by a touch or before cluster version 4.
+ *
+ * @internal
  */
 export type PastExpiry = number | 'lease' | 'unknown' | undefined;
 
@@ -43,7 +45,9 @@ export interface HistoryOmission {
 export interface HistoryReach {
   /** The revision above which the history has every change, apart from `gaps`. */
   readonly floor: Version;
-  /** The earliest time whose state can be rebuilt by undoing the later changes. It is `NEVER` while nothing is recorded. */
+  /**
+   * The earliest time whose state can be rebuilt by undoing the later changes. It is `NEVER` while nothing is recorded.
+   */
   readonly sinceMs: number;
   /** When the group was created, if its history began then; otherwise 0. */
   readonly bornMs: number;

@@ -100,7 +100,10 @@ export type HistorySetCommand = {
   readonly key: Uint8Array;
   /** Also drops all changes so far. */
   readonly purges: boolean;
-  /** Whether the sender knows `excluded`, so the command may have that field, and the result has it. Needs cluster version 4. */
+  /**
+   * Whether the sender knows `excluded`, so the command may have that field, and the result has it. Needs cluster
+   * version 4.
+   */
   readonly isDetailed?: true | undefined;
 } & { readonly [Name in keyof HistoryPolicy]: HistoryPolicy[Name] | undefined };
 
@@ -115,7 +118,11 @@ export const READ_HISTORY_POLICY: HistorySetCommand = {
   prefixes: undefined,
 };
 
-/** Delays the trimming of a group's history while a revert of the range from `key` to `end` runs. Result: `written`. @internal */
+/**
+ * Delays the trimming of a group's history while a revert of the range from `key` to `end` runs. Result: `written`.
+ *
+ * @internal
+ */
 export interface HistoryHoldCommand {
   readonly type: 'history-hold';
   readonly key: Uint8Array;

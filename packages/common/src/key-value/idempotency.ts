@@ -1,5 +1,6 @@
 /**
- * The command that executes another command once for an idempotency key. docs/internals/idempotency.md describes the rules.
+ * The command that executes another command once for an idempotency key. docs/internals/idempotency.md describes the
+ * rules.
  *
  * Invariants: the wrapper has the key of the wrapped command, which is encoded once; wrappers do not nest.
  */
@@ -25,7 +26,10 @@ export const IDEMPOTENCY_DIGEST_BYTES = 16;
 export interface Idempotency {
   /** Identifies the request among those of one principal in one group. */
   readonly key: Uint8Array;
-  /** The digest of the request's content. It alone decides whether two commands with one idempotency key are the same request. */
+  /**
+   * The digest of the request's content. It alone decides whether two commands with one idempotency key are the same
+   * request.
+   */
   readonly fingerprint: Uint8Array;
   /** The wall-clock time from which the client starts no further attempt. It is not encoded. */
   readonly expiresAtMs?: number | undefined;

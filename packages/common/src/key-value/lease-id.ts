@@ -1,6 +1,6 @@
 /**
- * Lease ids. The client draws an id at random, so it knows the id even if the reply to the grant is lost. An id is a safe integer:
- * 43 random bits that are not all zero, then 10 bits for the home group. Users see 14 hexadecimal digits.
+ * Lease ids. The client draws an id at random, so it knows the id even if the reply to the grant is lost. An id is a
+ * safe integer: 43 random bits that are not all zero, then 10 bits for the home group. Users see 14 hexadecimal digits.
  */
 import type { GroupId } from '../ids.ts';
 import type { Random } from '../ports.ts';
@@ -19,7 +19,11 @@ export function drawLeaseId(random: Random, home: GroupId): LeaseId {
   return Math.max(1, bits) * HOMES + home - 1;
 }
 
-/** The group that holds the lease's list of parts. For an id that a user typed, the cluster may have no such group. @internal */
+/**
+ * The group that holds the lease's list of parts. For an id that a user typed, the cluster may have no such group.
+ *
+ * @internal
+ */
 export function homeOfLease(lease: LeaseId): GroupId {
   return (lease % HOMES) + 1;
 }

@@ -1,6 +1,7 @@
 /**
- * The commands on leases. A lease has a part in its home group and in each group where it has keys; the home part lists the others.
- * A part belongs to the principal that created it. Every command has the empty key, and the sender chooses the group.
+ * The commands on leases. A lease has a part in its home group and in each group where it has keys; the home part lists
+ * the others. A part belongs to the principal that created it. Every command has the empty key, and the sender chooses
+ * the group.
  */
 import type { Reader, Writer } from '../codec.ts';
 import type { GroupId } from '../ids.ts';
@@ -17,8 +18,8 @@ export type LeaseCommand = { readonly key: Uint8Array } & (
   | /** Creates the part with `remainingMs` to live, or raises the deadline of an existing part. Result: `lease`. */
     { readonly type: 'lease-grant'; readonly lease: LeaseId; readonly ttlMs: number; readonly remainingMs: number }
     /**
-     * Adds `part` to the home part's list; without `part`, only reads the group's own part. A different `grantedAt` for a group that is
-     * already listed ends the lease. Result: `lease`.
+     * Adds `part` to the home part's list; without `part`, only reads the group's own part. A different `grantedAt` for
+     * a group that is already listed ends the lease. Result: `lease`.
      */
   | { readonly type: 'lease-link'; readonly lease: LeaseId; readonly part: LeasePart | undefined }
   /** Gives each part its full TTL again. Result: `renewed`. */
@@ -71,7 +72,8 @@ const onLeases = {
   clusterVersion: 2,
   displayName: 'a lease',
   metricLabel: 'lease',
-  // The state machine confines a sender to its own leases, whose keys and claims were authorized when they were attached.
+  // The state machine confines a sender to its own leases, whose keys and claims were authorized when they were
+  // attached.
   scope: () => [],
   isGroupAddressed: true,
   payloadBytes: () => 0,

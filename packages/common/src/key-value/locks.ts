@@ -1,6 +1,7 @@
 /**
- * The command that claims a lock, and the query for a lock's state. A lock is a FIFO queue of claims, of which the first `permits`
- * hold it. A claim is a lease, and leaves the queue when that lease ends. Lock names are routed and authorised like keys.
+ * The command that claims a lock, and the query for a lock's state. A lock is a FIFO queue of claims, of which the
+ * first `permits` hold it. A claim is a lease, and leaves the queue when that lease ends. Lock names are routed and
+ * authorised like keys.
  */
 import { encodeUtf8 } from '../codec.ts';
 import { LOCK_LABEL_BYTES_MAX, LOCK_PERMITS_MAX, LOCK_VALUE_BYTES_MAX } from '../limits.ts';

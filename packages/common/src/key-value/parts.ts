@@ -1,4 +1,7 @@
-/** The commands of a large transaction. A client's request names the transaction as its reservation. docs/internals/large-transactions.md has the rules. */
+/**
+ * The commands of a large transaction. A client's request names the transaction as its reservation.
+ * docs/internals/large-transactions.md has the rules.
+ */
 import type { GroupId } from '../ids.ts';
 import { TRANSACTION_PARTS_MAX } from '../limits.ts';
 import type { CommandDefinitions, Problem, Target } from './definitions.ts';
@@ -18,7 +21,9 @@ export interface PartCommand extends Steps {
   readonly number: number;
 }
 
-/** Commits the transaction if `count` parts have succeeded. A count of 0 aborts it. `key` is any of its keys. @internal */
+/**
+ * Commits the transaction if `count` parts have succeeded. A count of 0 aborts it. `key` is any of its keys. @internal
+ */
 export interface EndPartsCommand {
   readonly type: 'end-parts';
   readonly key: Uint8Array;

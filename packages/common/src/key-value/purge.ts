@@ -4,8 +4,8 @@ import { rangeProblem } from './definitions.ts';
 import { readOptionalBytes, writeOptionalBytes } from './fields.ts';
 
 /**
- * Purges the past values of the keys in [key, end). Every group must execute it, because a group stores replies with the values of other
- * groups' keys. Needs the role admin. Result: `written`, with the revision of the purge.
+ * Purges the past values of the keys in [key, end). Every group must execute it, because a group stores replies with
+ * the values of other groups' keys. Needs the role admin. Result: `written`, with the revision of the purge.
  *
  * @internal
  */

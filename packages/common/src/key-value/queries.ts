@@ -1,4 +1,7 @@
-/** The tables of queries, which only read, and of their answers. This package answers get and scan; the others need a protocol with a log. */
+/**
+ * The tables of queries, which only read, and of their answers. This package answers get and scan; the others need a
+ * protocol with a log.
+ */
 import type { Reader, Writer } from '../codec.ts';
 import { KvorumError } from '../errors.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';

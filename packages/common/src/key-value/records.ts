@@ -1,8 +1,8 @@
 /** The keys and values of a group, as commands and queries see them. */
 
 /**
- * A key's version: the revision of its last write. It grows with each write, so a key that is deleted and written again never repeats a
- * version. 0 stands for an absent key.
+ * A key's version: the revision of its last write. It grows with each write, so a key that is deleted and written again
+ * never repeats a version. 0 stands for an absent key.
  */
 export type Version = number;
 
@@ -16,7 +16,9 @@ export interface Versioned {
 export interface Records {
   get(key: Uint8Array): Versioned | undefined;
   set(key: Uint8Array, version: Version, value: Uint8Array): void;
-  /** Like `set`, for a key and a value that are slices of larger arrays. Optional: it only saves creating views of them. */
+  /**
+   * Like `set`, for a key and a value that are slices of larger arrays. Optional: it only saves creating views of them.
+   */
   setSlice?(
     key: Uint8Array,
     keyStart: number,
@@ -40,7 +42,10 @@ export interface PageEntry {
   readonly key: Uint8Array;
   readonly version: Version;
   readonly value: Uint8Array | undefined;
-  /** Only in an export or a cluster snapshot: the key's remaining TTL. 0 if the key is due, but has not been removed yet. */
+  /**
+   * Only in an export or a cluster snapshot: the key's remaining TTL. 0 if the key is due, but has not been removed
+   * yet.
+   */
   readonly expiresInMs?: number | undefined;
   /** Only in an export or a cluster snapshot: the id of the key's lease. */
   readonly lease?: number | undefined;
@@ -49,8 +54,8 @@ export interface PageEntry {
 /** The interface through which a query reads a group's records in key order. */
 export interface OrderedRecords extends Pick<Records, 'get'> {
   /**
-   * Yields the records of the range in key order, descending if `reverse`. An implementation that has skipped too many deleted keys may end
-   * early, after calling `onPause` with the {@link Page.next} from which to continue.
+   * Yields the records of the range in key order, descending if `reverse`. An implementation that has skipped too many
+   * deleted keys may end early, after calling `onPause` with the {@link Page.next} from which to continue.
    */
   inOrder(
     range: KeyRange,

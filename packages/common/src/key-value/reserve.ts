@@ -1,6 +1,6 @@
 /**
- * The command with which a transaction reserves keys at their leader. The leader answers it without the log, and the request names the
- * reservation. docs/internals/reservations.md describes the rules.
+ * The command with which a transaction reserves keys at their leader. The leader answers it without the log, and the
+ * request names the reservation. docs/internals/reservations.md describes the rules.
  */
 import type { Reader, Writer } from '../codec.ts';
 import { TRANSACTION_CHECKS_MAX, TRANSACTION_OPERATIONS_MAX } from '../limits.ts';
@@ -8,14 +8,21 @@ import type { CommandDefinition, ResultDefinition } from './definitions.ts';
 import { countProblem, keyValueProblem } from './definitions.ts';
 import { anyBytes, readKind } from './fields.ts';
 
-/** Takes, awaits or renews the reservation of its request. Without `reads` and `writes`, it ends the reservation. @internal */
+/**
+ * Takes, awaits or renews the reservation of its request. Without `reads` and `writes`, it ends the reservation.
+ *
+ * @internal
+ */
 export interface ReserveCommand {
   readonly type: 'reserve';
   readonly key: Uint8Array;
   /** The keys to reserve for reading. Other reservations may read them too. */
   readonly reads: readonly Uint8Array[];
   readonly writes: readonly Uint8Array[];
-  /** Prolongs the granted reservation, adds `writes` to it at once, and lets no write pass. It has no `reads`. Needs cluster version 5. */
+  /**
+   * Prolongs the granted reservation, adds `writes` to it at once, and lets no write pass. It has no `reads`. Needs
+   * cluster version 5.
+   */
   readonly prolongs?: true | undefined;
 }
 

@@ -1,11 +1,13 @@
 /**
- * The marker of an unfinished restore. From cluster version 2 on, each group can hold one under the empty key, which is no user's key.
- * A restore uses `cas-version`:
+ * The marker of an unfinished restore. From cluster version 2 on, each group can hold one under the empty key, which is
+ * no user's key. A restore uses `cas-version`:
  *
- * 1. On the empty key, the command sets the marker, or clears it if `next` is empty. A mismatch returns the present marker.
- * 2. On another key, with the marker's version as `expectedVersion`, the command writes unless the key exists or has been deleted since
- *    the marker was set. No key has that version, so it is also a fencing token: once the marker is gone, such commands mismatch.
- *    For a key with a TTL, an `atomic` with one such version check and one put of the same key does the same.
+ * 1. On the empty key, the command sets the marker, or clears it if `next` is empty. A mismatch returns the present
+ *    marker.
+ * 2. On another key, with the marker's version as `expectedVersion`, the command writes unless the key exists or has
+ *    been deleted since the marker was set. No key has that version, so it is also a fencing token: once the marker is
+ *    gone, such commands mismatch. For a key with a TTL, an `atomic` with one such version check and one put of the
+ *    same key does the same.
  */
 import type { Reader } from '../codec.ts';
 import { decodeAll, tryDecode, Writer } from '../codec.ts';

@@ -44,9 +44,14 @@ export interface Page {
   readonly entries: readonly PageEntry[];
   /** The number of keys that the page covers. It is also set if the query asked only for the count. */
   readonly count: number;
-  /** The start of the next page, or its end in a reverse scan. Undefined on the last page. Even an empty page may have a successor. */
+  /**
+   * The start of the next page, or its end in a reverse scan. Undefined on the last page. Even an empty page may have a
+   * successor.
+   */
   readonly next: Uint8Array | undefined;
-  /** Only for `ttl-count`, outside a snapshot: the number of keys with a TTL or lease, and their mean remaining time. */
+  /**
+   * Only for `ttl-count`, outside a snapshot: the number of keys with a TTL or lease, and their mean remaining time.
+   */
   readonly ttls?: { readonly count: number; readonly meanMs: number };
 }
 

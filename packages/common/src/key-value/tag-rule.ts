@@ -1,6 +1,7 @@
 /**
- * Which keys are certain to share a group. The answer depends on the keys and the routing mode, never on a hash. Below cluster version 3 a
- * transaction may name only such keys, so that one that works in one cluster with several partitions works in every other.
+ * Which keys are certain to share a group. The answer depends on the keys and the routing mode, never on a hash. Below
+ * cluster version 3 a transaction may name only such keys, so that one that works in one cluster with several
+ * partitions works in every other.
  */
 import { supports } from '../features.ts';
 import { DecodeError, decodeUtf8, equalBytes } from '../codec.ts';
@@ -59,7 +60,10 @@ function quoted(key: Uint8Array): string {
   return `"${printable(shown)}${shown.length < key.length ? '...' : ''}"`;
 }
 
-/** UTF-8 text without control characters is shown as it is. In anything else, the bytes outside printable ASCII are escaped. */
+/**
+ * UTF-8 text without control characters is shown as it is. In anything else, the bytes outside printable ASCII are
+ * escaped.
+ */
 function printable(bytes: Uint8Array): string {
   try {
     const text = decodeUtf8(bytes);

@@ -1,6 +1,6 @@
 /**
- * The `atomic` command: checks and operations on the keys of one group, executed all or nothing at one revision. The checks come
- * first. The operations follow in order, and each sees the effects of the earlier ones.
+ * The `atomic` command: checks and operations on the keys of one group, executed all or nothing at one revision. The
+ * checks come first. The operations follow in order, and each sees the effects of the earlier ones.
  */
 import { SINCE } from '../features.ts';
 import type { Reader, Writer } from '../codec.ts';

@@ -1,6 +1,6 @@
 /**
- * The commands of a transaction across groups: the one that a client sends, and those of the two-phase commit that its coordinator runs.
- * docs/internals/two-phase-commit.md describes the protocol.
+ * The commands of a transaction across groups: the one that a client sends, and those of the two-phase commit that its
+ * coordinator runs. docs/internals/two-phase-commit.md describes the protocol.
  */
 import type { Reader, Writer } from '../codec.ts';
 import { DecodeError } from '../codec.ts';
@@ -45,10 +45,17 @@ export interface Owners {
   readonly operations: readonly number[];
 }
 
-/** Like `atomic`, for keys in any groups. It goes to its home, the group of `key`, in a request of its own. @internal */
+/**
+ * Like `atomic`, for keys in any groups. It goes to its home, the group of `key`, in a request of its own. @internal
+ */
 export interface DistributedCommand extends Steps {
   readonly type: 'distributed';
-  /** Whether another's reservation rejects the transaction, with no failed check, instead of making it wait. Needs cluster version 5. @internal */
+  /**
+   * Whether another's reservation rejects the transaction, with no failed check, instead of making it wait. Needs
+   * cluster version 5.
+   *
+   * @internal
+   */
   readonly yields?: true;
 }
 
@@ -62,16 +69,23 @@ export interface PrepareCommand extends Steps {
   readonly home: GroupId;
   /** The revision that the home group had applied when the attempt began. */
   readonly base: Version;
-  /** The age of the transaction, which gives its place among those that wait for locks. Undefined if it must not wait. */
+  /**
+   * The age of the transaction, which gives its place among those that wait for locks. Undefined if it must not wait.
+   */
   readonly ageMs: number | undefined;
   /**
-   * The kind of share. No quota refuses a `netted` share, or a `part` of a large transaction, because home judges their sum. Needs
-   * cluster version 5.
+   * The kind of share. No quota refuses a `netted` share, or a `part` of a large transaction, because home judges their
+   * sum. Needs cluster version 5.
    */
   readonly kind?: ShareKind | undefined;
 }
 
-/** Evaluates home's share and decides the transaction. It takes the place of the `distributed` command in the client's session. @internal */
+/**
+ * Evaluates home's share and decides the transaction. It takes the place of the `distributed` command in the client's
+ * session.
+ *
+ * @internal
+ */
 export interface DecideCommand extends Steps {
   readonly type: 'decide';
   readonly base: Version;
@@ -83,7 +97,9 @@ export interface DecideCommand extends Steps {
   readonly otherKeys?: readonly Uint8Array[] | undefined;
 }
 
-/** The revision and time at which the home group committed the intent `revision`. The history records them. @internal */
+/**
+ * The revision and time at which the home group committed the intent `revision`. The history records them. @internal
+ */
 export interface Decision {
   readonly revision: Version;
   readonly decidedAt: Version;
@@ -104,7 +120,12 @@ export interface FinishCommand extends Fates {
   readonly key: Uint8Array;
 }
 
-/** Asks the home group whether intents of `group` have committed. Those without a commit record can no longer commit afterwards. @internal */
+/**
+ * Asks the home group whether intents of `group` have committed. Those without a commit record can no longer commit
+ * afterwards.
+ *
+ * @internal
+ */
 export interface ResolveCommand {
   readonly type: 'resolve';
   readonly key: Uint8Array;
@@ -131,7 +152,10 @@ export interface Verdict {
   readonly type: 'verdict';
   readonly outcome: TransactionOutcome;
   readonly intents: readonly IntentId[];
-  /** In a vote, from cluster version 4: the earliest time that the transaction may have in the history. No client gets it. */
+  /**
+   * In a vote, from cluster version 4: the earliest time that the transaction may have in the history. No client gets
+   * it.
+   */
   readonly timeMs?: number | undefined;
   readonly version?: undefined;
 }
@@ -144,14 +168,20 @@ export interface Settled extends Fates {
 
 const feature = { clusterVersion: 3, displayName: 'a transaction across partitions', metricLabel: 'atomic' } as const;
 const internal = { ...feature, isInternal: true, isGroupAddressed: true, scope: 'group' } as const;
-/** What the commands that release locks and delete commit records have in common: neither overload nor a full disk may refuse them. */
+/**
+ * What the commands that release locks and delete commit records have in common: neither overload nor a full disk may
+ * refuse them.
+ */
 const cleanup = { ...internal, hasPriority: true, problem: keylessProblem, grows: () => false } as const;
 
 const NEWER_KIND = { clusterVersion: 5, displayName: 'this kind of transaction', isNegotiated: true } as const;
 
 /** The largest encoding of a revision, with its group or base. */
 export const ITEM_BYTES = 16;
-/** The marker that takes the place of a list's length if a field of cluster version 4 or 5 precedes the list. No list is that long. */
+/**
+ * The marker that takes the place of a list's length if a field of cluster version 4 or 5 precedes the list. No list is
+ * that long.
+ */
 const EXTENDED = 2 ** 14 - 1;
 /** The latest time that a `Date` can hold. */
 export const TIME_MS_MAX = 8.64e15;
@@ -352,7 +382,11 @@ function readRevisions(reader: Reader): Version[] {
   return reader.list(INTENTS_PER_GROUP_MAX, (r) => r.uint());
 }
 
-/** Writes a group, and its kind of share if it has one. A kind precedes the group, after a 0, which is no data group. @internal */
+/**
+ * Writes a group, and its kind of share if it has one. A kind precedes the group, after a 0, which is no data group.
+ *
+ * @internal
+ */
 export function writeKindAndGroup(writer: Writer, kind: ShareKind | undefined, group: GroupId): Writer {
   return (kind === undefined ? writer : writer.uint(0).u8(shareKinds.indexOf(kind))).uint(group);
 }
@@ -363,7 +397,12 @@ export function readKindAndGroup(reader: Reader): [ShareKind | undefined, GroupI
   return group === 0 ? [readKind(reader, shareKinds), readDataGroup(reader)] : [undefined, group];
 }
 
-/** Nodes send commands to the groups that intents and commit records name, and the metadata group's log must get none of them. @internal */
+/**
+ * Nodes send commands to the groups that intents and commit records name, and the metadata group's log must get none of
+ * them.
+ *
+ * @internal
+ */
 export function readDataGroup(reader: Reader): GroupId {
   const group = reader.uint(PARTITIONS_MAX);
   if (group === METADATA_GROUP) throw new DecodeError('the metadata group takes part in no transaction');

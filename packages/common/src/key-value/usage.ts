@@ -21,7 +21,10 @@ export interface UsageQuery {
   readonly type: 'usage';
   readonly key: Uint8Array;
   readonly end: Uint8Array | undefined;
-  /** Where the search for a separator starts. A key counts towards its prefix that ends with the first one, or else towards itself. */
+  /**
+   * Where the search for a separator starts. A key counts towards its prefix that ends with the first one, or else
+   * towards itself.
+   */
   readonly offset: number;
   readonly separators: readonly Uint8Array[];
 }
@@ -29,7 +32,9 @@ export interface UsageQuery {
 /** @internal */
 export interface UsageRow extends Use {
   readonly name: Uint8Array;
-  /** The heads of the attachments that `bytes` leaves out, because they are in another group or too large for the page. */
+  /**
+   * The heads of the attachments that `bytes` leaves out, because they are in another group or too large for the page.
+   */
   readonly heads: Uint8Array[];
 }
 

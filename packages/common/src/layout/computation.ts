@@ -1,4 +1,9 @@
-/** A long computation that can be interrupted. It yields the work that it has done since the last yield, in arcs or candidates visited. @internal */
+/**
+ * A long computation that can be interrupted. It yields the work that it has done since the last yield, in arcs or
+ * candidates visited.
+ *
+ * @internal
+ */
 export type Computation<Result> = Generator<number, Result, void>;
 
 /** Runs a computation to its end, without pausing. */

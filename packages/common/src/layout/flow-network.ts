@@ -1,5 +1,6 @@
 /**
- * Minimum-cost flow with convex costs, by successive shortest paths (Ahuja, Magnanti and Orlin, "Network Flows", chapters 9 and 14).
+ * Minimum-cost flow with convex costs, by successive shortest paths (Ahuja, Magnanti and Orlin, "Network Flows",
+ * chapters 9 and 14).
  *
  * State: the flow on each arc, and the excess of each vertex: its supply plus inflow minus outflow.
  * Invariant: the residual network has no cycle of negative cost. So the flow is optimal once no vertex has an excess.
@@ -43,7 +44,9 @@ export class FlowNetwork {
     return vertex;
   }
 
-  /** The arc starts with all units of negative cost in use. The nearer that is to the optimum, the faster `solve` is. */
+  /**
+   * The arc starts with all units of negative cost in use. The nearer that is to the optimum, the faster `solve` is.
+   */
   addArc(from: Vertex, to: Vertex, capacity: number, cost: number, slope = 0): Arc {
     const arc = { from, to, capacity, cost, slope, flow: 0 };
     while (marginalCost(arc, from) < 0) arc.flow += 1;
@@ -106,7 +109,9 @@ export class FlowNetwork {
     return vertex.cursor < vertex.arcs.length;
   }
 
-  /** Breaks ties in a fixed pseudo-random order. In insertion order, all vertices would favour the same few neighbours. */
+  /**
+   * Breaks ties in a fixed pseudo-random order. In insertion order, all vertices would favour the same few neighbours.
+   */
   *#shuffleArcs(): Computation<void> {
     let state = 1;
     for (const { arcs } of this.#vertices) {
@@ -142,7 +147,9 @@ function relax(vertex: Vertex, queue: Vertex[]): void {
   }
 }
 
-/** The cost of sending one more unit over the arc from this end. Against the arc's direction, that takes a unit back. */
+/**
+ * The cost of sending one more unit over the arc from this end. Against the arc's direction, that takes a unit back.
+ */
 function marginalCost({ from, capacity, cost, slope, flow }: Arc, end: Vertex): number {
   if (end === from) return flow < capacity ? cost + slope * flow : Infinity;
   return flow > 0 ? slope * (1 - flow) - cost : Infinity;

@@ -1,6 +1,7 @@
 /**
- * The published hash function that maps a key to its partition, and a node to its points on the ring: MurmurHash3_x86_32 (Austin Appleby,
- * public domain). Clients and servers must agree on it, so it never changes within a protocol version.
+ * The published hash function that maps a key to its partition, and a node to its points on the ring:
+ * MurmurHash3_x86_32 (Austin Appleby, public domain). Clients and servers must agree on it, so it never changes within
+ * a protocol version.
  */
 
 const C1 = 0xcc9e2d51;

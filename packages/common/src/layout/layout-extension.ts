@@ -1,8 +1,9 @@
 /**
- * The fields that layout format 3 appends to format 2: zones, configurations, and the change in progress. Format 4 also appends the
- * removed nodes. Stateless.
+ * The fields that layout format 3 appends to format 2: zones, configurations, and the change in progress. Format 4 also
+ * appends the removed nodes. Stateless.
  *
- * Invariant: an absent field is encoded as zero or as empty text and is absent again after decoding, so equal layouts have equal bytes.
+ * Invariant: an absent field is encoded as zero or as empty text and is absent again after decoding, so equal layouts
+ * have equal bytes.
  */
 import type { Reader, Writer } from '../codec.ts';
 import { readKind } from '../key-value/fields.ts';

@@ -1,6 +1,6 @@
 /**
- * The layout lists the nodes, the members and protocol of each group, and how keys are routed to groups. The metadata group replicates it,
- * and every node and client caches it by its epoch.
+ * The layout lists the nodes, the members and protocol of each group, and how keys are routed to groups. The metadata
+ * group replicates it, and every node and client caches it by its epoch.
  */
 import type { Address, GroupId, NodeId } from '../ids.ts';
 
@@ -18,8 +18,9 @@ export interface GroupLayout {
 }
 
 /**
- * A change of a group's members. A `planned` move waits for its turn and can be dropped. A move that has started `copying` always ends
- * with the group's next configuration. That keeps the present members if the move is `cancelled` before the group is sealed.
+ * A change of a group's members. A `planned` move waits for its turn and can be dropped. A move that has started
+ * `copying` always ends with the group's next configuration. That keeps the present members if the move is `cancelled`
+ * before the group is sealed.
  */
 export interface Move {
   /** In order of preference as leader. */
@@ -41,7 +42,10 @@ export interface NodeLayout {
   readonly instance: string;
   /** The node's failure domain (`--zone`). */
   readonly zone?: string | undefined;
-  /** Why the node's replicas are moving away: `cluster drain`, self-healing or `cluster recover`. It is removed when it has none left. */
+  /**
+   * Why the node's replicas are moving away: `cluster drain`, self-healing or `cluster recover`. It is removed when it
+   * has none left.
+   */
   readonly leaving?: 'drained' | 'dead' | 'lost' | undefined;
 }
 
@@ -60,9 +64,9 @@ export interface ChangeGoal {
 }
 
 /**
- * Which part of a key determines its group. With `tag`, it is the text between the first "{" and the next "}", or the whole key if that
- * text is missing or empty, so keys with the same tag share a group. With `key`, it is always the whole key. The mode is fixed at
- * bootstrap.
+ * Which part of a key determines its group. With `tag`, it is the text between the first "{" and the next "}", or the
+ * whole key if that text is missing or empty, so keys with the same tag share a group. With `key`, it is always the
+ * whole key. The mode is fixed at bootstrap.
  */
 export type Routing = 'key' | 'tag';
 
@@ -76,13 +80,19 @@ export interface Layout {
   readonly nodes: readonly NodeLayout[];
   /** The metadata group first, then one group for each partition, in order. */
   readonly groups: readonly GroupLayout[];
-  /** The number of nodes at bootstrap, and the highest id ever assigned. Absent until the first change of size or placement. */
+  /**
+   * The number of nodes at bootstrap, and the highest id ever assigned. Absent until the first change of size or
+   * placement.
+   */
   readonly nodeIds?: { readonly founders: number; readonly last: NodeId } | undefined;
   /** Present while a change is in progress. */
   readonly goal?: ChangeGoal | undefined;
   /** Why the last change was cancelled or rolled back, with the remedy. The next change clears it. */
   readonly failure?: string | undefined;
-  /** The latest removals, oldest first, without nodes that were added again. Absent if there are none, and before cluster version 3. */
+  /**
+   * The latest removals, oldest first, without nodes that were added again. Absent if there are none, and before
+   * cluster version 3.
+   */
   readonly removed?: readonly RemovedNode[] | undefined;
   /** The quotas, ordered by prefix. Absent if there are none, and before cluster version 5. @internal */
   readonly quotas?: readonly Quota[] | undefined;
@@ -112,7 +122,11 @@ export function hostsOf({ members, move }: GroupLayout): readonly NodeId[] {
   return [...members, ...move.members.filter((node) => !members.includes(node))];
 }
 
-/** Limits the keys that begin with the prefix. In a change, a quota without any limit removes that of its prefix. @internal */
+/**
+ * Limits the keys that begin with the prefix. In a change, a quota without any limit removes that of its prefix.
+ *
+ * @internal
+ */
 export interface Quota {
   readonly prefix: string;
   readonly bytesMax?: number | undefined;

@@ -17,7 +17,10 @@ export function routingTag(key: Uint8Array): Uint8Array {
   return close >= key.length || close === open + 1 ? key : key.subarray(open + 1, close);
 }
 
-/** Returns the group of the key in [start, end). The hash is scaled to the number of partitions, so all of its bits count. */
+/**
+ * Returns the group of the key in [start, end). The hash is scaled to the number of partitions, so all of its bits
+ * count.
+ */
 export function groupOfKey(
   layout: Pick<Layout, 'routing' | 'groups'>,
   key: Uint8Array,

@@ -1,6 +1,6 @@
 /**
- * Computes the first layout: a consistent-hash ring proposes the members of each group, and the planner evens them out and spreads them
- * over zones and hosts. The same nodes give the same layout, in whatever order they are named.
+ * Computes the first layout: a consistent-hash ring proposes the members of each group, and the planner evens them out
+ * and spreads them over zones and hosts. The same nodes give the same layout, in whatever order they are named.
  */
 import ConsistentHash from 'consistent-hash';
 import { encodeUtf8 } from '../codec.ts';
@@ -82,7 +82,9 @@ export function computeLayout(clusterId: string, nodes: readonly NodeLayout[], o
   return { clusterId, epoch: 1, routing: 'tag', nodes: sorted, groups };
 }
 
-/** Sorts the members of each group by how many earlier groups they lead. This also varies the second choice of leader. */
+/**
+ * Sorts the members of each group by how many earlier groups they lead. This also varies the second choice of leader.
+ */
 function rotateLeaders(groups: readonly (readonly NodeId[])[]): NodeId[][] {
   const led = new Map<NodeId, number>();
   const ledBy = (node: NodeId): number => led.get(node) ?? 0;
@@ -94,8 +96,8 @@ function rotateLeaders(groups: readonly (readonly NodeId[])[]): NodeId[][] {
 }
 
 /**
- * Builds the ring with deterministic points: the package's default points come from Math.random, and its 'uniform' ones depend on the
- * insertion order. Colliding points would shadow each other, so a collision takes the next free point.
+ * Builds the ring with deterministic points: the package's default points come from Math.random, and its 'uniform' ones
+ * depend on the insertion order. Colliding points would shadow each other, so a collision takes the next free point.
  */
 function buildRing(nodes: readonly NodeId[]): ConsistentHash {
   const ring = new ConsistentHash({ range: RING_RANGE });

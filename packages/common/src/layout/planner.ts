@@ -1,7 +1,8 @@
 /**
  * Plans the members of every group from the present ones. Stateless and deterministic. See docs/internals/placement.md.
  *
- * Invariants: a node that is leaving or down gains no replica. A group shrinks only if the goal says so. Planning a plan changes nothing.
+ * Invariants: a node that is leaving or down gains no replica. A group shrinks only if the goal says so. Planning a
+ * plan changes nothing.
  */
 import type { NodeId } from '../ids.ts';
 import type { Choice } from './assign.ts';

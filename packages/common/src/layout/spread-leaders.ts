@@ -6,8 +6,8 @@ import { assign } from './assign.ts';
 import type { Computation } from './computation.ts';
 
 /**
- * Reorders the fewest groups so that nodes lead as evenly as their memberships allow. A group none of whose members `mayLead` keeps its
- * order.
+ * Reorders the fewest groups so that nodes lead as evenly as their memberships allow. A group none of whose members
+ * `mayLead` keeps its order.
  */
 export function* spreadLeaders(
   groups: readonly (readonly NodeId[])[],

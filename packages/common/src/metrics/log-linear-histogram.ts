@@ -1,9 +1,10 @@
 /**
- * A histogram of about 3 KB. Each of its 26 octaves has 16 equal steps, so a quantile is off by at most a sixteenth. Durations range from 1
- * µs to 65 s, and sizes from 1 byte to 64 MiB. Values outside the range count in the nearest step.
+ * A histogram of about 3 KB. Each of its 26 octaves has 16 equal steps, so a quantile is off by at most a sixteenth.
+ * Durations range from 1 µs to 65 s, and sizes from 1 byte to 64 MiB. Values outside the range count in the nearest
+ * step.
  *
- * The exposed buckets are the octaves from the ninth on. Their edges coincide with steps and are the same on every node, so histograms can
- * be summed. The smallest duration is exactly 1/1,024 ms, which puts an edge on 0.25 ms.
+ * The exposed buckets are the octaves from the ninth on. Their edges coincide with steps and are the same on every
+ * node, so histograms can be summed. The smallest duration is exactly 1/1,024 ms, which puts an edge on 0.25 ms.
  */
 import type { MetricFamily } from './metrics.ts';
 
@@ -51,7 +52,10 @@ export class LogLinearHistogram {
     return this.#sum;
   }
 
-  /** Records a value. A value on an edge counts in the lower bucket, as Prometheus's `le` requires. Negative values and NaN are ignored. */
+  /**
+   * Records a value. A value on an edge counts in the lower bucket, as Prometheus's `le` requires. Negative values and
+   * NaN are ignored.
+   */
   observe(value: number, times = 1): void {
     if (!(value >= 0)) return;
     if (this.#count === 0) this.#counts = new Float64Array(OCTAVES * STEPS);

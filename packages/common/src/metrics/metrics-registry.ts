@@ -1,9 +1,9 @@
 /**
  * The in-memory implementation of the Metrics port, which production exposes and the simulator asserts on.
  *
- * State: the series of each family. A series is also its own handle. Invariant: the number of series is bounded. Label sets beyond the
- * limit are counted, and folded into the series of their family whose labels are all "other". A folded gauge is the sum of the last values
- * of its handles.
+ * State: the series of each family. A series is also its own handle. Invariant: the number of series is bounded. Label
+ * sets beyond the limit are counted, and folded into the series of their family whose labels are all "other". A folded
+ * gauge is the sum of the last values of its handles.
  */
 import { LogLinearHistogram } from './log-linear-histogram.ts';
 import type { Counter, Gauge, Histogram, LabelArguments, MetricFamily, MetricName, Metrics } from './metrics.ts';
@@ -98,7 +98,9 @@ export class MetricsRegistry implements Metrics {
     return this.#find(name, labels)?.histogram?.quantile(quantile);
   }
 
-  /** The cumulative counts of a histogram's exposed buckets, then its total. Empty if it has no observations. @internal */
+  /**
+   * The cumulative counts of a histogram's exposed buckets, then its total. Empty if it has no observations. @internal
+   */
   buckets(name: MetricName<'histogram'>, labels: LabelSet = {}): readonly number[] {
     const histogram = this.#find(name, labels)?.histogram;
     return histogram === undefined || histogram.count === 0 ? [] : [...histogram.cumulative(), histogram.count];

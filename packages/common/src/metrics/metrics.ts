@@ -1,12 +1,15 @@
 /**
  * The Metrics port, and the table of all metrics.
  *
- * A handle is bound once, to a family and its label values, and then costs a few nanoseconds per call. Names and labels are a stable
- * interface, because operators build alerts and graphs on them. Rules for a row of the table:
- * - The exposed name gets the prefix `kvorum_`. Durations are in seconds, sizes are in bytes, and a counter ends in `_total`.
- * - A label's values are listed here or otherwise bounded (`OPEN`: a peer, a group, a few tokens). They are never keys, clients or sessions.
+ * A handle is bound once, to a family and its label values, and then costs a few nanoseconds per call. Names and labels
+ * are a stable interface, because operators build alerts and graphs on them. Rules for a row of the table:
+ * - The exposed name gets the prefix `kvorum_`. Durations are in seconds, sizes are in bytes, and a counter ends in
+ *   `_total`.
+ * - A label's values are listed here or otherwise bounded (`OPEN`: a peer, a group, a few tokens). They are never keys,
+ *   clients or sessions.
  * - Histograms have no `group` label, because a thousand groups would make a scrape too large.
- * - A row is added together with the code that feeds it. A family without a bound handle is not exposed, because no data differs from zero.
+ * - A row is added together with the code that feeds it. A family without a bound handle is not exposed, because no
+ *   data differs from zero.
  */
 
 import type { OperationType } from '../key-value/operations.ts';
@@ -41,7 +44,10 @@ export type RequestOperation =
   | 'lease'
   | 'open-session'
   | 'revision';
-/** The operations that the request metrics count. A reservation is not counted: its latency is only the wait for other transactions. */
+/**
+ * The operations that the request metrics count. A reservation is not counted: its latency is only the wait for other
+ * transactions.
+ */
 export const requestOperations: readonly RequestOperation[] = [
   ...new Set(
     [...allOperationTypes].filter((type) => type !== 'idempotent' && type !== 'reserve').map(requestOperationOf),

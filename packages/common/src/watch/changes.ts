@@ -1,15 +1,19 @@
 /**
  * The changes that a watch delivers, and their encoding. Stateless.
  *
- * Invariants: an encoded change does not depend on its neighbours, so a server encodes a list once for all its watchers; a kind's
- * index in `changeKinds` is its tag on the wire.
+ * Invariants: an encoded change does not depend on its neighbours, so a server encodes a list once for all its
+ * watchers; a kind's index in `changeKinds` is its tag on the wire.
  */
 import { DecodeError, Reader, Writer } from '../codec.ts';
 import type { Version } from '../key-value/records.ts';
 import { readKind } from '../key-value/fields.ts';
 import { FRAME_BYTES_MAX } from '../limits.ts';
 
-/** The changes of one transaction, range deletion or lease share a revision. `key` is the lock's name for a claim. @internal */
+/**
+ * The changes of one transaction, range deletion or lease share a revision. `key` is the lock's name for a claim.
+ *
+ * @internal
+ */
 export type Change = { readonly revision: Version; readonly key: Uint8Array } &
   /** The key's new version is the revision. */
   (
@@ -39,7 +43,9 @@ export function encodeChanges(changes: readonly Change[]): Uint8Array {
   return writer.finish();
 }
 
-/** Keys and values are views of `bytes`. Never throws for the changes of a decoded reply, which were checked. @internal */
+/**
+ * Keys and values are views of `bytes`. Never throws for the changes of a decoded reply, which were checked. @internal
+ */
 export function decodeChanges(bytes: Uint8Array): Change[] {
   const reader = new Reader(bytes);
   const changes: Change[] = [];

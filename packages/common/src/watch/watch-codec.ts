@@ -1,7 +1,8 @@
 /**
  * Encodes and decodes the messages of a watch. Stateless.
  *
- * Invariants: the decoders throw only DecodeError, whatever the input. A kind's index in its table is its tag on the wire.
+ * Invariants: the decoders throw only DecodeError, whatever the input. A kind's index in its table is its tag on the
+ * wire.
  */
 import type { Reader, Writer } from '../codec.ts';
 import { DecodeError } from '../codec.ts';

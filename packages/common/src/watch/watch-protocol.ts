@@ -1,12 +1,14 @@
 /**
- * The messages of a watch. A client opens one stream per watch and node, and names the groups that the node is to serve. The node
- * pushes `watched` replies while the stream has credit. Encodings are in watch-codec.ts.
+ * The messages of a watch. A client opens one stream per watch and node, and names the groups that the node is to
+ * serve. The node pushes `watched` replies while the stream has credit. Encodings are in watch-codec.ts.
  *
  * Invariants, for each group of a stream:
- * 1. The first part is sent as soon as the subscription is live, with or without changes. Its `from` is the request's, if that had one.
+ * 1. The first part is sent as soon as the subscription is live, with or without changes. Its `from` is the request's,
+ *    if that had one.
  * 2. The `from` of each further part is the `to` of the one before, and a revision is never split between parts.
- * 3. While the stream has credit, a part arrives about every `WATCH_PROGRESS_MS`, even if nothing changes. From protocol 12 on, a
- *    node may omit it if the last part was caught up, nothing has changed since, and another stream of the connection gets a part of the group.
+ * 3. While the stream has credit, a part arrives about every `WATCH_PROGRESS_MS`, even if nothing changes. From
+ *    protocol 12 on, a node may omit it if the last part was caught up, nothing has changed since, and another stream
+ *    of the connection gets a part of the group.
  * 4. `ended` is the group's last part, and may be its first. The reply that ends the last group ends the stream.
  *
  * A `refused` reply ends the stream for all groups, at its start or later (a revoked token).
@@ -29,8 +31,9 @@ export type WatchTarget =
   /**
    * The claims of a lock; with a token, only that claim, so that a handover wakes one waiter.
    *
-   * From cluster version 3 on, the empty name is the group's lease feed. Its tokens are the revisions that created lease parts, which
-   * for a claim is its fencing token. It has `released` when a part ends, and `granted`, without a value, when a waiter gets its lock.
+   * From cluster version 3 on, the empty name is the group's lease feed. Its tokens are the revisions that created
+   * lease parts, which for a claim is its fencing token. It has `released` when a part ends, and `granted`, without a
+   * value, when a waiter gets its lock.
    */
   | { readonly type: 'lock'; readonly name: Uint8Array; readonly token: Version | undefined }
   /** The expiry feed: only the `expired` changes, of ordinary and named keys. From protocol 15 on. */
@@ -40,8 +43,8 @@ export type WatchTarget =
 export interface WatchStart {
   readonly group: GroupId;
   /**
-   * The watch delivers the changes above this revision. If undefined, it starts at the revision that the leader confirms after the
-   * request has arrived, like a linearizable read.
+   * The watch delivers the changes above this revision. If undefined, it starts at the revision that the leader
+   * confirms after the request has arrived, like a linearizable read.
    */
   readonly from: Version | undefined;
 }
@@ -74,14 +77,22 @@ export type FloorReason = (typeof floorReasons)[number];
 export type WatchEnd =
   /** This member serves only cursors from `floor` on. Another member may reach further back. */
   | { readonly type: 'compacted'; readonly floor: Version; readonly reason: FloorReason }
-  /** The cursor is above `revision`, which the leader confirmed after the request had arrived: the group never issued it. */
+  /**
+   * The cursor is above `revision`, which the leader confirmed after the request had arrived: the group never issued
+   * it.
+   */
   | { readonly type: 'future'; readonly revision: Version }
   /** This node is not, or no longer, a member of the group in its layout of that epoch. */
   | { readonly type: 'moved'; readonly epoch: number }
   /** This member could not confirm or reach the starting revision in time. Try another member. */
   | { readonly type: 'unavailable' };
 
-/** The revisions of the first and last part that a large transaction has written in a group. Other writes may lie between. @internal */
+/**
+ * The revisions of the first and last part that a large transaction has written in a group. Other writes may lie
+ * between.
+ *
+ * @internal
+ */
 export interface LargeCommit {
   readonly first: Version;
   readonly last: Version;
@@ -99,8 +110,9 @@ export interface WatchProgress {
   /** Encoded; see `decodeChanges`. In a decoded reply, a view of the frame. */
   readonly changes: Uint8Array;
   /**
-   * Every write that was acknowledged this many milliseconds before the part was sent has a revision up to `to`. Undefined if the
-   * member has no such proof, as while the watcher catches up. The age grows while the member is cut off from its leader.
+   * Every write that was acknowledged this many milliseconds before the part was sent has a revision up to `to`.
+   * Undefined if the member has no such proof, as while the watcher catches up. The age grows while the member is cut
+   * off from its leader.
    */
   readonly ageMs: number | undefined;
   /** The large commits that overlap (from, to], if there are any and the part has changes. From protocol 14 on. */

@@ -1,15 +1,17 @@
 /**
  * Atomic registers without a leader and without consensus: a multi-writer ABD register for each key.
  *
- * Any member can serve an operation, in two phases. The first asks a majority for its highest tag. The second stores a value on a
- * majority: a write stores its value under a higher tag, and a read writes back what it found, so that no later read finds something
- * older. A read skips the second phase if the whole majority reported the same tag, because the value is on a majority already.
+ * Any member can serve an operation, in two phases. The first asks a majority for its highest tag. The second stores a
+ * value on a majority: a write stores its value under a higher tag, and a read writes back what it found, so that no
+ * later read finds something older. A read skips the second phase if the whole majority reported the same tag, because
+ * the value is on a majority already.
  *
- * State: the cells, and the operations that this member serves. Invariants: a member's tag for a key never decreases; a tag identifies
- * one value; a member reports only what is on its disk.
+ * State: the cells, and the operations that this member serves. Invariants: a member's tag for a key never decreases; a
+ * tag identifies one value; a member reports only what is on its disk.
  *
- * Papers: Attiya, Bar-Noy and Dolev, "Sharing Memory Robustly in Message-Passing Systems" (JACM 1995); for several writers, Lynch and
- * Shvartsman, "Robust emulation of shared memory using dynamic quorum-acknowledged broadcasts" (FTCS 1997).
+ * Papers: Attiya, Bar-Noy and Dolev, "Sharing Memory Robustly in Message-Passing Systems" (JACM 1995); for several
+ * writers, Lynch and Shvartsman, "Robust emulation of shared memory using dynamic quorum-acknowledged broadcasts" (FTCS
+ * 1997).
  */
 import type { NodeId } from '@kvorum/common';
 import { invariant } from '../invariant.ts';
@@ -158,7 +160,10 @@ export class AtomicRegisters implements ReplicatedRegisters<AbdTypes> {
     else this.#read(running, newest, cells);
   }
 
-  /** Stores the operation's value under a new tag. The clock has seen every tag of the first phase, so the new tag is above them all. */
+  /**
+   * Stores the operation's value under a new tag. The clock has seen every tag of the first phase, so the new tag is
+   * above them all.
+   */
   #write(running: Running): void {
     const tag = this.#clock.next();
     const { next, result } = running.operation.apply(undefined, tag);

@@ -5,7 +5,10 @@ import type { Reader, Writer } from '@kvorum/common';
 import { FRAME_BYTES_MAX, readKind } from '@kvorum/common';
 import type { Timestamp } from '../registers/timestamp.ts';
 
-/** A member's copy of a register; `value` is undefined if it was never written. The tag orders the writes, and is the value's version. */
+/**
+ * A member's copy of a register; `value` is undefined if it was never written. The tag orders the writes, and is the
+ * value's version.
+ */
 export interface Cell {
   readonly tag: Timestamp;
   readonly value: Uint8Array | undefined;

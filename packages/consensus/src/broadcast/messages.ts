@@ -13,7 +13,10 @@ export interface Write {
 
 /** The only message of the protocol: the sender's new writes and its clock. */
 export interface Message {
-  /** The timestamp after which `writes` holds all of the sender's writes, up to `clock`. Its future writes are after `clock`. */
+  /**
+   * The timestamp after which `writes` holds all of the sender's writes, up to `clock`. Its future writes are after
+   * `clock`.
+   */
   readonly after: Timestamp;
   readonly writes: readonly (Write & { readonly key: Uint8Array })[];
   readonly clock: Timestamp;

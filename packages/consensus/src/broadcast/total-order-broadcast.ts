@@ -1,15 +1,19 @@
 /**
- * Registers whose writes all members apply in the order of their Lamport timestamps, without a leader and without consensus. A write
- * is delivered once every member has reported a clock past it, so one silent member blocks all writes.
+ * Registers whose writes all members apply in the order of their Lamport timestamps, without a leader and without
+ * consensus. A write is delivered once every member has reported a clock past it, so one silent member blocks all
+ * writes.
  *
- * A read returns what this member has delivered, although another member may be ahead. So all reads and writes have one order, which
- * need not match real time (sequential consistency). With `asksForReads` a read waits for all clocks, too, and is linearizable.
+ * A read returns what this member has delivered, although another member may be ahead. So all reads and writes have one
+ * order, which need not match real time (sequential consistency). With `asksForReads` a read waits for all clocks, too,
+ * and is linearizable.
  *
- * State: a cell for each key, the undelivered writes, and each member's progress. Invariants: a member makes no write at or before a
- * timestamp that it has announced; no write is delivered before it is on every disk; a member reports only what is on its disk.
+ * State: a cell for each key, the undelivered writes, and each member's progress. Invariants: a member makes no write
+ * at or before a timestamp that it has announced; no write is delivered before it is on every disk; a member reports
+ * only what is on its disk.
  *
- * Papers: Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System" (CACM 1978), where every request is acknowledged
- * by all; Attiya and Welch, "Sequential Consistency versus Linearizability" (TOCS 1994), for reads without messages.
+ * Papers: Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System" (CACM 1978), where every request
+ * is acknowledged by all; Attiya and Welch, "Sequential Consistency versus Linearizability" (TOCS 1994), for reads
+ * without messages.
  */
 import type { NodeId } from '@kvorum/common';
 import { invariant } from '../invariant.ts';
@@ -92,7 +96,9 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
   readonly #started: Timestamp;
   /** The clock at the last heartbeat round. */
   #clockAtRound = 0;
-  /** For the current step: the members that asked for this member's clock, and whether to ask all members for theirs. */
+  /**
+   * For the current step: the members that asked for this member's clock, and whether to ask all members for theirs.
+   */
   readonly #askedBy = new Set<NodeId>();
   #asks = false;
 
@@ -171,8 +177,8 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
   }
 
   /**
-   * Retransmits, and times out reads. Messages get lost, and members may be down or idle. So whatever has waited for a whole round asks all
-   * members for their clocks.
+   * Retransmits, and times out reads. Messages get lost, and members may be down or idle. So whatever has waited for a
+   * whole round asks all members for their clocks.
    */
   #onHeartbeatRound(): void {
     for (const member of this.#members.values()) member.sent = member.acknowledged;
@@ -236,7 +242,10 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
     this.#pending.sort(byTag);
   }
 
-  /** The timestamp up to which writes can be delivered: no member will write before it, and this member's writes up to it are on every disk. */
+  /**
+   * The timestamp up to which writes can be delivered: no member will write before it, and this member's writes up to
+   * it are on every disk.
+   */
   get #settled(): Timestamp {
     const members = [...this.#members.values()];
     const acknowledged = Math.min(...members.map((member) => member.acknowledged));

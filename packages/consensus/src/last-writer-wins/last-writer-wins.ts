@@ -1,15 +1,15 @@
 /**
- * Eventually consistent registers: a member answers from its own copy and replicates writes asynchronously, and the highest timestamp
- * wins. A member waits only for its own disk, so it also serves when it is isolated. An acknowledged write is lost if another member,
- * whose clock is ahead, has written the key.
+ * Eventually consistent registers: a member answers from its own copy and replicates writes asynchronously, and the
+ * highest timestamp wins. A member waits only for its own disk, so it also serves when it is isolated. An acknowledged
+ * write is lost if another member, whose clock is ahead, has written the key.
  *
- * Anti-entropy: in each heartbeat round, a member sends one other member a hash of each bucket of keys, and gets back the buckets that
- * differ. So the members converge even if messages are lost or a member fails permanently.
+ * Anti-entropy: in each heartbeat round, a member sends one other member a hash of each bucket of keys, and gets back
+ * the buckets that differ. So the members converge even if messages are lost or a member fails permanently.
  *
  * State: the cells. Invariant: a member's timestamp for a key never decreases.
  *
- * Papers: Johnson and Thomas, "The Maintenance of Duplicate Databases" (RFC 677, 1975); for anti-entropy, Demers and others, "Epidemic
- * Algorithms for Replicated Database Maintenance" (PODC 1987), section 1.3.
+ * Papers: Johnson and Thomas, "The Maintenance of Duplicate Databases" (RFC 677, 1975); for anti-entropy, Demers and
+ * others, "Epidemic Algorithms for Replicated Database Maintenance" (PODC 1987), section 1.3.
  */
 import type { NodeId, Reader, Writer } from '@kvorum/common';
 import { FRAME_BYTES_MAX, murmur3, readKind, Writer as Bytes } from '@kvorum/common';
@@ -76,7 +76,9 @@ export class LastWriterWins implements ReplicatedRegisters<LastWriterWinsTypes> 
   readonly #cells: Cells<LastWriterWinsTypes>;
   readonly #mailbox: Mailbox<LastWriterWinsMessage>;
   readonly #clock: ReservingClock;
-  /** For each bucket, the sum of the hashes of its keys and their tags. A sum does not depend on the order of arrival. */
+  /**
+   * For each bucket, the sum of the hashes of its keys and their tags. A sum does not depend on the order of arrival.
+   */
   readonly #hashes = new Array<number>(PARTS).fill(0);
   /** Writes of clients that are not on disk yet. */
   #written: Written[] = [];

@@ -1,6 +1,6 @@
 /**
- * Tracks the ballot in which each log entry was last accepted. A new leader has its log accepted again from the beginning, so these
- * ballots decrease along the log, whereas the terms in which the entries were created increase.
+ * Tracks the ballot in which each log entry was last accepted. A new leader has its log accepted again from the
+ * beginning, so these ballots decrease along the log, whereas the terms in which the entries were created increase.
  */
 import type { TermRun } from '../term-log/terms.ts';
 

@@ -1,9 +1,9 @@
 /**
  * The durable state of a member: what it has promised, and its log with the ballot in which each entry was accepted.
  *
- * Entries are accepted in order: a member that accepts one in a ballot has the same entries before it as that ballot's leader. So an
- * entry can only be chosen if all earlier ones are. When an entry is replaced, the entries after it were never chosen, and are dropped
- * with it.
+ * Entries are accepted in order: a member that accepts one in a ballot has the same entries before it as that ballot's
+ * leader. So an entry can only be chosen if all earlier ones are. When an entry is replaced, the entries after it were
+ * never chosen, and are dropped with it.
  */
 import type { Entry } from '../entry.ts';
 import { TermState } from '../term-log/term-state.ts';

@@ -1,6 +1,7 @@
 /**
- * The messages of Multi-Paxos between the members of one group. This file defines those of phase 1. Phase 2 uses the messages that it
- * shares with Raft, with ballots as terms: `append` asks to accept, `appended` confirms that, and `outdated` reports a higher promise.
+ * The messages of Multi-Paxos between the members of one group. This file defines those of phase 1. Phase 2 uses the
+ * messages that it shares with Raft, with ballots as terms: `append` asks to accept, `appended` confirms that, and
+ * `outdated` reports a higher promise.
  */
 import type { Reader, Writer } from '@kvorum/common';
 import { DecodeError, readKind } from '@kvorum/common';
@@ -12,9 +13,15 @@ import type { TermRun } from '../term-log/terms.ts';
 import { readTermRuns, TERM_MAX, writeTermRuns } from '../term-log/terms.ts';
 
 export type PhaseOneMessage =
-  /** Phase 1a for all positions at once, sent after the sender's own promise is on disk. Asks for the accepted entries from `from` on. */
+  /**
+   * Phase 1a for all positions at once, sent after the sender's own promise is on disk. Asks for the accepted entries
+   * from `from` on.
+   */
   | { readonly type: 'prepare'; readonly term: number; readonly from: number }
-  /** Phase 1b, sent after the promise is on disk. The sender accepts nothing in a lower ballot any more, and reports what it has accepted. */
+  /**
+   * Phase 1b, sent after the promise is on disk. The sender accepts nothing in a lower ballot any more, and reports
+   * what it has accepted.
+   */
   | {
       readonly type: 'promise';
       readonly term: number;

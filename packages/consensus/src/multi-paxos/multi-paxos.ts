@@ -1,23 +1,23 @@
 /**
- * Multi-Paxos with a stable leader as a `ReplicatedLog`: positions of a log are decided one by one in ballots; a new leader does phase
- * 1 for all open positions at once, and phase 2 for each batch.
+ * Multi-Paxos with a stable leader as a `ReplicatedLog`: positions of a log are decided one by one in ballots; a new
+ * leader does phase 1 for all open positions at once, and phase 2 for each batch.
  *
- * Papers: Lamport, "Paxos Made Simple" (2001), section 3; van Renesse and Altinbuken, "Paxos Made Moderately Complex" (2015). The log
- * and its replication are those of Raft (Howard and Mortier, "Paxos vs Raft", 2020).
+ * Papers: Lamport, "Paxos Made Simple" (2001), section 3; van Renesse and Altinbuken, "Paxos Made Moderately Complex"
+ * (2015). The log and its replication are those of Raft (Howard and Mortier, "Paxos vs Raft", 2020).
  *
- * Every entry keeps the ballot that it was accepted in, where Sequence Paxos has one for the log as a whole. This has two
- * consequences:
- * - A member may have accepted a prefix of a new leader's log, followed by entries that it accepted earlier. So a leader need not
- *   transfer its whole log at once, and its progress counts entry by entry even if it fails.
- * - The next leader cannot simply adopt the log with the highest ballot, because entries of lower ballots may be chosen beyond its
- *   end. It looks for the highest ballot at each position.
+ * Every entry keeps the ballot that it was accepted in, where Sequence Paxos has one for the log as a whole. This has
+ * two consequences:
+ * - A member may have accepted a prefix of a new leader's log, followed by entries that it accepted earlier. So a
+ *   leader need not transfer its whole log at once, and its progress counts entry by entry even if it fails.
+ * - The next leader cannot simply adopt the log with the highest ballot, because entries of lower ballots may be chosen
+ *   beyond its end. It looks for the highest ballot at each position.
  *
- * The papers let positions be accepted in any order, and a leader fills the gaps that it finds with empty entries. Here each member
- * accepts them in order: there are no gaps, and every entry has the predecessor that its leader saw. Log time and the stop-sign rely
- * on that.
+ * The papers let positions be accepted in any order, and a leader fills the gaps that it finds with empty entries. Here
+ * each member accepts them in order: there are no gaps, and every entry has the predecessor that its leader saw. Log
+ * time and the stop-sign rely on that.
  *
- * There is no PreVote and no CheckQuorum. A member that does not hear from the leader for an election timeout takes a higher ballot,
- * and every member that it asks promises that ballot.
+ * There is no PreVote and no CheckQuorum. A member that does not hear from the leader for an election timeout takes a
+ * higher ballot, and every member that it asks promises that ballot.
  */
 import type { NodeId } from '@kvorum/common';
 import { invariant } from '../invariant.ts';
@@ -34,7 +34,10 @@ import type { MultiPaxosHardState, MultiPaxosTypes, RecoveredMultiPaxos } from '
 
 export interface MultiPaxosOptions {
   readonly self: NodeId;
-  /** All members, this one included, in order of preference as leader. The list is the same on every member, and never changes. */
+  /**
+   * All members, this one included, in order of preference as leader. The list is the same on every member, and never
+   * changes.
+   */
   readonly members: readonly NodeId[];
   /** The state recovered from disk; undefined for a new member. */
   readonly recovered?: RecoveredMultiPaxos | undefined;
@@ -71,8 +74,8 @@ export class MultiPaxos extends TermReplica<PhaseOneMessage, MultiPaxosHardState
   }
 
   /**
-   * Answers a prepare with the accepted entries. The ballot is promised already, because a member always promises the highest ballot that
-   * it has seen.
+   * Answers a prepare with the accepted entries. The ballot is promised already, because a member always promises the
+   * highest ballot that it has seen.
    */
   #onPrepare(to: NodeId, { term, from: asked }: PhaseOneMessageOf<'prepare'>): void {
     const { limits, outbox, state } = this.#parts;
@@ -108,14 +111,16 @@ export class MultiPaxos extends TermReplica<PhaseOneMessage, MultiPaxosHardState
   }
 
   /**
-   * Whether the ballot is this member's. Ballots are assigned to the members round-robin, so that no two use the same one (Lamport, 2001,
-   * section 2.5).
+   * Whether the ballot is this member's. Ballots are assigned to the members round-robin, so that no two use the same
+   * one (Lamport, 2001, section 2.5).
    */
   protected override hasTurn(ballot: number): boolean {
     return (this.#place + ballot - 1) % (this.#parts.others.length + 1) === 0;
   }
 
-  /** Always false. A leader without a quorum does not step down: it leads until another member takes a higher ballot. */
+  /**
+   * Always false. A leader without a quorum does not step down: it leads until another member takes a higher ballot.
+   */
   protected override isCutOff(): boolean {
     return false;
   }

@@ -1,7 +1,7 @@
 /**
- * The candidate for a ballot. It collects promises, with the accepted entries, for all positions that it does not know to be decided
- * (Lamport, "Paxos Made Simple", 2001, section 3; the scouts of van Renesse and Altinbuken, "Paxos Made Moderately Complex", 2015,
- * section 2).
+ * The candidate for a ballot. It collects promises, with the accepted entries, for all positions that it does not know
+ * to be decided (Lamport, "Paxos Made Simple", 2001, section 3; the scouts of van Renesse and Altinbuken, "Paxos Made
+ * Moderately Complex", 2015, section 2).
  */
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../entry.ts';
@@ -61,7 +61,10 @@ export class PhaseOne {
     return promised !== undefined && this.#from + promised.entries.length >= promised.logLength;
   }
 
-  /** Adopts the accepted entries once a majority has promised, and returns whether it did. Its own promise counts once it is on disk. */
+  /**
+   * Adopts the accepted entries once a majority has promised, and returns whether it did. Its own promise counts once
+   * it is on disk.
+   */
   finish(): boolean {
     const { others, state } = this.#parts;
     const complete = others.filter((member) => this.#isComplete(member));
@@ -72,8 +75,8 @@ export class PhaseOne {
   }
 
   /**
-   * Picks, at each position, the entry that was accepted in the highest ballot. A log with a different entry there has nothing after
-   * it that could be chosen, and drops out. So the result is one member's log.
+   * Picks, at each position, the entry that was accepted in the highest ballot. A log with a different entry there has
+   * nothing after it that could be chosen, and drops out. So the result is one member's log.
    */
   #highest(promises: readonly Promised[]): Promised {
     const { accepted, log, logTerms } = this.#parts.state;
@@ -111,7 +114,10 @@ export class PhaseOne {
   }
 }
 
-/** Whether two members have the same log. An entry's position and the ballot that created it determine the whole log before it. */
+/**
+ * Whether two members have the same log. An entry's position and the ballot that created it determine the whole log
+ * before it.
+ */
 function isSameLog(a: Promised, b: Promised): boolean {
   return a.logLength === b.logLength && a.logTerms.at(-1)?.term === b.logTerms.at(-1)?.term;
 }

@@ -1,6 +1,6 @@
 /**
- * The leader of a ballot. It has the others accept the adopted entries and new proposals, in order. An entry is chosen once a majority
- * has accepted it in this ballot (Lamport, 2001, sections 2.2 and 3).
+ * The leader of a ballot. It has the others accept the adopted entries and new proposals, in order. An entry is chosen
+ * once a majority has accepted it in this ballot (Lamport, 2001, sections 2.2 and 3).
  */
 import { TermLeader } from '../term-log/term-leader.ts';
 import type { MultiPaxosParts } from './parts.ts';
@@ -12,7 +12,10 @@ export class PhaseTwo extends TermLeader {
     super(parts, state.log.length);
   }
 
-  /** Always true. Unlike in Raft, an entry of an earlier ballot can be decided by counting, because it was accepted again in this one. */
+  /**
+   * Always true. Unlike in Raft, an entry of an earlier ballot can be decided by counting, because it was accepted
+   * again in this one.
+   */
   protected override mayDecide(): boolean {
     return true;
   }

@@ -1,10 +1,11 @@
 /**
- * Recovery from collisions: acceptors that voted for different states in a fast round report their votes, and a fixed rule picks the
- * state for the next round from them. A vote is also a promise to vote for nothing else in its round, so no prepare phase is needed.
- * In coordinated recovery one member picks and informs the others; in uncoordinated recovery every member picks.
+ * Recovery from collisions: acceptors that voted for different states in a fast round report their votes, and a fixed
+ * rule picks the state for the next round from them. A vote is also a promise to vote for nothing else in its round, so
+ * no prepare phase is needed. In coordinated recovery one member picks and informs the others; in uncoordinated
+ * recovery every member picks.
  *
- * State: for each key the votes of the last round that had a collision. Invariant: what is voted for in a round was proposed there, or
- * picked from the votes of a majority in the round before.
+ * State: for each key the votes of the last round that had a collision. Invariant: what is voted for in a round was
+ * proposed there, or picked from the votes of a majority in the round before.
  *
  * Paper: Lamport, "Fast Paxos" (Distributed Computing 2006), section 3.2.
  */
@@ -19,8 +20,9 @@ import { compareRounds } from './messages.ts';
 import { fastQuorumOf, judge } from './quorums.ts';
 
 /**
- * Who resolves a collision in a fast round: the first member on behalf of all (`coordinated`), or each acceptor for itself
- * (`uncoordinated`). If that takes too long, a proposer prepares a new ballot and completes the state that it finds.
+ * Who resolves a collision in a fast round: the first member on behalf of all (`coordinated`), or each acceptor for
+ * itself (`uncoordinated`). If that takes too long, a proposer prepares a new ballot and completes the state that it
+ * finds.
  */
 export type Recovery = 'coordinated' | 'uncoordinated';
 
@@ -52,7 +54,10 @@ export class Collisions {
     this.#mailbox = mailbox;
   }
 
-  /** Records an acceptor's vote. `reached` is the number of reachable members, this one included. A picker waits for all their votes. */
+  /**
+   * Records an acceptor's vote. `reached` is the number of reachable members, this one included. A picker waits for all
+   * their votes.
+   */
   onVoted(from: NodeId, { key, round, state }: Extract<Message, { type: 'voted' }>, reached: number): void {
     const { cell } = this.#cells.get(key);
     const order = compareRounds(round, cell.accepted);
@@ -75,8 +80,8 @@ export class Collisions {
   }
 
   /**
-   * Reports this acceptor's last vote, once per round. After a collision the vote goes to the pickers. A picked state goes to all
-   * members, so that they learn what is chosen.
+   * Reports this acceptor's last vote, once per round. After a collision the vote goes to the pickers. A picked state
+   * goes to all members, so that they learn what is chosen.
    */
   tellVote(key: Uint8Array, isPicked = false): Collision {
     const name = bytesToMapKey(key);

@@ -12,8 +12,8 @@ export interface State {
   readonly version: number;
   readonly value: Uint8Array | undefined;
   /**
-   * The timestamp of each member's last change. From it a proposer learns that an attempt that it abandoned was chosen after all. One
-   * per member is enough, because a member has at most one change per register in flight.
+   * The timestamp of each member's last change. From it a proposer learns that an attempt that it abandoned was chosen
+   * after all. One per member is enough, because a member has at most one change per register in flight.
    */
   readonly changes: readonly Timestamp[];
 }
@@ -39,8 +39,8 @@ export function isSameState(a: State, b: State): boolean {
 }
 
 /**
- * A round. Rounds are ordered by ballot, then by step. Step 0 needs a majority's promise of the ballot. A later step builds on the state
- * that the previous step chose, without another promise.
+ * A round. Rounds are ordered by ballot, then by step. Step 0 needs a majority's promise of the ballot. A later step
+ * builds on the state that the previous step chose, without another promise.
  */
 export interface Round {
   readonly ballot: Timestamp;
@@ -91,7 +91,10 @@ export type Message =
   | { readonly type: 'accepted'; readonly phase: number }
   /** Acceptor to proposer: it has promised a higher ballot, or accepted another state in that round (a collision). */
   | { readonly type: 'refused'; readonly phase: number; readonly promised: Timestamp }
-  /** An acceptor's vote, once it is on disk: sent to the pickers after a collision, or to all members after a pick. `phase` is 0. */
+  /**
+   * An acceptor's vote, once it is on disk: sent to the pickers after a collision, or to all members after a pick.
+   * `phase` is 0.
+   */
   | ({ readonly type: 'voted'; readonly phase: number; readonly key: Uint8Array } & Vote);
 
 export interface PaxosRegisterTypes {

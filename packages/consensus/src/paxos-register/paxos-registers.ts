@@ -1,16 +1,17 @@
 /**
- * A compare-and-set register for each key, without a log and without a common leader. Each key runs Paxos repeatedly, to agree on the
- * next state of its register.
+ * A compare-and-set register for each key, without a log and without a common leader. Each key runs Paxos repeatedly,
+ * to agree on the next state of its register.
  *
- * Any member proposes. It has a majority promise a ballot, takes the state of the highest round that was accepted, changes it, and has
- * a majority accept that. The variants differ in who may propose the next state without another promise (`Successor`); such a change
- * takes one round trip. A read takes one round trip if a majority has accepted the same state.
+ * Any member proposes. It has a majority promise a ballot, takes the state of the highest round that was accepted,
+ * changes it, and has a majority accept that. The variants differ in who may propose the next state without another
+ * promise (`Successor`); such a change takes one round trip. A read takes one round trip if a majority has accepted the
+ * same state.
  *
- * State: a cell for each key, and this member's proposals. Invariants: an acceptor accepts only the first state that it receives in a
- * round; nothing is accepted below a promise; votes and promises are on disk before they are reported.
+ * State: a cell for each key, and this member's proposals. Invariants: an acceptor accepts only the first state that it
+ * receives in a round; nothing is accepted below a promise; votes and promises are on disk before they are reported.
  *
- * Papers: Lamport, "Paxos Made Simple" (2001), section 2; Rystsov, "CASPaxos: Replicated State Machines without logs" (arXiv
- * 1802.07000), sections 2.2 and 3; Lamport, "Fast Paxos" (Distributed Computing 2006), sections 2 and 3.
+ * Papers: Lamport, "Paxos Made Simple" (2001), section 2; Rystsov, "CASPaxos: Replicated State Machines without logs"
+ * (arXiv 1802.07000), sections 2.2 and 3; Lamport, "Fast Paxos" (Distributed Computing 2006), sections 2 and 3.
  */
 import type { NodeId } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
@@ -166,7 +167,10 @@ export class PaxosRegisters implements ReplicatedRegisters<PaxosRegisterTypes> {
       proposer.onFound(from, message);
   }
 
-  /** Whether the numbers are plausible, in which case the clock advances. Accepting numbers far above the known ones could exhaust the range. */
+  /**
+   * Whether the numbers are plausible, in which case the clock advances. Accepting numbers far above the known ones
+   * could exhaust the range.
+   */
   #see(key: Uint8Array, { ballot, step }: Round, { version, changes }: State): boolean {
     const { accepted, state } = this.#cells.get(key).cell;
     return (

@@ -1,9 +1,10 @@
 /**
- * A member's proposer for one register. It serves operations in batches, one batch at a time. A proposer that knows the last chosen
- * state, and may build on it, sends the accept for the next state at once. Otherwise it prepares a ballot first.
+ * A member's proposer for one register. It serves operations in batches, one batch at a time. A proposer that knows the
+ * last chosen state, and may build on it, sends the accept for the next state at once. Otherwise it prepares a ballot
+ * first.
  *
- * State: the phase, the answers in it, and the results of each attempt. Invariant: an operation changes the register at most once,
- * because each state records the last change of every member.
+ * State: the phase, the answers in it, and the results of each attempt. Invariant: an operation changes the register at
+ * most once, because each state records the last change of every member.
  */
 import type { NodeId, Versioned } from '@kvorum/common';
 import { majorityOf } from '../quorum.ts';
@@ -25,8 +26,8 @@ type Phase =
   | ({ readonly type: 'accept'; readonly results: readonly unknown[] } & Vote);
 
 /**
- * Who may skip the prepare phase in the round after one that chose a state: nobody; the ballot's coordinator, which has no competitor,
- * so that a majority is enough; or anyone, which needs the larger quorums of Fast Paxos.
+ * Who may skip the prepare phase in the round after one that chose a state: nobody; the ballot's coordinator, which has
+ * no competitor, so that a majority is enough; or anyone, which needs the larger quorums of Fast Paxos.
  */
 export type Successor = 'nobody' | 'coordinator' | 'anyone';
 
@@ -51,7 +52,9 @@ export interface ProposerHost {
   refuse(ticket: number): void;
 }
 
-/** How far a proposer skips ahead per lost race. It exceeds the ballots that the members use up during one accept phase. */
+/**
+ * How far a proposer skips ahead per lost race. It exceeds the ballots that the members use up during one accept phase.
+ */
 const LEAD_PER_RACE = 8;
 
 export class Proposer {
@@ -135,7 +138,9 @@ export class Proposer {
     else this.#prepare();
   }
 
-  /** Whether this member may propose in the round after `round` without a prepare, provided that `round` chose a state. */
+  /**
+   * Whether this member may propose in the round after `round` without a prepare, provided that `round` chose a state.
+   */
   #mayFollow(round: Round): boolean {
     const host = this.#host;
     if (round.ballot < Math.max(this.#promised, host.cell(this.key).promised)) return false;
@@ -156,7 +161,10 @@ export class Proposer {
     this.#ask();
   }
 
-  /** Starts the prepare phase. A proposer that has lost races skips ahead, so that its ballot beats those of newly arriving proposers. */
+  /**
+   * Starts the prepare phase. A proposer that has lost races skips ahead, so that its ballot beats those of newly
+   * arriving proposers.
+   */
   #prepare(): void {
     this.#enter({ type: 'prepare', ballot: this.#host.clock.next(LEAD_PER_RACE * this.#races) });
   }
@@ -200,7 +208,10 @@ export class Proposer {
     else this.#lookAgain(newest.state);
   }
 
-  /** Queries again while another proposer makes progress, since a new ballot would disrupt it. Takes over if the state has not changed. */
+  /**
+   * Queries again while another proposer makes progress, since a new ballot would disrupt it. Takes over if the state
+   * has not changed.
+   */
   #lookAgain(seen: State): void {
     const standsStill = isSameState(seen, this.#lastSeen);
     this.#lastSeen = seen;
@@ -219,7 +230,10 @@ export class Proposer {
     if (votes.length >= this.#fastQuorum) this.#proceed(vote, false);
   }
 
-  /** Continues from a chosen state. `isFresh` means that it was still the latest state at some time after the batch began. */
+  /**
+   * Continues from a chosen state. `isFresh` means that it was still the latest state at some time after the batch
+   * began.
+   */
   #proceed(chosen: Vote, isFresh: boolean): void {
     this.#chosen = chosen;
     const earlier = this.#attempts.get(changeOf(chosen.state, this.#host.self));
@@ -270,8 +284,8 @@ export class Proposer {
   }
 
   /**
-   * Handles an acceptor's refusal. Another proposer is ahead. Two proposers that retry at once could livelock, so each queries first, which
-   * gives the one with the higher ballot time to finish.
+   * Handles an acceptor's refusal. Another proposer is ahead. Two proposers that retry at once could livelock, so each
+   * queries first, which gives the one with the higher ballot time to finish.
    */
   onRefused(from: NodeId, { phase: number, promised }: Extract<Message, { type: 'refused' }>): void {
     if (number !== this.#number || this.#phase.type === 'idle' || !this.#host.clock.see(promised)) return;

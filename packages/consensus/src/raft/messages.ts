@@ -7,8 +7,8 @@ import { TERM_MAX } from '../term-log/terms.ts';
 
 export type RaftElectionMessage =
   /**
-   * Asks whether the receiver would vote for the sender in `term`, the sender's next term. It changes no state at the receiver
-   * (Ongaro, "Consensus: Bridging Theory and Practice", 2014, section 9.6).
+   * Asks whether the receiver would vote for the sender in `term`, the sender's next term. It changes no state at the
+   * receiver (Ongaro, "Consensus: Bridging Theory and Practice", 2014, section 9.6).
    */
   | { readonly type: 'ask-pre-vote'; readonly term: number; readonly lastTerm: number; readonly logLength: number }
   /** Grants a pre-vote for `term`, which has not begun yet. The only other answer is `outdated`. */

@@ -1,6 +1,6 @@
 /**
- * A Raft candidate. It first collects pre-votes, which disrupts no leader. Only with a majority of them does it begin a term and ask
- * for votes (Ongaro, 2014, section 9.6: PreVote; Ongaro and Ousterhout, 2014, section 5.2).
+ * A Raft candidate. It first collects pre-votes, which disrupts no leader. Only with a majority of them does it begin a
+ * term and ask for votes (Ongaro, 2014, section 9.6: PreVote; Ongaro and Ousterhout, 2014, section 5.2).
  */
 import type { NodeId } from '@kvorum/common';
 import { majorityOf } from '../quorum.ts';

@@ -1,6 +1,6 @@
 /**
- * A Raft leader. It commits by counting replicas only for entries of its own term, which commits all earlier entries too (Ongaro and
- * Ousterhout, 2014, section 5.4.2, figure 8).
+ * A Raft leader. It commits by counting replicas only for entries of its own term, which commits all earlier entries
+ * too (Ongaro and Ousterhout, 2014, section 5.4.2, figure 8).
  */
 import type { Entry } from '../entry.ts';
 import type { TermParts } from '../term-log/parts.ts';

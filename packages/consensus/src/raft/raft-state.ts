@@ -1,6 +1,6 @@
 /**
- * The durable state of a member: term, vote and log (Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014,
- * figure 2).
+ * The durable state of a member: term, vote and log (Ongaro and Ousterhout, "In Search of an Understandable Consensus
+ * Algorithm", 2014, figure 2).
  */
 import type { NodeId } from '@kvorum/common';
 import { TermState } from '../term-log/term-state.ts';
@@ -28,7 +28,9 @@ export class RaftState extends TermState<RaftHardState> {
     this.#votedFor = NO_VOTE;
   }
 
-  /** Votes for the candidate, unless this member has voted in this term. Returns whether the candidate holds its vote. */
+  /**
+   * Votes for the candidate, unless this member has voted in this term. Returns whether the candidate holds its vote.
+   */
   voteFor(candidate: NodeId): boolean {
     if (this.#votedFor === NO_VOTE) {
       this.#votedFor = candidate;
@@ -38,8 +40,8 @@ export class RaftState extends TermState<RaftHardState> {
   }
 
   /**
-   * Rewrites a stop-sign of an earlier term as an entry of this term. No entry can follow a stop-sign, and an entry of an earlier term
-   * cannot be committed by counting replicas (section 5.4.2).
+   * Rewrites a stop-sign of an earlier term as an entry of this term. No entry can follow a stop-sign, and an entry of
+   * an earlier term cannot be committed by counting replicas (section 5.4.2).
    */
   renewStopSign(): void {
     const last = this.log.length - 1;

@@ -1,8 +1,8 @@
 /**
  * Raft as a `ReplicatedLog`. This file grants votes and starts elections; `TermReplica` replicates the log.
  *
- * Papers: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014); Ongaro, "Consensus: Bridging Theory and
- * Practice" (2014), for PreVote, CheckQuorum and reads.
+ * Papers: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014); Ongaro, "Consensus:
+ * Bridging Theory and Practice" (2014), for PreVote, CheckQuorum and reads.
  */
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../entry.ts';
@@ -55,7 +55,9 @@ export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCa
     this.#firstEntry = { kind: 'command', payload: emptyPayload };
   }
 
-  /** Handles a message. Pre-vote messages name a term that has not begun, so they bypass the usual check of the term. */
+  /**
+   * Handles a message. Pre-vote messages name a term that has not begun, so they bypass the usual check of the term.
+   */
   protected override onMessage(from: NodeId, message: RaftElectionMessage | TermLogMessage): void {
     if (message.type === 'ask-pre-vote') return this.#onAskPreVote(from, message);
     if (message.type !== 'pre-vote') return super.onMessage(from, message);
@@ -70,8 +72,8 @@ export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCa
   }
 
   /**
-   * Answers a request for a pre-vote. A member that has heard from a leader recently grants no pre-vote, so that a rejoining member cannot
-   * depose the leader.
+   * Answers a request for a pre-vote. A member that has heard from a leader recently grants no pre-vote, so that a
+   * rejoining member cannot depose the leader.
    */
   #onAskPreVote(from: NodeId, { term, lastTerm, logLength }: RaftMessageOf<'ask-pre-vote'>): void {
     const { outbox, state } = this.#parts;
@@ -101,7 +103,9 @@ export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCa
     this.onSupport();
   }
 
-  /** Starts an election at once. A leadership transfer skips PreVote, because the leader itself asked for the election. */
+  /**
+   * Starts an election at once. A leadership transfer skips PreVote, because the leader itself asked for the election.
+   */
   protected override takeOver(): void {
     const candidate = new RaftCandidate(this.#parts);
     this.role = candidate;

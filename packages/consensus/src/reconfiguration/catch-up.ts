@@ -1,9 +1,9 @@
 /**
- * Brings a replica that missed the end of its configuration to a later one. Any replica of a later configuration serves the decided
- * entries up to its own start, or offers a snapshot if it has compacted them.
+ * Brings a replica that missed the end of its configuration to a later one. Any replica of a later configuration serves
+ * the decided entries up to its own start, or offers a snapshot if it has compacted them.
  *
- * State: the entries received so far. Invariant: they stay out of the log until the last one is here. Until then the replica may still
- * vote in its configuration, where a quorum may depend on its undecided suffix.
+ * State: the entries received so far. Invariant: they stay out of the log until the last one is here. Until then the
+ * replica may still vote in its configuration, where a quorum may depend on its undecided suffix.
  */
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../entry.ts';
@@ -31,7 +31,10 @@ export class CatchUp {
     this.#partBytesMax = partBytesMax;
   }
 
-  /** `ahead` are the nodes that report a later configuration. They are asked in turn, unless the last reply may still be in flight. */
+  /**
+   * `ahead` are the nodes that report a later configuration. They are asked in turn, unless the last reply may still be
+   * in flight.
+   */
   onHeartbeatRound(ahead: readonly NodeId[], delayed?: ReadonlySet<NodeId>): void {
     if (delayed?.has(this.#source) === true) return;
     this.#rounds += 1;

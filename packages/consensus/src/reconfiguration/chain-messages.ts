@@ -1,8 +1,8 @@
 /**
  * The messages and records of a chain of configurations, and their encoding. Stateless.
  *
- * Invariant: everything of the first configuration has the encoding of plain Sequence Paxos, so a group that has never moved works with
- * older binaries. Later configurations append their number.
+ * Invariant: everything of the first configuration has the encoding of plain Sequence Paxos, so a group that has never
+ * moved works with older binaries. Later configurations append their number.
  */
 import type { Reader, Writer } from '@kvorum/common';
 import { DecodeError, EPOCH_MAX, readKind } from '@kvorum/common';

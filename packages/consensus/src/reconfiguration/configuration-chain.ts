@@ -1,10 +1,12 @@
 /**
- * Sequence Paxos with changing members: one instance per configuration, over one log whose positions continue. A stop-sign ends a
- * configuration (Ng, Haridi and Carbone, "Omni-Paxos", EuroSys 2023, section 6). docs/internals/reconfiguration.md has the rules.
+ * Sequence Paxos with changing members: one instance per configuration, over one log whose positions continue. A
+ * stop-sign ends a configuration (Ng, Haridi and Carbone, "Omni-Paxos", EuroSys 2023, section 6).
+ * docs/internals/reconfiguration.md has the rules.
  *
- * State: the instance of the present configuration, and the goal that the node has set. Invariants: a replica enters a configuration
- * only with every entry before its start; an instance sees only messages and heartbeats of its own configuration; a replica takes no
- * part in a configuration below the established one, so one that was deleted and is created again cannot vote twice.
+ * State: the instance of the present configuration, and the goal that the node has set. Invariants: a replica enters a
+ * configuration only with every entry before its start; an instance sees only messages and heartbeats of its own
+ * configuration; a replica takes no part in a configuration below the established one, so one that was deleted and is
+ * created again cannot vote twice.
  */
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../entry.ts';
@@ -127,7 +129,10 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
     return this.#state.decidedIndex;
   }
 
-  /** The stop-sign is applied only after the next configuration has been entered, so no snapshot is ahead of its sender's configuration. */
+  /**
+   * The stop-sign is applied only after the next configuration has been entered, so no snapshot is ahead of its
+   * sender's configuration.
+   */
   get applicableIndex(): number {
     return Math.min(this.#state.applicableIndex, this.isSealed ? this.logLength - 1 : this.logLength);
   }
@@ -175,8 +180,8 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
   }
 
   /**
-   * Whether a snapshot's proof can be genuine. A replica snapshot beyond the decided prefix is from this configuration or a later one, and
-   * covers the stop-sign that started it.
+   * Whether a snapshot's proof can be genuine. A replica snapshot beyond the decided prefix is from this configuration
+   * or a later one, and covers the stop-sign that started it.
    */
   isPlausible(proof: ChainTypes['proof'], index = Infinity): boolean {
     const { number, startIndex } = proof.configuration ?? this.#first;
@@ -341,7 +346,10 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
 
   // ---- Within a configuration ----
 
-  /** The members to move to. Undefined if no move is planned, or if this replica is not in the established configuration. */
+  /**
+   * The members to move to. Undefined if no move is planned, or if this replica is not in the established
+   * configuration.
+   */
   get #goal(): readonly NodeId[] | undefined {
     return this.configuration.number === this.#established ? this.#next : undefined;
   }
@@ -386,7 +394,10 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
     return configuration === this.configuration.number && !this.isOutdated && this.configuration.members.includes(node);
   }
 
-  /** A leader seals once every newcomer and a quorum of the next configuration are alive and in sync, so that it can serve at once. */
+  /**
+   * A leader seals once every newcomer and a quorum of the next configuration are alive and in sync, so that it can
+   * serve at once.
+   */
   #stopSignIfReady(replies: Heartbeats): Entry | undefined {
     const members = this.#goal;
     if (members === undefined || !this.leading || this.isSealed) return undefined;

@@ -1,8 +1,8 @@
 /**
  * The durable state of a register replica: a cell for each key, and one hard state for all keys.
  *
- * State: the cells, and which of them have changed since the last write. Invariant: each cell carries the receipt of the write that
- * persists it, so that messages about the cell can wait for that write.
+ * State: the cells, and which of them have changed since the last write. Invariant: each cell carries the receipt of
+ * the write that persists it, so that messages about the cell can wait for that write.
  */
 import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
 import type { RegisterPersist, RegisterTypes } from '../replicated-registers.ts';

@@ -1,9 +1,9 @@
 /**
- * The outgoing messages of a register replica, including those to itself. A member takes part in its own operations like any other
- * member. A message to itself is a direct call, unless it has to wait for a disk write.
+ * The outgoing messages of a register replica, including those to itself. A member takes part in its own operations
+ * like any other member. A message to itself is a direct call, unless it has to wait for a disk write.
  *
- * State: the messages of this step, and the messages to itself that wait for a write. Invariant: a message that depends on a write is
- * delivered only after that write is on disk.
+ * State: the messages of this step, and the messages to itself that wait for a write. Invariant: a message that depends
+ * on a write is delivered only after that write is on disk.
  */
 import type { NodeId } from '@kvorum/common';
 import type { Outgoing } from '../replicated-log.ts';
@@ -21,7 +21,10 @@ export class Mailbox<M> {
     this.#deliver = deliver;
   }
 
-  /** Queues a message. `receipt` identifies the write, of this step or an earlier one, that must be on disk before the message is sent. */
+  /**
+   * Queues a message. `receipt` identifies the write, of this step or an earlier one, that must be on disk before the
+   * message is sent.
+   */
   send(to: NodeId, message: M, receipt = 0): void {
     const waits = receipt > this.#persisted;
     if (to !== this.#self) (waits ? this.#sendAfterPersist : this.#send).push({ to, message });

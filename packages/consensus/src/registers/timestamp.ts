@@ -1,6 +1,6 @@
 /**
- * Unique timestamps: a counter, with the id of the issuing node as a tie-breaker (Lamport, "Time, Clocks, and the Ordering of Events
- * in a Distributed System", 1978). ABD calls them tags, Paxos ballots.
+ * Unique timestamps: a counter, with the id of the issuing node as a tie-breaker (Lamport, "Time, Clocks, and the
+ * Ordering of Events in a Distributed System", 1978). ABD calls them tags, Paxos ballots.
  */
 import type { NodeId, Reader, Writer } from '@kvorum/common';
 import { invariant } from '../invariant.ts';
@@ -36,8 +36,9 @@ export const reservedCodec = {
 /** How many counters one disk write reserves. A restart skips the unused ones. */
 const RESERVED = 2 ** 20;
 /**
- * The largest accepted jump of a counter. A counter this far above the highest known one is corrupt or foreign: a counter grows only by one
- * per write, and by one reservation per restart. Without this bound, a single message could exhaust the range.
+ * The largest accepted jump of a counter. A counter this far above the highest known one is corrupt or foreign: a
+ * counter grows only by one per write, and by one reservation per restart. Without this bound, a single message could
+ * exhaust the range.
  */
 const LEAP_MAX = 2 ** 32;
 
@@ -75,7 +76,9 @@ export class ReservingClock {
     return this.#counter * NODES + this.#self;
   }
 
-  /** Advances the clock to a received timestamp. Returns false, and changes nothing, if the timestamp is implausible. */
+  /**
+   * Advances the clock to a received timestamp. Returns false, and changes nothing, if the timestamp is implausible.
+   */
   see(timestamp: Timestamp): boolean {
     const counter = counterOf(timestamp);
     if (counter > this.#counter + LEAP_MAX) return false;

@@ -1,8 +1,10 @@
 /**
- * The messages by which the leader of a term replicates its log: who sends each, and what its receipt proves. Every one carries a
- * term; a member answers a request of an earlier term with `outdated`, so that no member is stuck in an old term.
+ * The messages by which the leader of a term replicates its log: who sends each, and what its receipt proves. Every one
+ * carries a term; a member answers a request of an earlier term with `outdated`, so that no member is stuck in an old
+ * term.
  *
- * Positions count entries from 0: `from` is where entries begin, and the term before it is what Raft's paper calls prevLogTerm.
+ * Positions count entries from 0: `from` is where entries begin, and the term before it is what Raft's paper calls
+ * prevLogTerm.
  */
 import type { Reader, Writer } from '@kvorum/common';
 import { DecodeError } from '@kvorum/common';
@@ -25,7 +27,10 @@ export type TermLogMessage =
     }
   /** Member to leader, after the entries are on disk: its log matches the leader's up to `matchedIndex`. */
   | { readonly type: 'appended'; readonly term: number; readonly matchedIndex: number }
-  /** Member to leader: its log differs from the leader's before `from`, or is too short. The logs may match up to the hint. */
+  /**
+   * Member to leader: its log differs from the leader's before `from`, or is too short. The logs may match up to the
+   * hint.
+   */
   | {
       readonly type: 'unmatched';
       readonly term: number;
@@ -35,13 +40,18 @@ export type TermLogMessage =
     }
   /** Leader to member: the entries below `decidedIndex`, which the member has acknowledged, are decided. */
   | { readonly type: 'commit'; readonly term: number; readonly decidedIndex: number }
-  /** Leader to a member whose log ends before the leader's begins: offers a replica snapshot of at least `index` entries. */
+  /**
+   * Leader to a member whose log ends before the leader's begins: offers a replica snapshot of at least `index`
+   * entries.
+   */
   | { readonly type: 'offer-snapshot'; readonly term: number; readonly index: number }
   /** Leader to member: asks it to confirm that the sender still leads. `round` is unique within the term. */
   | { readonly type: 'check-leader'; readonly term: number; readonly round: number }
   /** Member to leader: when it answered, it knew no later term. */
   | { readonly type: 'leader-checked'; readonly term: number; readonly round: number }
-  /** Leader to its successor: asks it to start an election now (Ongaro, 2014, section 3.10: TimeoutNow). Proves nothing. */
+  /**
+   * Leader to its successor: asks it to start an election now (Ongaro, 2014, section 3.10: TimeoutNow). Proves nothing.
+   */
   | { readonly type: 'timeout-now'; readonly term: number };
 
 export type TermMessageOf<T extends TermLogMessage['type']> = Extract<TermLogMessage, { type: T }>;

@@ -1,8 +1,8 @@
 /**
  * The leader's record of one member: how far its log is known to match, and which appends are in flight.
  *
- * State: the leader probes with one append at a time until it finds where the logs match, and then pipelines appends. Invariant:
- * `matchedIndex` only grows, and `nextIndex` is never below it.
+ * State: the leader probes with one append at a time until it finds where the logs match, and then pipelines appends.
+ * Invariant: `matchedIndex` only grows, and `nextIndex` is never below it.
  */
 import type { LogTerms } from './terms.ts';
 import type { TermMessageOf } from './messages.ts';
@@ -15,13 +15,18 @@ export class Progress {
   probing = true;
   /** Whether a probe or a snapshot offer is in flight. It is repeated after the next heartbeat round. */
   awaiting = false;
-  /** Whether the last probe went unanswered for a round. The member may be down for long, so the next probe carries no entries. */
+  /**
+   * Whether the last probe went unanswered for a round. The member may be down for long, so the next probe carries no
+   * entries.
+   */
   isUnanswered = false;
   /** The decided index that the member was last sent. */
   decidedSent = 0;
   /** The end positions of the unanswered appends, oldest first. */
   #inFlight: number[] = [];
-  /** `matchedIndex` at the last heartbeat round, and for how many rounds it has not advanced despite unanswered appends. */
+  /**
+   * `matchedIndex` at the last heartbeat round, and for how many rounds it has not advanced despite unanswered appends.
+   */
   #matchedAtRound = 0;
   #stalledRounds = 0;
 

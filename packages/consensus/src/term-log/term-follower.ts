@@ -1,4 +1,7 @@
-/** The follower role: it makes its log match the leader's. The replica has checked that each message is of the current term. */
+/**
+ * The follower role: it makes its log match the leader's. The replica has checked that each message is of the current
+ * term.
+ */
 import type { NodeId } from '@kvorum/common';
 import type { TermMessageOf } from './messages.ts';
 import type { TermParts } from './parts.ts';
@@ -22,8 +25,8 @@ export class TermFollower {
   }
 
   /**
-   * Rejects an append, with a hint of where the logs may match. The hint saves the leader one probe per entry, and never points below the
-   * decided prefix.
+   * Rejects an append, with a hint of where the logs may match. The hint saves the leader one probe per entry, and
+   * never points below the decided prefix.
    */
   #answerUnmatched(to: NodeId, { from, termBefore }: TermMessageOf<'append'>): void {
     const { outbox, state } = this.#parts;
@@ -54,7 +57,8 @@ export class TermFollower {
   }
 
   /**
-   * Confirms the leader. The answer needs no disk write: a vote in a later term, which would invalidate it, is on disk before it counts.
+   * Confirms the leader. The answer needs no disk write: a vote in a later term, which would invalidate it, is on disk
+   * before it counts.
    */
   onCheckLeader(from: NodeId, { term, round }: TermMessageOf<'check-leader'>): void {
     this.#parts.outbox.send(from, { type: 'leader-checked', term, round });

@@ -1,9 +1,9 @@
 /**
- * The leader role: it orders entries, replicates its log, and decides the entries that a majority has on disk (Ongaro and Ousterhout,
- * 2014, section 5.3).
+ * The leader role: it orders entries, replicates its log, and decides the entries that a majority has on disk (Ongaro
+ * and Ousterhout, 2014, section 5.3).
  *
- * Invariants: its log only grows; it counts towards a quorum only with entries that are on its disk, although it sends them earlier
- * (Ongaro, 2014, section 10.2.1).
+ * Invariants: its log only grows; it counts towards a quorum only with entries that are on its disk, although it sends
+ * them earlier (Ongaro, 2014, section 10.2.1).
  */
 import type { NodeId } from '@kvorum/common';
 import { majorityOf } from '../quorum.ts';
@@ -81,7 +81,9 @@ export abstract class TermLeader {
     this.#reads.confirm(from, round);
   }
 
-  /** Decides what a majority has on disk. Called after an acknowledgement, and after the leader's own write completes. */
+  /**
+   * Decides what a majority has on disk. Called after an acknowledgement, and after the leader's own write completes.
+   */
   decideMatched(): void {
     const { state } = this.parts;
     const matched = [state.durableLength, ...[...this.#progress.values()].map((progress) => progress.matchedIndex)];
@@ -169,7 +171,8 @@ export abstract class TermLeader {
 
   #serveReads(): void {
     const { outbox, state } = this.parts;
-    // Until then, an entry that an earlier leader acknowledged may not be known here as decided (Ongaro, 2014, section 6.4).
+    // Until then, an entry that an earlier leader acknowledged may not be known here as decided (Ongaro, 2014, section
+    // 6.4).
     if (state.decidedIndex < this.#inheritedIndex) return;
     this.#finishReads();
     this.#reads.start(state.decidedIndex);

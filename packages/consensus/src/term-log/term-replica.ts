@@ -1,9 +1,9 @@
 /**
- * The base class of Raft and Multi-Paxos. It tracks the term, and dispatches inputs to the member's current role. Subclasses implement
- * the election.
+ * The base class of Raft and Multi-Paxos. It tracks the term, and dispatches inputs to the member's current role.
+ * Subclasses implement the election.
  *
- * Time is counted in heartbeat rounds, and nothing is random: a member's election timeout follows from its position in the member list
- * and from the term.
+ * Time is counted in heartbeat rounds, and nothing is random: a member's election timeout follows from its position in
+ * the member list and from the term.
  */
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../entry.ts';
@@ -36,7 +36,8 @@ interface ReplicaParts<M, H extends TermHardState> extends TermParts {
 }
 
 /**
- * A replica of a log with terms. `M` is the type of the election messages, `H` that of the hard state, and `C` that of the candidate role.
+ * A replica of a log with terms. `M` is the type of the election messages, `H` that of the hard state, and `C` that of
+ * the candidate role.
  */
 export abstract class TermReplica<
   M extends { readonly type: string; readonly term: number },
@@ -52,7 +53,9 @@ export abstract class TermReplica<
   #leader: Term = { number: 0, node: 0 };
   /** The value of `#leader` at the end of the last step. */
   #knownLeader = this.#leader;
-  /** Whether this term's leader was heard since the last round ended, and for how many consecutive rounds it was not. */
+  /**
+   * Whether this term's leader was heard since the last round ended, and for how many consecutive rounds it was not.
+   */
   #heardLeader = false;
   protected silentRounds = 0;
   #lastHeartbeat: TermHeartbeat | undefined;
@@ -217,7 +220,10 @@ export abstract class TermReplica<
   /** Handles an election message of the current term. */
   protected abstract onElectionMessage(from: NodeId, message: M): void;
 
-  /** Called when a vote or promise may have arrived, or the candidate's own has reached the disk. Becomes leader if there is a majority. */
+  /**
+   * Called when a vote or promise may have arrived, or the candidate's own has reached the disk. Becomes leader if
+   * there is a majority.
+   */
   protected abstract onSupport(): void;
 
   /** Starts or continues an election. Called in each round after the election timeout, until there is a leader. */
@@ -274,9 +280,9 @@ export abstract class TermReplica<
   }
 
   /**
-   * The election timeout, in rounds. The papers randomize it to avoid split votes. Here one member goes first, a different one in each
-   * term, and the others follow a round later, each when its own round ends. In a new group, whose members do not start at the same
-   * time, they follow two rounds later.
+   * The election timeout, in rounds. The papers randomize it to avoid split votes. Here one member goes first, a
+   * different one in each term, and the others follow a round later, each when its own round ends. In a new group,
+   * whose members do not start at the same time, they follow two rounds later.
    */
   get #roundsToWait(): number {
     if (this.hasTurn(this.#state.term + 1)) return 1;
@@ -287,8 +293,8 @@ export abstract class TermReplica<
   protected abstract hasTurn(term: number): boolean;
 
   /**
-   * Learns the term and the leader from a heartbeat. A heartbeat replaces an empty append and its answer: it shows that a leader is alive,
-   * or that this leader's term is over. Only what a member reports about itself counts.
+   * Learns the term and the leader from a heartbeat. A heartbeat replaces an empty append and its answer: it shows that
+   * a leader is alive, or that this leader's term is over. Only what a member reports about itself counts.
    */
   #onHeartbeat(from: NodeId, { term, leading }: TermHeartbeat): void {
     if (term > this.#state.term && (leading || this.leading)) this.#enterTerm(term);
@@ -296,8 +302,8 @@ export abstract class TermReplica<
   }
 
   /**
-   * Moves the log to the end of an installed snapshot. The snapshot's entries may have been decided in a later term than this member has
-   * seen.
+   * Moves the log to the end of an installed snapshot. The snapshot's entries may have been decided in a later term
+   * than this member has seen.
    */
   #onSnapshotInstalled(index: number, terms: LogTerms): void {
     if (index <= this.decidedIndex) return;

@@ -1,10 +1,10 @@
 /**
- * The durable state of a member, shared by whichever role it has: its term, and its log with the term that each entry was made in.
- * Two logs that have an entry of the same term at the same position are the same up to there (Ongaro and Ousterhout, "In Search of an
- * Understandable Consensus Algorithm", 2014, section 5.3).
+ * The durable state of a member, shared by whichever role it has: its term, and its log with the term that each entry
+ * was made in. Two logs that have an entry of the same term at the same position are the same up to there (Ongaro and
+ * Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014, section 5.3).
  *
- * Every change goes through a method that also notes what must be persisted, so that a message queued with `sendAfterPersist`
- * in the same step cannot outrun what it depends on.
+ * Every change goes through a method that also notes what must be persisted, so that a message queued with
+ * `sendAfterPersist` in the same step cannot outrun what it depends on.
  */
 import type { Entry } from '../entry.ts';
 import { invariant } from '../invariant.ts';
@@ -87,13 +87,19 @@ export abstract class TermState<H extends TermHardState> {
     this.#extend([entry], this.#term);
   }
 
-  /** Whether this log matches the leader's up to `from`, given the `term` of the leader's entry before `from`. Decided entries always match. */
+  /**
+   * Whether this log matches the leader's up to `from`, given the `term` of the leader's entry before `from`. Decided
+   * entries always match.
+   */
   matches(from: number, term: number): boolean {
     if (from <= this.#decidedIndex) return true;
     return from <= this.log.length && this.logTerms.before(from) === term;
   }
 
-  /** Stores the leader's entries from `from` on. It truncates only at a conflict, so that a late append cannot remove newer entries. */
+  /**
+   * Stores the leader's entries from `from` on. It truncates only at a conflict, so that a late append cannot remove
+   * newer entries.
+   */
   takeEntries(from: number, term: number, entries: readonly Entry[]): void {
     const end = from + entries.length;
     let same = Math.max(from, this.#decidedIndex);
@@ -141,8 +147,8 @@ export abstract class TermState<H extends TermHardState> {
   }
 
   /**
-   * Treats the first `index` entries as decided and compacted; `terms` are those of the sender's log. Later entries are kept if this
-   * log contains the snapshot's last entry. Otherwise the log has diverged, and is discarded (section 7).
+   * Treats the first `index` entries as decided and compacted; `terms` are those of the sender's log. Later entries are
+   * kept if this log contains the snapshot's last entry. Otherwise the log has diverged, and is discarded (section 7).
    */
   installSnapshot(index: number, terms: LogTerms): void {
     const lastTerm = terms.before(index);
@@ -162,7 +168,9 @@ export abstract class TermState<H extends TermHardState> {
     this.#compacted = true;
   }
 
-  /** The metadata of a replica snapshot: the terms of this log, followed by this member's current term if that is later. */
+  /**
+   * The metadata of a replica snapshot: the terms of this log, followed by this member's current term if that is later.
+   */
   get proof(): readonly TermRun[] {
     const { runs } = this.logTerms;
     return this.#term > this.lastTerm ? [...runs, { from: this.log.length, term: this.#term }] : runs;

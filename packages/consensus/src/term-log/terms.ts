@@ -8,7 +8,10 @@ import { DecodeError } from '@kvorum/common';
 
 /** The highest term that is ever decoded or issued. */
 export const TERM_MAX = 2 ** 48;
-/** The largest accepted jump of a term. A term this far above the highest known one is corrupt, because each election adds only 1. */
+/**
+ * The largest accepted jump of a term. A term this far above the highest known one is corrupt, because each election
+ * adds only 1.
+ */
 const TERM_LEAP_MAX = 2 ** 32;
 
 export function isPlausibleTerm(term: number, known: number): boolean {
@@ -45,8 +48,9 @@ export class LogTerms {
   }
 
   /**
-   * Returns the highest position up to `index` whose preceding entry has a term of at most `term`. A log whose entry before `index`
-   * has that term cannot match this one above that position (Ongaro and Ousterhout, 2014, section 5.3, the optimization).
+   * Returns the highest position up to `index` whose preceding entry has a term of at most `term`. A log whose entry
+   * before `index` has that term cannot match this one above that position (Ongaro and Ousterhout, 2014, section 5.3,
+   * the optimization).
    */
   mayAgree(index: number, term: number): number {
     let run = this.#runBefore(index);

@@ -1,6 +1,7 @@
 /**
- * The types that Raft and Multi-Paxos share. Both replicate a log term by term. They differ in who may lead, and in when an entry is
- * decided (Howard and Mortier, "Paxos vs Raft: Have we reached consensus on distributed consensus?", 2020).
+ * The types that Raft and Multi-Paxos share. Both replicate a log term by term. They differ in who may lead, and in
+ * when an entry is decided (Howard and Mortier, "Paxos vs Raft: Have we reached consensus on distributed consensus?",
+ * 2020).
  */
 import type { LogTypes } from '../replicated-log.ts';
 import type { TermRun } from './terms.ts';
@@ -19,14 +20,17 @@ export interface TermHardState {
 export interface TermReceipt {
   /** The term on disk. A vote in that term is written with it. */
   readonly term: number;
-  /** The number of truncations before the write. A write from before a truncation proves nothing about the replacing entries. */
+  /**
+   * The number of truncations before the write. A write from before a truncation proves nothing about the replacing
+   * entries.
+   */
   readonly cuts: number;
   readonly logLength: number;
 }
 
 /**
- * The status that a member reports for one group in each heartbeat reply. A leader's heartbeat replaces Raft's empty append, so that
- * two nodes exchange one frame for all their groups.
+ * The status that a member reports for one group in each heartbeat reply. A leader's heartbeat replaces Raft's empty
+ * append, so that two nodes exchange one frame for all their groups.
  */
 export interface TermHeartbeat {
   readonly term: number;

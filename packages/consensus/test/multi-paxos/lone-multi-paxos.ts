@@ -43,7 +43,9 @@ export class LoneMultiPaxos {
     });
   }
 
-  /** Lines: "n2 append ..." for what leaves at once, "written: n2 ..." for what waits for the write, which is done then. */
+  /**
+   * Lines: "n2 append ..." for what leaves at once, "written: n2 ..." for what waits for the write, which is done then.
+   */
   step(...inputs: MultiPaxosInput[]): string[] {
     const effects = this.replica.step(inputs);
     this.effects = effects;

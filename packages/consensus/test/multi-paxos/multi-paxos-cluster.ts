@@ -1,6 +1,6 @@
 /**
- * Members of one group that run Multi-Paxos, with what it relies on checked after each step: one leader in a ballot, and an entry's ballot
- * and position tell all that is before it.
+ * Members of one group that run Multi-Paxos, with what it relies on checked after each step: one leader in a ballot,
+ * and an entry's ballot and position tell all that is before it.
  */
 import type { NodeId } from '@kvorum/common';
 import { multiPaxosCodec } from '../../src/multi-paxos/codec.ts';

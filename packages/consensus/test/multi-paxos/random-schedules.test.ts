@@ -1,6 +1,6 @@
 /**
- * Random schedules, as for Sequence Paxos: loss, repetition, reordering, crashes with unwritten loss, partial partitions, compaction,
- * snapshots, duelling leaders.
+ * Random schedules, as for Sequence Paxos: loss, repetition, reordering, crashes with unwritten loss, partial
+ * partitions, compaction, snapshots, duelling leaders.
  */
 import { describe, expect, it } from 'vitest';
 import { runSchedule } from './multi-paxos-schedule.ts';

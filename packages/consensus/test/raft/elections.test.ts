@@ -1,4 +1,7 @@
-/** Terms, votes, PreVote and CheckQuorum: Ongaro and Ousterhout (2014), sections 5.1, 5.2, 5.4.1; Ongaro (2014), sections 6.2, 9.6. */
+/**
+ * Terms, votes, PreVote and CheckQuorum: Ongaro and Ousterhout (2014), sections 5.1, 5.2, 5.4.1; Ongaro (2014),
+ * sections 6.2, 9.6.
+ */
 import { describe, expect, it } from 'vitest';
 import type { RaftHeartbeat } from '../../src/raft/types.ts';
 import { LoneRaft } from './lone-raft.ts';

@@ -1,6 +1,6 @@
 /**
- * Members of one group that run Raft, with the properties of the paper's figure 3 checked after each step: one leader in a term, log
- * matching, leader completeness. State machine safety is what every cluster checks.
+ * Members of one group that run Raft, with the properties of the paper's figure 3 checked after each step: one leader
+ * in a term, log matching, leader completeness. State machine safety is what every cluster checks.
  */
 import type { NodeId } from '@kvorum/common';
 import { raftCodec } from '../../src/raft/codec.ts';

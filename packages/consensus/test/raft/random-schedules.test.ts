@@ -1,6 +1,6 @@
 /**
- * Random schedules, as for Sequence Paxos: loss, repetition, reordering, crashes with unwritten loss, partial partitions, compaction,
- * snapshots, duelling candidates.
+ * Random schedules, as for Sequence Paxos: loss, repetition, reordering, crashes with unwritten loss, partial
+ * partitions, compaction, snapshots, duelling candidates.
  */
 import { describe, expect, it } from 'vitest';
 import { runSchedule, runStallingSchedule } from './raft-schedule.ts';

@@ -1,4 +1,7 @@
-/** Appends, commitment, reads and snapshots: Ongaro and Ousterhout (2014), sections 5.3, 5.4 and 7; Ongaro (2014), section 6.4. */
+/**
+ * Appends, commitment, reads and snapshots: Ongaro and Ousterhout (2014), sections 5.3, 5.4 and 7; Ongaro (2014),
+ * section 6.4.
+ */
 import { describe, expect, it } from 'vitest';
 import type { RaftMessageOf } from '../../src/raft/messages.ts';
 import { command, stopSign } from '../log-cluster.ts';

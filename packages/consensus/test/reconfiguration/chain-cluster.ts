@@ -1,8 +1,9 @@
 /**
- * Replicas of one group whose members change. Messages, writes, heartbeat rounds and the spread of the layout are in the test's hands.
+ * Replicas of one group whose members change. Messages, writes, heartbeat rounds and the spread of the layout are in
+ * the test's hands.
  *
- * After each step it checks that all replicas decide the same entries, that a configuration has one set of members, and that a read sees
- * everything that was decided before it was asked.
+ * After each step it checks that all replicas decide the same entries, that a configuration has one set of members, and
+ * that a read sees everything that was decided before it was asked.
  */
 import type { NodeId } from '@kvorum/common';
 import { decodeAll, encodeUtf8, equalBytes, Writer } from '@kvorum/common';

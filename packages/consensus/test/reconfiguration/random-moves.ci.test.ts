@@ -1,6 +1,6 @@
 /**
- * Random schedules of moves, with loss, repetition, reordering, crashes, stale layouts, compaction and snapshots. The cluster checks
- * safety after every step; once the faults end, the move must complete.
+ * Random schedules of moves, with loss, repetition, reordering, crashes, stale layouts, compaction and snapshots. The
+ * cluster checks safety after every step; once the faults end, the move must complete.
  */
 import { marked } from '@kvorum/common';
 import { expect, it } from 'vitest';

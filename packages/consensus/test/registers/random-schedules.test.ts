@@ -1,4 +1,7 @@
-/** Loss, repetition, reordering and crashes that lose what was not written: every answer fits one order of all operations. */
+/**
+ * Loss, repetition, reordering and crashes that lose what was not written: every answer fits one order of all
+ * operations.
+ */
 import { expect, it } from 'vitest';
 import { runRegister } from './register-schedule.ts';
 

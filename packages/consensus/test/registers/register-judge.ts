@@ -1,6 +1,6 @@
 /**
- * What the members of one register may answer. Versions tell the order of everything, so that each answer is judged as it comes
- * (Lynch, "Distributed Algorithms", 1996, lemma 13.16).
+ * What the members of one register may answer. Versions tell the order of everything, so that each answer is judged as
+ * it comes (Lynch, "Distributed Algorithms", 1996, lemma 13.16).
  */
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
 import type { RegisterOperation } from '../../src/index.ts';

@@ -1,6 +1,6 @@
 /**
- * One random run of members that keep one register: a seed decides what is asked, delivered, lost, repeated and written, and who
- * crashes.
+ * One random run of members that keep one register: a seed decides what is asked, delivered, lost, repeated and
+ * written, and who crashes.
  */
 import type { NodeId } from '@kvorum/common';
 import type {

@@ -1,4 +1,6 @@
-/** Three members that keep one register, of whom some are asked for something once; what they write is on disk at once. */
+/**
+ * Three members that keep one register, of whom some are asked for something once; what they write is on disk at once.
+ */
 import type { NodeId } from '@kvorum/common';
 import type { RegisterInput, RegisterOptions, RegisterTypes, ReplicatedRegisters } from '../../src/index.ts';
 import { defaultProtocolLimits } from '../../src/index.ts';

@@ -12,7 +12,9 @@ export class ApiError extends Error {
   }
 }
 
-/** An answer that is not the node's. Its status says nothing about the token, the key, or whether a write was applied. */
+/**
+ * An answer that is not the node's. Its status says nothing about the token, the key, or whether a write was applied.
+ */
 export class ProxyError extends Error {
   readonly status: number;
 

@@ -1,4 +1,7 @@
-/** The page. State: the theme, and a count of sign-ins. Each sign-in starts the dashboard afresh, so no data outlives its token. */
+/**
+ * The page. State: the theme, and a count of sign-ins. Each sign-in starts the dashboard afresh, so no data outlives
+ * its token.
+ */
 import type { ComponentType, JSX } from 'preact';
 import { render } from 'preact';
 import { useState } from 'preact/hooks';

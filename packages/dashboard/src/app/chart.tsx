@@ -1,4 +1,6 @@
-/** A time series on uPlot. State: the plot, rebuilt when the theme changes because a canvas cannot follow CSS colours. */
+/**
+ * A time series on uPlot. State: the plot, rebuilt when the theme changes because a canvas cannot follow CSS colours.
+ */
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
@@ -18,7 +20,10 @@ export interface Series {
 interface Props {
   readonly title: string;
   readonly timesMs: readonly number[];
-  /** The first is drawn solid and filled, the second dashed, and the third, which is for failures, dotted and on its own axis. */
+  /**
+   * The first is drawn solid and filled, the second dashed, and the third, which is for failures, dotted and on its own
+   * axis.
+   */
   readonly series: readonly Series[];
   readonly format: (value: number | null | undefined) => string;
   readonly theme: Theme;

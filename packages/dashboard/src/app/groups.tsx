@@ -1,4 +1,7 @@
-/** The groups, as a ring or as a table. The table has everything that the ring shows, for keyboards and screen readers too. */
+/**
+ * The groups, as a ring or as a table. The table has everything that the ring shows, for keyboards and screen readers
+ * too.
+ */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ClusterView, GroupView } from '../view/cluster-view.ts';

@@ -1,7 +1,8 @@
 /**
  * Rates and percentiles, derived from the cumulative counts of successive views. Pure.
  *
- * Invariant: counts are compared only within one run of one node, so a restart or a silent node never makes a rate negative or spike.
+ * Invariant: counts are compared only within one run of one node, so a restart or a silent node never makes a rate
+ * negative or spike.
  */
 import type { ClusterView, LatencyCounts, Vitals } from '../view/cluster-view.ts';
 import { latencyBoundMs } from '../view/cluster-view.ts';

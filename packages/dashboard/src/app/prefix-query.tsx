@@ -1,7 +1,8 @@
 /**
  * What a listing by prefix shows, with its filter and its pager.
  *
- * State: the typed prefix, the listed one, which follows after a pause in typing, and the names of the pages up to the shown one.
+ * State: the typed prefix, the listed one, which follows after a pause in typing, and the names of the pages up to the
+ * shown one.
  */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';

@@ -1,6 +1,7 @@
 /**
- * The hash ring. Each partition is a sector: its leader in the wide band, and its other members in thin bands inside. Sectors of one
- * style share a path, so the number of elements does not grow with the number of partitions. State: the group under the pointer.
+ * The hash ring. Each partition is a sector: its leader in the wide band, and its other members in thin bands inside.
+ * Sectors of one style share a path, so the number of elements does not grow with the number of partitions. State: the
+ * group under the pointer.
  */
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';

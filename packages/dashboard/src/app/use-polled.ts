@@ -1,5 +1,6 @@
 /**
- * A value that is loaded again and again while the page is visible. State: the latest result, and the query that it belongs to.
+ * A value that is loaded again and again while the page is visible. State: the latest result, and the query that it
+ * belongs to.
  *
  * Bounds: one request at a time, a pause that grows with the duration of the last one, and no request after a refusal.
  */

@@ -1,6 +1,9 @@
 /** Background work that stops while the tab is hidden, so that a forgotten tab costs the cluster nothing. */
 
-/** Starts `task` whenever the page becomes visible, and aborts it when the page is hidden. Returns a function that ends this. */
+/**
+ * Starts `task` whenever the page becomes visible, and aborts it when the page is hidden. Returns a function that ends
+ * this.
+ */
 export function whileVisible(task: (signal: AbortSignal) => Promise<unknown>): () => void {
   let running: AbortController | undefined;
   const update = (): void => {

@@ -45,7 +45,9 @@ export interface QuotaView extends QuotaStatus {
 }
 
 export interface Health {
-  /** `degraded`: every group serves, but something needs attention. `unavailable`: at least one group does not serve. */
+  /**
+   * `degraded`: every group serves, but something needs attention. `unavailable`: at least one group does not serve.
+   */
   readonly level: 'healthy' | 'degraded' | 'unavailable' | 'forming';
   readonly sentence: string;
 }

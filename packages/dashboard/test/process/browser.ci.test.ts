@@ -1,6 +1,7 @@
 /**
- * The dashboard in Chromium, served by a secured cluster of three real servers. The tests share the cluster, and the last ones kill
- * its nodes. After each test, no request may have left the page's origin, and the page may have raised no error or CSP violation.
+ * The dashboard in Chromium, served by a secured cluster of three real servers. The tests share the cluster, and the
+ * last ones kill its nodes. After each test, no request may have left the page's origin, and the page may have raised
+ * no error or CSP violation.
  */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -37,7 +38,10 @@ describePage('the dashboard', () => {
   const showAllKeys = async (): Promise<unknown> => (await page.waitForSelector('.keys select'))?.select('');
   const kill = (place: number): Promise<unknown> => cluster.node(place).kill();
 
-  /** Waits until the control takes the focus, which it does not behind a dialog. Unlike a click, this cannot miss when the live page moves. */
+  /**
+   * Waits until the control takes the focus, which it does not behind a dialog. Unlike a click, this cannot miss when
+   * the live page moves.
+   */
   async function focus(selector: string): Promise<void> {
     const takesFocus = () =>
       page.$eval(selector, (control) => {
@@ -52,7 +56,10 @@ describePage('the dashboard', () => {
     await page.keyboard.press('Enter');
   }
 
-  /** Types over the selected text. Puppeteer's `fill` clears a field without an input event, so a render can restore the old text. */
+  /**
+   * Types over the selected text. Puppeteer's `fill` clears a field without an input event, so a render can restore the
+   * old text.
+   */
   async function fill(selector: string, text: string): Promise<void> {
     await focus(selector);
     await page.evaluate('document.activeElement.select()');

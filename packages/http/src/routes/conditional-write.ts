@@ -1,8 +1,8 @@
 /**
  * Applies a write only if the request's preconditions hold. Stateless.
  *
- * Invariant: the cluster checks the condition and writes in one command. A condition that one check cannot express is narrowed to
- * the version that a read has found.
+ * Invariant: the cluster checks the condition and writes in one command. A condition that one check cannot express is
+ * narrowed to the version that a read has found.
  */
 import type { Check, ServedBy } from '@kvorum/client';
 import type { Idempotency, Version } from '@kvorum/common';
@@ -68,8 +68,8 @@ export async function writeIf<Result extends Attempted>(
 }
 
 /**
- * Even if the conditions are known to fail, a command is sent whose check fails: the request may repeat one that was applied, and
- * only the cluster can tell.
+ * Even if the conditions are known to fail, a command is sent whose check fails: the request may repeat one that was
+ * applied, and only the cluster can tell.
  */
 async function firstCheck({ client, name, options }: KeyCall, conditions: Preconditions): Promise<VersionCheck> {
   if (conditions.match === 'any' && conditions.noneMatch === undefined) return { exists: true };

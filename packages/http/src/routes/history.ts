@@ -1,5 +1,6 @@
 /**
- * Lists the past changes of a key or a prefix. A page token is the client's cursor, so any node can continue the listing.
+ * Lists the past changes of a key or a prefix. A page token is the client's cursor, so any node can continue the
+ * listing.
  */
 import type { HistoryEntry } from '@kvorum/client';
 import { KvorumError } from '@kvorum/common';

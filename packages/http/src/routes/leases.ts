@@ -1,5 +1,6 @@
 /**
- * Leases. The node keeps nothing of a lease that it has granted: the caller renews and revokes it by its id, at any node.
+ * Leases. The node keeps nothing of a lease that it has granted: the caller renews and revokes it by its id, at any
+ * node.
  */
 import { handOverLease } from '@kvorum/client';
 import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN } from '@kvorum/common';

@@ -1,8 +1,9 @@
 /**
  * Acquires, lists and breaks locks.
  *
- * Invariant: the node renews a claim only while its request is open. It then hands the claim's lease over to the caller, or withdraws it,
- * unless the group may have stored it for an idempotency key. That outcome is reported as unknown.
+ * Invariant: the node renews a claim only while its request is open. It then hands the claim's lease over to the
+ * caller, or withdraws it, unless the group may have stored it for an idempotency key. That outcome is reported as
+ * unknown.
  */
 import { isUtf8 } from 'node:buffer';
 import type { HeldLock, Lock, LockHolder, LockHolderInfo } from '@kvorum/client';

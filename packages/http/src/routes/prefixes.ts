@@ -1,5 +1,6 @@
 /**
- * Lists, counts and deletes the keys under a prefix. A page token is the last key or folder of its page, so any node can continue the listing.
+ * Lists, counts and deletes the keys under a prefix. A page token is the last key or folder of its page, so any node
+ * can continue the listing.
  */
 import type { KeyResult } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';

@@ -1,4 +1,7 @@
-/** Reverts the keys under a prefix to a moment. The plan is in the request, so any node can apply a preview or continue a revert. */
+/**
+ * Reverts the keys under a prefix to a moment. The plan is in the request, so any node can apply a preview or continue
+ * a revert.
+ */
 import type { RevertedKey, RevertPrefixResult, RevertProgress } from '@kvorum/client';
 import { badRequest, errorReply, isExpected } from '../errors.ts';
 import { bytesField, bytesFields } from '../json-bytes.ts';

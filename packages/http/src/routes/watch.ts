@@ -1,8 +1,8 @@
 /**
  * A watch as server-sent events.
  *
- * Invariant: from the first event on, the last id that a reader has seen resumes the stream at any node without a gap or a duplicate,
- * or else with a `reset`.
+ * Invariant: from the first event on, the last id that a reader has seen resumes the stream at any node without a gap
+ * or a duplicate, or else with a `reset`.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Watch, WatchEvent, WatchOptions } from '@kvorum/client';
@@ -20,7 +20,10 @@ import { route } from '../route.ts';
 
 const PATH = '/v1/watch';
 const RECONNECT_MS = 1000;
-/** Node.js accepts 16 KiB of headers. A cursor grows with the partitions and, until `synced`, with the length of the keys. */
+/**
+ * Node.js accepts 16 KiB of headers. A cursor grows with the partitions and, until `synced`, with the length of the
+ * keys.
+ */
 const ID_CHARACTERS_MAX = 14_000;
 /** Stands for a cursor that would not fit into a request. A stream that resumes from it starts over. */
 const RESET_ID = 'reset';
@@ -74,7 +77,8 @@ export function watchRoute(settings: Settings): Route {
           let reset: OwnReset | undefined = id === RESET_ID ? 'cursor-too-long' : undefined;
           let opened = open(reset ? { start: 'state' } : { start: call.query.start, from: id });
           const isReady = await isReadyWithin(opened, timeoutMs).catch((error: unknown) => {
-            // An EventSource reaches a new cluster before the restore into it begins, and would never return after an error.
+            // An EventSource reaches a new cluster before the restore into it begins, and would never return after an
+            // error.
             if (!lastEventId || !(error instanceof KvorumError) || error.code !== 'bad-cursor') throw error;
             reset = 'recovered';
             opened = open({ start: 'state' });
@@ -97,8 +101,8 @@ export function watchRoute(settings: Settings): Route {
 }
 
 /**
- * An EventSource reconnects when a stream ends, but closes permanently at any status other than 200. So instead of a 503 it gets a
- * stream that ends at once, with the reason in a comment. Undefined for other requests and other errors.
+ * An EventSource reconnects when a stream ends, but closes permanently at any status other than 200. So instead of a
+ * 503 it gets a stream that ends at once, with the reason in a comment. Undefined for other requests and other errors.
  */
 export function reconnectReply({ method, url = '', headers }: IncomingMessage, error: unknown): Reply | undefined {
   const reconnects = headers.accept === 'text/event-stream' || Boolean(headers['last-event-id']);

@@ -1,6 +1,7 @@
 /**
- * One cluster of real servers runs every workload through one schedule of faults. Clients of single keys make progress during
- * every fault that leaves a quorum. Each workload makes progress after every fault, and its history passes its checkers.
+ * One cluster of real servers runs every workload through one schedule of faults. Clients of single keys make progress
+ * during every fault that leaves a quorum. Each workload makes progress after every fault, and its history passes its
+ * checkers.
  */
 import { expect, it } from 'vitest';
 import { startHistories } from '@kvorum/test-support/redis/histories';

@@ -1,4 +1,6 @@
-/** The pages that the program serves itself load and work in a browser. Their own tests are part of the release check. */
+/**
+ * The pages that the program serves itself load and work in a browser. Their own tests are part of the release check.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,6 @@
-/** The tests of all published packages: what their tarballs hold, and that they work where they are installed together. */
+/**
+ * The tests of all published packages: what their tarballs hold, and that they work where they are installed together.
+ */
 import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
@@ -82,7 +84,9 @@ export async function expectDashboard(server: ServerProcess): Promise<void> {
   expect(await get('licenses.txt')).toMatch(/^preact /m);
 }
 
-/** Writes the examples of the READMEs, programs that import and require every entry point, and the assertions on types. */
+/**
+ * Writes the examples of the READMEs, programs that import and require every entry point, and the assertions on types.
+ */
 function writeSources(project: string, address: string): void {
   mkdirSync(path.join(project, 'src'));
   const write = (file: string, text: string) => writeFileSync(path.join(project, 'src', file), text);

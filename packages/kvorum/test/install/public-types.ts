@@ -1,4 +1,6 @@
-/** Assertions on public types. The install check compiles this file against the installed packages, and never runs it. */
+/**
+ * Assertions on public types. The install check compiles this file against the installed packages, and never runs it.
+ */
 import type * as cli from '@kvorum/cli';
 import type { Bucket, Client } from '@kvorum/client';
 import { bytes, json, text } from '@kvorum/client';

@@ -1,4 +1,7 @@
-/** Installs the tarball of the working tree outside the checkout, and uses it there. install.release.test.ts has the other ways. */
+/**
+ * Installs the tarball of the working tree outside the checkout, and uses it there. install.release.test.ts has the
+ * other ways.
+ */
 import { beforeAll } from 'vitest';
 import { formatAddress } from '@kvorum/common';
 import { sharedBench } from '@kvorum/test-support/servers/bench';

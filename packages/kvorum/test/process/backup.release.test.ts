@@ -23,7 +23,8 @@ it('a backup under write load restores every earlier write, as a consistent snap
   const client = from.client();
   const pairs = Array.from({ length: KEYS }, (_, n) => n);
   await Promise.all(pairs.map((n) => client.put(`key-${n}`, `${n}`)));
-  // Always written in this order, the first in the group that is read first: a backup has it at least as new as the second.
+  // Always written in this order, the first in the group that is read first: a backup has it at least as new as the
+  // second.
   const layout = await client.layout();
   const ordered = [keyInGroup(layout, 1, 'first'), keyInGroup(layout, 4, 'second')];
   let rounds = 0;

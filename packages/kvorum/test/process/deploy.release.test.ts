@@ -1,6 +1,6 @@
 /**
- * Runs the commands of the files in deploy/ as processes, each node on its own loopback address. Only the port number and the
- * directories differ from the files.
+ * Runs the commands of the files in deploy/ as processes, each node on its own loopback address. Only the port number
+ * and the directories differ from the files.
  */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync } from 'node:fs';

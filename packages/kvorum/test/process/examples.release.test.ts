@@ -1,11 +1,14 @@
 /**
- * Runs the examples of the README and the guide against one real cluster, whose addresses replace those in the examples.
+ * Runs the examples of the README and the guide against one real cluster, whose addresses replace those in the
+ * examples.
  *
- * - A `ts` or `js` block is a program, run untransformed as an `.mjs` file. It must print exactly what its `// =>` comments say.
+ * - A `ts` or `js` block is a program, run untransformed as an `.mjs` file. It must print exactly what its `// =>`
+ *   comments say.
  * - A `console` block is a session at the prompt. Its output must match, apart from version numbers.
- * - In an `sh` block, each line that runs `kvorum client` or `kvorum levels` must succeed and print a result. Other lines install
- *   software or bind fixed ports, and are not run. Nor are lines that need servers besides this cluster.
- * - A `python` block, or an `sh` block with `# =>` comments, is a script. It must print what those comments say; `…` stands for any text.
+ * - In an `sh` block, each line that runs `kvorum client` or `kvorum levels` must succeed and print a result. Other
+ *   lines install software or bind fixed ports, and are not run. Nor are lines that need servers besides this cluster.
+ * - A `python` block, or an `sh` block with `# =>` comments, is a script. It must print what those comments say; `…`
+ *   stands for any text.
  * - A `javascript` or `py` block is a fragment that needs other servers, and is not run.
  */
 import { execFile, spawnSync } from 'node:child_process';

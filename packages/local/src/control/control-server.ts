@@ -1,8 +1,9 @@
 /**
- * The web server of `kvorum local`, on a loopback port of its own so that it outlives any node. It serves the dashboard with the
- * control panel, answers `/control/*`, and forwards the data routes to a live node.
+ * The web server of `kvorum local`, on a loopback port of its own so that it outlives any node. It serves the dashboard
+ * with the control panel, answers `/control/*`, and forwards the data routes to a live node.
  *
- * State: the token, which exists only in memory and in the link. Invariant: every request passes a node's Host and Origin check.
+ * State: the token, which exists only in memory and in the link. Invariant: every request passes a node's Host and
+ * Origin check.
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,8 +1,8 @@
 /**
  * The actions of the control panel on a local cluster.
  *
- * State: the servers that are restarting or joining, and the load. Invariants: an action runs only if the state of its node
- * lists it, so actions on one node never overlap; nodes are added one at a time.
+ * State: the servers that are restarting or joining, and the load. Invariants: an action runs only if the state of its
+ * node lists it, so actions on one node never overlap; nodes are added one at a time.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';

@@ -1,8 +1,8 @@
 /**
  * A small load that makes failovers visible: puts and gets at a fixed rate, for a limited time.
  *
- * State: the requests in flight, and counters. Invariants: the load touches only keys under its own random prefix, and deletes them when it
- * stops; every key has a TTL, which removes it if that deletion fails or the process dies.
+ * State: the requests in flight, and counters. Invariants: the load touches only keys under its own random prefix, and
+ * deletes them when it stops; every key has a TTL, which removes it if that deletion fails or the process dies.
  */
 import { randomBytes } from 'node:crypto';
 import type { Client } from '@kvorum/client';

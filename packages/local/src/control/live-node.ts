@@ -1,8 +1,8 @@
 /**
  * Chooses the node that serves the page.
  *
- * State: the last choice, which is kept while it answers so that the page shows one node's view; and the search in flight,
- * which concurrent callers share. Nodes are probed, because one may also be paused or killed from a shell.
+ * State: the last choice, which is kept while it answers so that the page shows one node's view; and the search in
+ * flight, which concurrent callers share. Nodes are probed, because one may also be paused or killed from a shell.
  */
 import type { LocalCluster } from '../local-cluster.ts';
 import type { ServerProcess } from '../server-process.ts';

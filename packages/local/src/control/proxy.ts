@@ -1,8 +1,9 @@
 /**
- * Forwards a request to a live node, and streams the reply back. Host and Origin pass unchanged, so the node checks them too.
+ * Forwards a request to a live node, and streams the reply back. Host and Origin pass unchanged, so the node checks
+ * them too.
  *
- * Invariants: only reads are retried at another node; a request ends when its node stops answering, so that neither a poll nor
- * an event stream hangs on a paused node.
+ * Invariants: only reads are retried at another node; a request ends when its node stops answering, so that neither a
+ * poll nor an event stream hangs on a paused node.
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { request as httpRequest } from 'node:http';

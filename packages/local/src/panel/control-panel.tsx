@@ -1,5 +1,6 @@
 /**
- * The control panel. Buttons keep their place and are never `disabled`, so that keyboard focus survives a change of state.
+ * The control panel. Buttons keep their place and are never `disabled`, so that keyboard focus survives a change of
+ * state.
  */
 import { NodeChip } from '@kvorum/dashboard/app';
 import type { ControlledNode, ControlState, NodeAction } from '../control/protocol.ts';

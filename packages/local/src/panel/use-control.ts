@@ -45,7 +45,9 @@ async function call(method: 'GET' | 'POST', path: string): Promise<ControlState>
   return body;
 }
 
-/** Moves the token from the address bar to the tab's storage, where it survives a reload and stays out of screenshots. */
+/**
+ * Moves the token from the address bar to the tab's storage, where it survives a reload and stays out of screenshots.
+ */
 function token(): string {
   const given = new URLSearchParams(location.hash.slice(1)).get(TOKEN_PARAMETER);
   if (given !== null) {

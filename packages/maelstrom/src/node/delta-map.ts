@@ -1,12 +1,14 @@
 /**
- * A map that every node has and that only grows: what a node adds goes to each of the others until they have confirmed it.
- * Delta-state CRDTs (Almeida, Shoker and Baquero, "Delta state replicated data types", 2018): `join` puts two values of a key
- * together; it must be commutative, associative and idempotent, so that neither order nor repetition matters.
+ * A map that every node has and that only grows: what a node adds goes to each of the others until they have confirmed
+ * it. Delta-state CRDTs (Almeida, Shoker and Baquero, "Delta state replicated data types", 2018): `join` puts two
+ * values of a key together; it must be commutative, associative and idempotent, so that neither order nor repetition
+ * matters.
  *
- * Cost: one message and its confirmation per change, node and interval, with what is new in it; a message has so many entries at
- * most, and one is under way to each node. Failure: every node takes changes at any time; what was cut off arrives an interval
- * and a timeout after the links are back, as long as an answer takes no more than two seconds. A digest now and then finds maps that
- * differ although all was confirmed, such as that of a node that lost its memory: it is sent everything again.
+ * Cost: one message and its confirmation per change, node and interval, with what is new in it; a message has so many
+ * entries at most, and one is under way to each node. Failure: every node takes changes at any time; what was cut off
+ * arrives an interval and a timeout after the links are back, as long as an answer takes no more than two seconds. A
+ * digest now and then finds maps that differ although all was confirmed, such as that of a node that lost its memory:
+ * it is sent everything again.
  */
 import type { MaelstromNode } from './maelstrom-node.ts';
 import { integerOf, listOf } from './message.ts';

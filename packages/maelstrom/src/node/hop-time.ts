@@ -1,7 +1,7 @@
 /**
- * How long a message takes from node to node, by whatever way: half of what some questions took lately, the middle one of them, so that
- * neither an idle moment nor a busy one counts for much. Cost: a question and an answer a second and node; to all others, as long as
- * nobody has answered.
+ * How long a message takes from node to node, by whatever way: half of what some questions took lately, the middle one
+ * of them, so that neither an idle moment nor a busy one counts for much. Cost: a question and an answer a second and
+ * node; to all others, as long as nobody has answered.
  */
 import type { Links } from './links.ts';
 import type { MaelstromNode } from './maelstrom-node.ts';

@@ -1,5 +1,6 @@
 /**
- * Cuts text that comes in pieces into lines, without their ends. A line that is longer than any message can be is not kept.
+ * Cuts text that comes in pieces into lines, without their ends. A line that is longer than any message can be is not
+ * kept.
  */
 export const LINE_LENGTH_MAX = 64 * 1024 * 1024;
 

@@ -1,13 +1,13 @@
 /**
- * Links between nodes as protocols like them: what is sent arrives in order and once, as over a connection, and by way of others
- * where the direct way is cut (routes.ts).
+ * Links between nodes as protocols like them: what is sent arrives in order and once, as over a connection, and by way
+ * of others where the direct way is cut (routes.ts).
  *
- * On a network whose messages overtake each other, waiting for the slow ones would make all of them slow. So each message repeats
- * what its receiver has not confirmed, as long as that is little, and the fastest one counts. What was not confirmed for
- * {@link REPEAT_MS_MAX} is lost, and what came after it goes on.
+ * On a network whose messages overtake each other, waiting for the slow ones would make all of them slow. So each
+ * message repeats what its receiver has not confirmed, as long as that is little, and the fastest one counts. What was
+ * not confirmed for {@link REPEAT_MS_MAX} is lost, and what came after it goes on.
  *
- * Cost: a repetition or a confirmation where nothing else was said for a tenth of a second. All repetitions on a link share one
- * {@link RepeatBudget}.
+ * Cost: a repetition or a confirmation where nothing else was said for a tenth of a second. All repetitions on a link
+ * share one {@link RepeatBudget}.
  */
 import type { MaelstromNode } from './maelstrom-node.ts';
 import type { Body } from './message.ts';

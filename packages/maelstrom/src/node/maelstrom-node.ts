@@ -1,12 +1,12 @@
 /**
  * A node of the Maelstrom protocol: handlers by type of message, requests to other nodes and services, replies.
  *
- * The harness stops listening to a node for good after one line that it cannot take, without telling anybody. So nothing
- * leaves but whole messages of this node to somebody who is there: a node of the cluster, a service, or a client that waits for
- * this very reply. A client that has waited too long may be gone, and gets none.
+ * The harness stops listening to a node for good after one line that it cannot take, without telling anybody. So
+ * nothing leaves but whole messages of this node to somebody who is there: a node of the cluster, a service, or a
+ * client that waits for this very reply. A client that has waited too long may be gone, and gets none.
  *
- * State: who this node is, requests that wait for a reply, clients' requests that wait for theirs. Invariant: each request is
- * answered at most once.
+ * State: who this node is, requests that wait for a reply, clients' requests that wait for theirs. Invariant: each
+ * request is answered at most once.
  */
 import type { CancelTimer, Clock, Random } from '@kvorum/common';
 import type { Body, Message } from './message.ts';
@@ -30,7 +30,10 @@ export const SERVICES: readonly string[] = ['lin-kv', 'seq-kv', 'lww-kv', 'lin-t
 /** The harness gives a client up after 5 s, and the request may have been on its way for long. */
 const REPLY_MS_MAX = 3500;
 const RPC_TIMEOUT_MS = 1000;
-/** So long after `init` the other nodes are there for certain; or once a client asks for anything, as it does when all are. */
+/**
+ * So long after `init` the other nodes are there for certain; or once a client asks for anything, as it does when all
+ * are.
+ */
 const START_MS_MAX = 1000;
 /** Messages that are kept until `init` comes. */
 const EARLY_MESSAGES_MAX = 10_000;
@@ -45,8 +48,8 @@ export class MaelstromNode {
   readonly clock: Clock;
   readonly random: Random;
   /**
-   * A request is not answered later, milliseconds: its client may be gone, and a word to somebody who is gone makes the harness deaf. Infinity where
-   * clients outlive a request without an answer: with lin-kv, transactions and unique-ids.
+   * A request is not answered later, milliseconds: its client may be gone, and a word to somebody who is gone makes the
+   * harness deaf. Infinity where clients outlive a request without an answer: with lin-kv, transactions and unique-ids.
    */
   replyMsMax = REPLY_MS_MAX;
   readonly #ports: NodePorts;
@@ -95,7 +98,10 @@ export class MaelstromNode {
     return this.#nodeIds.filter((id) => id !== this.#id);
   }
 
-  /** Whom `topology` suggested to talk to; none before, and where it comes not at all. Every node reaches every other one anyway. */
+  /**
+   * Whom `topology` suggested to talk to; none before, and where it comes not at all. Every node reaches every other
+   * one anyway.
+   */
   get neighbours(): readonly string[] {
     return this.#neighbours;
   }
@@ -183,7 +189,10 @@ export class MaelstromNode {
     });
   }
 
-  /** Takes a line of input, which may have waited so long to be read. What is wrong with it is logged, and answered where that can be. */
+  /**
+   * Takes a line of input, which may have waited so long to be read. What is wrong with it is logged, and answered
+   * where that can be.
+   */
   receive(line: string, waitedMs = 0): void {
     let message;
     try {

@@ -26,7 +26,10 @@ export function parseMessage(line: string): Message {
   return { src, dest, body };
 }
 
-/** The same, whatever the body has; other fields may stand beside it. `noBody` stands for one that is absent, if that may be. */
+/**
+ * The same, whatever the body has; other fields may stand beside it. `noBody` stands for one that is absent, if that
+ * may be.
+ */
 export function parseEnvelope(line: string, noBody?: object): Message {
   const message = parseObject(line);
   const { src, dest, body = noBody } = message;

@@ -1,6 +1,6 @@
 /**
- * What each node was told first, in the order it was told: a value is known by its node and its place there. How far somebody has
- * the log of each node says all that he has.
+ * What each node was told first, in the order it was told: a value is known by its node and its place there. How far
+ * somebody has the log of each node says all that he has.
  */
 export type Item = readonly [origin: string, place: number, value: unknown];
 

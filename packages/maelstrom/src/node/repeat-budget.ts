@@ -1,6 +1,6 @@
 /**
- * Limits how much a link retransmits: a token bucket, counted in characters. Without it, each message of a burst would repeat the
- * ones before it, and a receiver that is slow to confirm would be sent even more.
+ * Limits how much a link retransmits: a token bucket, counted in characters. Without it, each message of a burst would
+ * repeat the ones before it, and a receiver that is slow to confirm would be sent even more.
  */
 import type { Clock } from '@kvorum/common';
 
@@ -36,7 +36,10 @@ export class RepeatBudget {
     return taken;
   }
 
-  /** Like {@link take}, but a first item that the budget does not cover may overdraw it, so that large items get their turn. */
+  /**
+   * Like {@link take}, but a first item that the budget does not cover may overdraw it, so that large items get their
+   * turn.
+   */
   takeOrOverdraw<Item extends Sized>(items: readonly Item[]): readonly Item[] {
     const taken = this.take(items);
     const [first] = items;

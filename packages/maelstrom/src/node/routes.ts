@@ -1,10 +1,10 @@
 /**
- * Ways between nodes where links are cut, in one direction or both: by way of others. Ten times a second every node tells every
- * other one who heard whom of late, so that each knows which ways there are, and takes a shortest one. Of three nodes that hear
- * each other in a circle only, each reaches both others.
+ * Ways between nodes where links are cut, in one direction or both: by way of others. Ten times a second every node
+ * tells every other one who heard whom of late, so that each knows which ways there are, and takes a shortest one. Of
+ * three nodes that hear each other in a circle only, each reaches both others.
  *
- * Cost: that report, with a message that goes there anyway or on its own, and one message more for each node on the way. A cut is
- * noticed after {@link SILENCE_MS_MAX}.
+ * Cost: that report, with a message that goes there anyway or on its own, and one message more for each node on the
+ * way. A cut is noticed after {@link SILENCE_MS_MAX}.
  */
 import type { MaelstromNode } from './maelstrom-node.ts';
 import type { Body } from './message.ts';

@@ -1,6 +1,6 @@
 /**
- * Runs a node on standard input and output, as the harness starts it. Whatever goes wrong is a line on standard error: a node
- * that ends before the run does spoils the whole run.
+ * Runs a node on standard input and output, as the harness starts it. Whatever goes wrong is a line on standard error:
+ * a node that ends before the run does spoils the whole run.
  */
 import { Console } from 'node:console';
 import { randomBytes } from 'node:crypto';

@@ -1,14 +1,16 @@
 /**
- * Broadcast through a relay that batches: a node hands on what it was told to the relay, which tells everybody once in a while.
+ * Broadcast through a relay that batches: a node hands on what it was told to the relay, which tells everybody once in
+ * a while.
  *
- * Cost: one message to the relay for each value, and one to every node for all values that come while the relay waits. It waits as long as it
- * may: a value is to be everywhere within a given time, of which two messages take their part. Where values come so often that several meet at
- * a node, they wait there, too. With n nodes, a value at each every t, and the time D for both to wait, of it p at the node, that makes
- * n / (p + t) + (n - 1) / (D - p) messages: the least where both parts are about equal, at p = (D - t) / 2.
+ * Cost: one message to the relay for each value, and one to every node for all values that come while the relay waits.
+ * It waits as long as it may: a value is to be everywhere within a given time, of which two messages take their part.
+ * Where values come so often that several meet at a node, they wait there, too. With n nodes, a value at each every t,
+ * and the time D for both to wait, of it p at the node, that makes n / (p + t) + (n - 1) / (D - p) messages: the least
+ * where both parts are about equal, at p = (D - t) / 2.
  *
- * Failure: every node can be the relay. One that does not do its work is replaced by the next node of the list, until it answers
- * again. Once a second each node compares what it has with some other node, so what was lost is found when the links are back; who
- * learns something that way tells everybody, as all of its side may lack it.
+ * Failure: every node can be the relay. One that does not do its work is replaced by the next node of the list, until
+ * it answers again. Once a second each node compares what it has with some other node, so what was lost is found when
+ * the links are back; who learns something that way tells everybody, as all of its side may lack it.
  */
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 import type { Body } from '../node/message.ts';
@@ -17,8 +19,8 @@ import { OriginLogs } from '../node/origin-logs.ts';
 import type { Item, Lengths } from '../node/origin-logs.ts';
 
 /**
- * Everything is to be everywhere 5 s after the network is whole: two comparisons replace a relay that is silent, one more finds what
- * is lacking, and it takes its time to pass that on.
+ * Everything is to be everywhere 5 s after the network is whole: two comparisons replace a relay that is silent, one
+ * more finds what is lacking, and it takes its time to pass that on.
  */
 const COMPARE_INTERVAL_MS = 1000;
 /** By so much a value may miss its time before anybody looks for it. */

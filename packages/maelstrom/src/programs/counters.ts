@@ -1,10 +1,12 @@
 /**
- * Counters without a service or a leader: each node counts what was added and what was taken away at itself, tells the others,
- * and the counter is the sum of all. The two only grow, so the greater of two reports is the newer one (Shapiro and others,
- * "A comprehensive study of convergent and commutative replicated data types", 2011, sections 3.1.1 and 3.1.3).
+ * Counters without a service or a leader: each node counts what was added and what was taken away at itself, tells the
+ * others, and the counter is the sum of all. The two only grow, so the greater of two reports is the newer one (Shapiro
+ * and others, "A comprehensive study of convergent and commutative replicated data types", 2011, sections 3.1.1 and
+ * 3.1.3).
  *
- * Cost: a message and its confirmation to each other node every 200 ms in which something was counted, with one pair of numbers for each
- * node that counted (delta-map.ts). Failure: every node goes on by itself; sums are equal soon after the links are back.
+ * Cost: a message and its confirmation to each other node every 200 ms in which something was counted, with one pair of
+ * numbers for each node that counted (delta-map.ts). Failure: every node goes on by itself; sums are equal soon after
+ * the links are back.
  */
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 import { integerOf } from '../node/message.ts';

@@ -3,9 +3,10 @@
  *
  * `kafkaSingle`: one node, all in memory. No message, and everything is gone with the node.
  *
- * `kafkaLinKv`: any number of nodes that keep nothing themselves; the logs are values of the service `lin-kv`, changed by
- * compare-and-swap. Two requests a record, more where nodes meet at a key; a log is read and written as a whole, so that the cost
- * grows with it. Partitions between nodes do not matter. A swap whose answer is lost has an unknown outcome.
+ * `kafkaLinKv`: any number of nodes that keep nothing themselves; the logs are values of the service `lin-kv`, changed
+ * by compare-and-swap. Two requests a record, more where nodes meet at a key; a log is read and written as a whole, so
+ * that the cost grows with it. Partitions between nodes do not matter. A swap whose answer is lost has an unknown
+ * outcome.
  */
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 import { fieldOf, textOf, textsOf } from '../node/message.ts';

@@ -1,10 +1,12 @@
 /**
- * Logs as Kafka has them, on several nodes: the keys are spread over as many groups as there are nodes, each group is led by another
- * node when all are well, and the log of a key is what its group's machine has applied. So the order of a key is decided in one place
- * that moves when its node is cut off, and no record that was acknowledged is lost or changes its offset.
+ * Logs as Kafka has them, on several nodes: the keys are spread over as many groups as there are nodes, each group is
+ * led by another node when all are well, and the log of a key is what its group's machine has applied. So the order of
+ * a key is decided in one place that moves when its node is cut off, and no record that was acknowledged is lost or
+ * changes its offset.
  *
- * Polls are answered from what this node has applied: at once, cut off too, and never with a gap. See replicated-machine.ts for the
- * cost of the rest, and for what failures do. A send is one command; a commit is one command per group, however many keys it names.
+ * Polls are answered from what this node has applied: at once, cut off too, and never with a gap. See
+ * replicated-machine.ts for the cost of the rest, and for what failures do. A send is one command; a commit is one
+ * command per group, however many keys it names.
  */
 import { encodeUtf8, groupOfKey } from '@kvorum/common';
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
@@ -92,7 +94,9 @@ export function kafka(node: MaelstromNode): void {
   });
 }
 
-/** Omits keys without new messages: Maelstrom's checker crashes on a key that is only ever answered with an empty list. */
+/**
+ * Omits keys without new messages: Maelstrom's checker crashes on a key that is only ever answered with an empty list.
+ */
 export function pollReply(offsets: Offsets, logs: ReadonlyMap<string, readonly unknown[]>): Body {
   const msgs = Object.entries(offsets).flatMap(([key, from]) => {
     const records = logs.get(key)?.slice(from, from + RECORDS_PER_POLL_MAX) ?? [];
@@ -124,7 +128,10 @@ function isOffset(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
-/** Of several keys some may be committed, so that no error is definite. The client has gone on already, and must forget where it is. */
+/**
+ * Of several keys some may be committed, so that no error is definite. The client has gone on already, and must forget
+ * where it is.
+ */
 export function notAllCommitted(error: unknown): never {
   throw new RpcError('crash', `not all offsets are committed: ${(error as Error).message}`);
 }

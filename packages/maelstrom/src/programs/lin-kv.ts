@@ -1,9 +1,9 @@
 /**
- * A linearizable store: Kvorum itself. Maelstrom's keys and values are JSON, Kvorum's are bytes, and this is all that lies between them.
- * See store.ts for how a whole node of Kvorum runs in here.
+ * A linearizable store: Kvorum itself. Maelstrom's keys and values are JSON, Kvorum's are bytes, and this is all that
+ * lies between them. See store.ts for how a whole node of Kvorum runs in here.
  *
- * Cost: 2(N - 1) messages between N nodes for a write or a read, fewer when many come at once. Failure: goes on wherever one node reaches a
- * majority both ways; refuses where no way leads to one.
+ * Cost: 2(N - 1) messages between N nodes for a write or a read, fewer when many come at once. Failure: goes on
+ * wherever one node reaches a majority both ways; refuses where no way leads to one.
  */
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
 import type { MaelstromNode } from '../node/maelstrom-node.ts';

@@ -1,9 +1,10 @@
 /**
- * Transactions over lists or registers, strictly serializable: each is one command of a replicated machine, which runs it as a
- * whole at its place of the order (replicated-machine.ts).
+ * Transactions over lists or registers, strictly serializable: each is one command of a replicated machine, which runs
+ * it as a whole at its place of the order (replicated-machine.ts).
  *
- * Cost: 2(N - 1) messages between N nodes for all transactions of a round trip. Failure: goes on wherever one node reaches a majority; there
- * a transaction is repeated and applied once, elsewhere it is refused or its outcome stays unknown.
+ * Cost: 2(N - 1) messages between N nodes for all transactions of a round trip. Failure: goes on wherever one node
+ * reaches a majority; there a transaction is repeated and applied once, elsewhere it is refused or its outcome stays
+ * unknown.
  */
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 import { listOf } from '../node/message.ts';

@@ -1,11 +1,12 @@
 /**
  * Transactions over registers that never wait for another node: read committed, whatever the network does.
  *
- * A transaction runs as a whole on what its node has, and the values that it leaves go to the others with its time. A transaction
- * is later than all that it read or wrote over, and of two values of a key the later one wins everywhere; so no chain of reads
- * and writes leads back to where it began (G0, G1c). Nobody sees a value that its transaction wrote over (G1b), or one of a
- * transaction that failed (G1a), since none does. Bailis and others, "Highly available transactions", 2013, section 5.1. See
- * delta-map.ts for the cost and for what failures do. What it does not promise: updates can be lost.
+ * A transaction runs as a whole on what its node has, and the values that it leaves go to the others with its time. A
+ * transaction is later than all that it read or wrote over, and of two values of a key the later one wins everywhere;
+ * so no chain of reads and writes leads back to where it began (G0, G1c). Nobody sees a value that its transaction
+ * wrote over (G1b), or one of a transaction that failed (G1a), since none does. Bailis and others, "Highly available
+ * transactions", 2013, section 5.1. See delta-map.ts for the cost and for what failures do. What it does not promise:
+ * updates can be lost.
  */
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 import { listOf } from '../node/message.ts';

@@ -1,9 +1,9 @@
 /**
  * Unique ids without a word to anybody: time, a counter within the millisecond, and who made it.
  *
- * Cost: no message. Failure: none, whatever the network does; a clock that is set back is waited for by counting on. The ids of a
- * node sort by time. A node that is started again goes by another number, drawn at random: two of them would have to meet within
- * one millisecond.
+ * Cost: no message. Failure: none, whatever the network does; a clock that is set back is waited for by counting on.
+ * The ids of a node sort by time. A node that is started again goes by another number, drawn at random: two of them
+ * would have to meet within one millisecond.
  */
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 

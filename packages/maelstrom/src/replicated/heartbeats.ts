@@ -1,5 +1,6 @@
 /**
- * What the machines of each node say of themselves, to all others and in one message a round, however many machines there are.
+ * What the machines of each node say of themselves, to all others and in one message a round, however many machines
+ * there are.
  */
 import { decodeAll } from '@kvorum/common';
 import type { GroupHeartbeat } from '@kvorum/consensus';

@@ -23,8 +23,8 @@ import { textOf } from '../node/message.ts';
 const SPARE_MS = 100;
 
 /**
- * A round is as long as an answer takes, and a little more; after two without one a node is suspected. They grow where answers take longer, as
- * where ways lead by other nodes, up to three times as long.
+ * A round is as long as an answer takes, and a little more; after two without one a node is suspected. They grow where
+ * answers take longer, as where ways lead by other nodes, up to three times as long.
  */
 function timingsFor(hopMs: number): Partial<Timings> {
   const heartbeatRoundMs = Math.ceil(SPARE_MS + 2 * hopMs);
@@ -32,7 +32,10 @@ function timingsFor(hopMs: number): Partial<Timings> {
   return { heartbeatRoundMs, electionTimeoutMs, suspicionStepMs: 100, suspicionFactorMax: 3, forwardRoundsMax: 4 };
 }
 
-/** `self` is its place in the layout, `hopMs` what a message takes. Returns how clients in this process reach it, and no other one. */
+/**
+ * `self` is its place in the layout, `hopMs` what a message takes. Returns how clients in this process reach it, and no
+ * other one.
+ */
 export function startMember(
   node: MaelstromNode,
   transport: PeerTransport,

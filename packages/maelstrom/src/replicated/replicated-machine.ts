@@ -1,13 +1,14 @@
 /**
- * A state machine that every node has a copy of: commands go through a log of Sequence Paxos, the one that Kvorum's servers run, and
- * each node applies them in its order. Who was asked answers once it has applied the command itself, so it has seen all that its
- * client has.
+ * A state machine that every node has a copy of: commands go through a log of Sequence Paxos, the one that Kvorum's
+ * servers run, and each node applies them in its order. Who was asked answers once it has applied the command itself,
+ * so it has seen all that its client has.
  *
- * Cost: with N nodes, 2(N - 1) messages for all commands that come in at the leader while the last ones are under way, one more for
- * each that came in elsewhere, and N - 1 a node and heartbeat round. Failure: goes on wherever one node reaches a majority and is
- * reached by it, by whatever ways. A command is offered again until it is applied, and applied once, however often it stands in the
- * log. One that may be in the log when its time is over has an unknown outcome; one that found no leader certainly had no effect.
- * The log is kept whole, in memory: this is for runs of minutes.
+ * Cost: with N nodes, 2(N - 1) messages for all commands that come in at the leader while the last ones are under way,
+ * one more for each that came in elsewhere, and N - 1 a node and heartbeat round. Failure: goes on wherever one node
+ * reaches a majority and is reached by it, by whatever ways. A command is offered again until it is applied, and
+ * applied once, however often it stands in the log. One that may be in the log when its time is over has an unknown
+ * outcome; one that found no leader certainly had no effect. The log is kept whole, in memory: this is for runs of
+ * minutes.
  */
 import { decodeAll, decodeUtf8, encodeUtf8 } from '@kvorum/common';
 import type { GroupHeartbeat, Message as LogMessage, SequencePaxosInput } from '@kvorum/consensus';
@@ -56,8 +57,9 @@ export class ReplicatedMachine<Command, Result> implements Machine {
   readonly #applied = new Map<string, { floor: number; readonly numbers: Set<number> }>();
 
   /**
-   * Of a node that had its `init`. `name` tells the machines of a node apart; `isCommand` keeps out of the log what `apply` cannot
-   * take; `members` are the places of all nodes, counted from 1, the one that leads when all are well first.
+   * Of a node that had its `init`. `name` tells the machines of a node apart; `isCommand` keeps out of the log what
+   * `apply` cannot take; `members` are the places of all nodes, counted from 1, the one that leads when all are well
+   * first.
    */
   constructor(
     node: MaelstromNode,

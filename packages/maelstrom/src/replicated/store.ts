@@ -1,12 +1,13 @@
 /**
- * A linearizable store that the nodes have together. Each of them runs a whole node of Kvorum, as `kvorum server` does, with
- * Maelstrom's messages for a network and memory for a disk, and in front of it the client that applications use, which reaches this
- * one node only.
+ * A linearizable store that the nodes have together. Each of them runs a whole node of Kvorum, as `kvorum server` does,
+ * with Maelstrom's messages for a network and memory for a disk, and in front of it the client that applications use,
+ * which reaches this one node only.
  *
- * Cost: a write is 2(N - 1) messages between N nodes, a read as many, more of them together no more; two to pass a request on to the
- * leader. Failure: goes on wherever one node reaches a majority both ways; who cannot reach it is served by way of one that can, and
- * refuses where there is no way. A write whose leader was lost is repeated within its session, and executed once. What cannot
- * be decided in time is refused for certain if it never got into a log, else its outcome is unknown.
+ * Cost: a write is 2(N - 1) messages between N nodes, a read as many, more of them together no more; two to pass a
+ * request on to the leader. Failure: goes on wherever one node reaches a majority both ways; who cannot reach it is
+ * served by way of one that can, and refuses where there is no way. A write whose leader was lost is repeated within
+ * its session, and executed once. What cannot be decided in time is refused for certain if it never got into a log,
+ * else its outcome is unknown.
  */
 import type { Command, GroupLayout, Layout, NodeLayout, Query } from '@kvorum/common';
 import { defaultLimits, groupOfKey, KvorumError, operationProblem } from '@kvorum/common';
@@ -20,7 +21,10 @@ import { layoutOf } from './layout.ts';
 import { startMember, transportOf } from './member.ts';
 
 const REPLICATION_MAX = 5;
-/** The harness waits for a second, or for the time of ten messages if that is longer; what one takes is not known exactly. */
+/**
+ * The harness waits for a second, or for the time of ten messages if that is longer; what one takes is not known
+ * exactly.
+ */
 const ANSWER_MS_MAX = 930;
 const ANSWER_HOPS_MAX = 9;
 /** Where no way leads to a majority, a request waits so long for one, and is refused before it can have any effect. */
@@ -70,7 +74,10 @@ export class Store {
     });
   }
 
-  /** Waits until this node reaches a majority of the key's group. The wait is measured on the clock, because timers fire late under load. */
+  /**
+   * Waits until this node reaches a majority of the key's group. The wait is measured on the clock, because timers fire
+   * late under load.
+   */
   async #findWay(key: Uint8Array, endMs: number): Promise<ClientCore> {
     const { clock } = this.#node;
     const startMs = clock.monotonicMs();

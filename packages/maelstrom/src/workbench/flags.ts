@@ -69,7 +69,9 @@ interface Values {
 /** Timers take no more than 2^31 ms, and some wait for twice the mean. */
 const SECONDS_MAX = 1_000_000;
 
-/** Megabytes per second on one link, at up to 1,000 operations per second: ten times the peak of this package's node. */
+/**
+ * Megabytes per second on one link, at up to 1,000 operations per second: ten times the peak of this package's node.
+ */
 const KAFKA_LINK_TRAFFIC_MAX = 4;
 
 /** Flags of the harness that have no meaning here, and what does instead. */

@@ -30,8 +30,8 @@ export async function killNodes(): Promise<void> {
 }
 
 /**
- * `command` is a whole path: nodes run in the system's temporary directory, as with the harness. `onLog` gets what a node says on
- * standard error, line by line.
+ * `command` is a whole path: nodes run in the system's temporary directory, as with the harness. `onLog` gets what a
+ * node says on standard error, line by line.
  */
 export function processHost(
   command: string,
@@ -120,7 +120,9 @@ const FRACTION = /-?\d+[.eE][-+\d.eE]*/;
 
 const IDS = /"(?:msg_id|in_reply_to)"\s*:\s*[^\s,}]+/g;
 
-/** As strict as the harness, which goes deaf instead of saying why. What nodes say to each other is their own affair. */
+/**
+ * As strict as the harness, which goes deaf instead of saying why. What nodes say to each other is their own affair.
+ */
 function parseOutput(line: string): Message {
   const message = parseEnvelope(line, {});
   const extra = Object.keys(message).find((name) => !['id', 'src', 'dest', 'body'].includes(name));

@@ -1,6 +1,6 @@
 /**
- * The keys that a load uses. As in Maelstrom, a key is retired after a number of writes and the next integer takes its slot, so a
- * long run touches many keys.
+ * The keys that a load uses. As in Maelstrom, a key is retired after a number of writes and the next integer takes its
+ * slot, so a long run touches many keys.
  */
 import type { LoadOptions } from './workload.ts';
 

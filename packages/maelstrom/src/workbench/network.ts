@@ -1,8 +1,10 @@
 /**
- * The network between nodes, services and clients. Messages between nodes and to services take time; those of clients do not.
+ * The network between nodes, services and clients. Messages between nodes and to services take time; those of clients
+ * do not.
  *
- * Each destination reads one message after the other: the one that is due first, whose time it waits for, so that a slow one that was
- * picked up holds back faster ones. Links are cut where messages are read, one direction at a time; between nodes only.
+ * Each destination reads one message after the other: the one that is due first, whose time it waits for, so that a
+ * slow one that was picked up holds back faster ones. Links are cut where messages are read, one direction at a time;
+ * between nodes only.
  */
 import type { Clock } from '@kvorum/common';
 import type { Message } from '../node/message.ts';

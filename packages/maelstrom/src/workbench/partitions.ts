@@ -36,8 +36,8 @@ function between(some: readonly string[], others: readonly string[]): readonly C
 }
 
 /**
- * Every node hears a majority, each another one. Of three nodes each hears the one before it only, so that every link has one
- * direction; of more each hears its neighbours on both sides, the same in both directions.
+ * Every node hears a majority, each another one. Of three nodes each hears the one before it only, so that every link
+ * has one direction; of more each hears its neighbours on both sides, the same in both directions.
  */
 function ring(nodes: readonly string[]): readonly Cut[] {
   const size = nodes.length;

@@ -1,7 +1,7 @@
 /**
- * One run: nodes come up, clients ask them at a rate while the network is cut and healed, everything heals, and the checker
- * judges what the clients were told. All time comes from the clock and all chance from the seed, so that the same run is made
- * with processes on the wall clock and with nodes of this process on virtual time.
+ * One run: nodes come up, clients ask them at a rate while the network is cut and healed, everything heals, and the
+ * checker judges what the clients were told. All time comes from the clock and all chance from the seed, so that the
+ * same run is made with processes on the wall clock and with nodes of this process on virtual time.
  */
 import type { Clock } from '@kvorum/common';
 import type { Message } from '../node/message.ts';

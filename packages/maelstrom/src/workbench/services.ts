@@ -1,6 +1,6 @@
 /**
- * The services that nodes can ask, at the same latency as each other and always in reach: stores with three promises, and a clock.
- * An unknown request gets no answer, as the harness has it.
+ * The services that nodes can ask, at the same latency as each other and always in reach: stores with three promises,
+ * and a clock. An unknown request gets no answer, as the harness has it.
  */
 import type { Body, Message } from '../node/message.ts';
 import { canonicalText } from '../node/message.ts';

@@ -17,7 +17,9 @@ export interface Summary {
   /** Messages for each operation: all of them, and those in which no client takes part. */
   readonly messagesPerOperation: number;
   readonly serverMessagesPerOperation: number;
-  /** Bytes of the messages in which no client takes part: for each operation, and the most on one link in one second. */
+  /**
+   * Bytes of the messages in which no client takes part: for each operation, and the most on one link in one second.
+   */
   readonly serverBytesPerOperation: number;
   readonly peakLinkBytesPerSecond: number;
   /** Of operations, from when a client asked to when it had its answer or gave up. */

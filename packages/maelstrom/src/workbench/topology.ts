@@ -1,5 +1,6 @@
 /**
- * Who is named to whom as a neighbour at the start of a broadcast run; a suggestion, as every node reaches every other one.
+ * Who is named to whom as a neighbour at the start of a broadcast run; a suggestion, as every node reaches every other
+ * one.
  */
 export const topologies = ['grid', 'line', 'total', 'tree', 'tree2', 'tree3', 'tree4'] as const;
 export type Topology = (typeof topologies)[number];

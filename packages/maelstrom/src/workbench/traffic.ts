@@ -1,6 +1,7 @@
 /**
- * Measures the bytes that nodes send to each other and to services. Maelstrom parses every message, so a node that floods it delays
- * the replies to its own clients. The workbench's network has no such cost, and compares the peak with a limit instead.
+ * Measures the bytes that nodes send to each other and to services. Maelstrom parses every message, so a node that
+ * floods it delays the replies to its own clients. The workbench's network has no such cost, and compares the peak with
+ * a limit instead.
  */
 import type { Message } from '../node/message.ts';
 

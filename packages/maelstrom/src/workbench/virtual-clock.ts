@@ -1,5 +1,6 @@
 /**
- * Time that passes as fast as its events can be run: what takes a minute on the wall takes a moment here, the same every time.
+ * Time that passes as fast as its events can be run: what takes a minute on the wall takes a moment here, the same
+ * every time.
  */
 import TinyQueue from 'tinyqueue';
 import type { CancelTimer, Clock } from '@kvorum/common';

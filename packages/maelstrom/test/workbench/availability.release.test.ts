@@ -1,4 +1,7 @@
-/** Kvorum as a Maelstrom node serves wherever one node reaches a majority both ways, two seconds after the cut at the latest. */
+/**
+ * Kvorum as a Maelstrom node serves wherever one node reaches a majority both ways, two seconds after the cut at the
+ * latest.
+ */
 import { expect, it } from 'vitest';
 import { loadProgram } from '../../src/programs/index.ts';
 import type { Operation } from '../../src/workbench/history.ts';
@@ -73,7 +76,10 @@ it("without partitions, five nodes reach at least 95 percent of a single node's 
 });
 
 it('a node that reaches no majority refuses requests within 500 ms', async () => {
-  /** When each request was heard, and how long its refusal took: on its way it may have waited for slow messages of others. */
+  /**
+   * When each request was heard, and how long its refusal took: on its way it may have waited for slow messages of
+   * others.
+   */
   const heardMs = new Map<string, number>();
   const tookMs: number[] = [];
   const onPassage = ({ message: { src, dest, body }, sentMs, arrivedMs }: Passage): void => {

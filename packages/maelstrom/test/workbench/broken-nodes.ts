@@ -9,7 +9,10 @@ export type SetUp = (node: MaelstromNode) => void;
 /** By what is wrong. */
 export type BrokenNodes = Readonly<Record<string, SetUp>>;
 
-/** The first node has all the data, and the others ask it; so without a mistake there is no anomaly, and no fault tolerance either. */
+/**
+ * The first node has all the data, and the others ask it; so without a mistake there is no anomaly, and no fault
+ * tolerance either.
+ */
 function atFirstNode(
   types: readonly string[],
   create: (node: MaelstromNode) => (body: Body) => Promise<Body> | Body,
@@ -213,8 +216,8 @@ export const kafka: BrokenNodes = {
 export const soundKafka = logs({});
 
 /**
- * Answers correctly, but copies each key of a commit to its peers in a message of its own, which repeats up to 16 KB of the
- * unconfirmed messages before it.
+ * Answers correctly, but copies each key of a commit to its peers in a message of its own, which repeats up to 16 KB of
+ * the unconfirmed messages before it.
  */
 export const floodingKafka: SetUp = (node) => {
   soundKafka(node);

@@ -1,4 +1,7 @@
-/** What the kafka workload needs under Maelstrom besides correct logs: bounded traffic, and no key that is only ever empty. */
+/**
+ * What the kafka workload needs under Maelstrom besides correct logs: bounded traffic, and no key that is only ever
+ * empty.
+ */
 import { afterEach, expect, it, vi } from 'vitest';
 import { loadProgram } from '../../src/programs/index.ts';
 import { ReplicatedMachine } from '../../src/replicated/index.ts';

@@ -39,7 +39,9 @@ export class Sessions {
     this.#evict();
   }
 
-  /** Calls `execute` unless the request is a duplicate or is refused. `execute` returns the size of its reply's value. */
+  /**
+   * Calls `execute` unless the request is a duplicate or is refused. `execute` returns the size of its reply's value.
+   */
   executeOnce(request: Execute, timeMs: number, execute: () => number): void {
     const session = this.#byId.get(request.session);
     if (session === undefined) return;

@@ -1,8 +1,9 @@
 /**
- * Decodes the pages of an LMDB data file: a B+ tree under the newer of two meta pages. LMDB has no checksums, so every offset,
- * length and page number is checked before it is used. An invalid one throws DecodeError.
+ * Decodes the pages of an LMDB data file: a B+ tree under the newer of two meta pages. LMDB has no checksums, so every
+ * offset, length and page number is checked before it is used. An invalid one throws DecodeError.
  *
- * The offsets are those of lmdb-js 3 on 64-bit little-endian machines (MDB_page_header, MDB_meta and MDB_node in mdb.c).
+ * The offsets are those of lmdb-js 3 on 64-bit little-endian machines (MDB_page_header, MDB_meta and MDB_node in
+ * mdb.c).
  */
 import { fstatSync, readSync } from 'node:fs';
 import { DecodeError } from '@kvorum/common';
@@ -33,7 +34,9 @@ const NO_PAGE = 2 ** 64;
 const DEPTH_MAX = 32;
 const VALUE_OVERFLOWS = 1;
 const OVERFLOW_REFERENCE_BYTES = 24;
-/** The largest value that is read, far above any record of release 0.0. It bounds the allocation for a corrupt length. */
+/**
+ * The largest value that is read, far above any record of release 0.0. It bounds the allocation for a corrupt length.
+ */
 const VALUE_BYTES_MAX = 2 ** 30;
 
 interface Meta {

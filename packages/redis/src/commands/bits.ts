@@ -37,7 +37,9 @@ const OPERATORS = new Map<string, (left: number, right: number) => number>([
   ['not', (_, right) => ~right],
 ]);
 
-/** The byte at this index, with the bits of `flipped` inverted, and with zeros outside the bits from `first` to `last`. */
+/**
+ * The byte at this index, with the bits of `flipped` inverted, and with zeros outside the bits from `first` to `last`.
+ */
 function bitsWithin(value: string, index: number, first: number, last: number, flipped = 0): number {
   const mask = (0xff >> Math.max(0, first - 8 * index)) & (0xff << Math.max(0, 8 * index + 7 - last));
   return (value.charCodeAt(index) ^ flipped) & mask;

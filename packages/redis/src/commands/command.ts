@@ -1,4 +1,6 @@
-/** The shape of a data command: a synchronous function over a draft, which runs alike alone, in a MULTI and in a script. */
+/**
+ * The shape of a data command: a synchronous function over a draft, which runs alike alone, in a MULTI and in a script.
+ */
 import type { Draft } from '../data/draft.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail } from '../resp/reply.ts';
@@ -28,11 +30,13 @@ export interface Command {
   /** Returns the queries that the command will ask. */
   readonly queries?: (args: Arguments) => readonly string[];
   /**
-   * Returns how the command blocks, or undefined if these arguments do not. Alone, it waits for a change of its keys while its reply
-   * is null.
+   * Returns how the command blocks, or undefined if these arguments do not. Alone, it waits for a change of its keys
+   * while its reply is null.
    */
   readonly wait?: (args: Arguments) => Wait | undefined;
-  /** Returns arguments that write less and still satisfy the client, if there are any. They are tried at a full quota. */
+  /**
+   * Returns arguments that write less and still satisfy the client, if there are any. They are tried at a full quota.
+   */
   readonly reduce?: (args: Arguments) => string[] | undefined;
   /** Checks everything before it changes anything. */
   readonly run: (draft: Draft, args: Arguments) => Reply;

@@ -1,6 +1,6 @@
 /**
- * The checks of a database number. Some clients go on after a refused SELECT, and would then use the keys of another program. So a
- * connection cannot access keys until it has selected a database that exists.
+ * The checks of a database number. Some clients go on after a refused SELECT, and would then use the keys of another
+ * program. So a connection cannot access keys until it has selected a database that exists.
  */
 import { DATABASES } from '../data/names.ts';
 import { parseInteger } from '../data/numbers.ts';

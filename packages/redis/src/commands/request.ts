@@ -99,7 +99,10 @@ export function requestOf(commands: readonly Words[], context: RequestContext): 
   return builder.build(context);
 }
 
-/** Makes a single command write less, and returns whether it could. It changes the request, so a withdrawal still reaches it. */
+/**
+ * Makes a single command write less, and returns whether it could. It changes the request, so a withdrawal still
+ * reaches it.
+ */
 export function reduce(step: Step): boolean {
   if (!isRequest(step) || step.watched !== undefined) return false;
   const [words] = step.commands as readonly [Words];

@@ -36,7 +36,9 @@ export function parseScanOptions(words: readonly string[], takesType: boolean, c
   return options;
 }
 
-/** Builds HSCAN, SSCAN or ZSCAN. A collection that is one value is returned in one page, as Redis does for small ones. */
+/**
+ * Builds HSCAN, SSCAN or ZSCAN. A collection that is one value is returned in one page, as Redis does for small ones.
+ */
 export function collectionScan<Type extends 'hash' | 'set' | 'zset'>(
   type: Type,
   dictionaryOf: (collection: Values[Type]) => Dictionary,

@@ -11,7 +11,8 @@ const declaredKeys: Command['keys'] = (args) =>
   args.slice(2, 2 + Math.max(0, Number(args[1]) || 0)).filter((name) => isValidName(0, name));
 
 export const scriptCommands: Commands = {
-  // A batch hands `eval` to its engine, so only a script reaches this function. In a request, the SHA-1 stands for the source.
+  // A batch hands `eval` to its engine, so only a script reaches this function. In a request, the SHA-1 stands for the
+  // source.
   eval: writing(-3, notInScripts, declaredKeys),
   // The session turns an `evalsha` of a known script into an `eval`.
   evalsha: writing(-3, unknownScript, declaredKeys),

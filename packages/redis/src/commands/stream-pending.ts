@@ -66,7 +66,9 @@ function list(draft: Draft, args: Arguments): Reply {
   ]);
 }
 
-/** Returns the first entries that match. Each slice doubles what was read, so a long search takes few rounds of reads. */
+/**
+ * Returns the first entries that match. Each slice doubles what was read, so a long search takes few rounds of reads.
+ */
 function search(
   draft: Draft,
   group: ConsumerGroup,

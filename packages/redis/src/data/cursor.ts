@@ -6,8 +6,8 @@ export const RUN_PAGES_MAX = 128;
 const SINGLE_MAX = 2 ** 52;
 
 /**
- * A digest of what is scanned and of the position, so repeated scans share their cursors. It is below 2^53, because some clients make a
- * cursor a number.
+ * A digest of what is scanned and of the position, so repeated scans share their cursors. It is below 2^53, because
+ * some clients make a cursor a number.
  */
 export function cursorOf(scope: string, position: string): string {
   const digest = createHash('sha1').update(`${scope.length}:${scope}${position}`, 'latin1').digest();

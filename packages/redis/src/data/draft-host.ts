@@ -58,7 +58,9 @@ export interface DraftHost {
   expectWork?(elements: number): void;
 }
 
-/** Fails unless the cluster version has hidden keys. A node of an earlier release would misread what the feature stores. */
+/**
+ * Fails unless the cluster version has hidden keys. A node of an earlier release would misread what the feature stores.
+ */
 export function requireHiddenKeys(layout: Shape, feature: string): void {
   requireFeature(layout, 'hiddenKeys', feature);
 }

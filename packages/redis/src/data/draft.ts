@@ -1,6 +1,6 @@
 /**
- * The keys as the commands of one transaction see them: what was read from the cluster, under the changes so far. Its methods take the
- * names of the selected database.
+ * The keys as the commands of one transaction see them: what was read from the cluster, under the changes so far. Its
+ * methods take the names of the selected database.
  *
  * Invariant: every stored key that a reply or a change can depend on is in `used`.
  */
@@ -80,7 +80,9 @@ export class Draft {
     return [...this.#reportedTtls.keys()].some((key) => this.#storedTtl(key) === 0);
   }
 
-  /** Returns the stored key of a name, and counts it against the limit. Fails for an invalid name. Throws `too-large`. */
+  /**
+   * Returns the stored key of a name, and counts it against the limit. Fails for an invalid name. Throws `too-large`.
+   */
   keyOf(name: string): string {
     if (this.database > 0) requireHiddenKeys(this.host.layout, 'a database other than 0');
     const key = usableKeyOf(this.database, name, this.host.layout);
@@ -140,8 +142,9 @@ export class Draft {
   }
 
   /**
-   * The TTL for a reply. It is at least 1, because rate limiters take 0 for a missing TTL, and would renew an overdue key with its old count.
-   * Writing this number back keeps the stored deadline, which would otherwise move by the time that the commit takes.
+   * The TTL for a reply. It is at least 1, because rate limiters take 0 for a missing TTL, and would renew an overdue
+   * key with its old count. Writing this number back keeps the stored deadline, which would otherwise move by the time
+   * that the commit takes.
    */
   reportTtl(name: string): number {
     const [key, ms] = [this.keyOf(name), Math.max(1, this.ttlOf(name))];
@@ -250,7 +253,9 @@ export class Draft {
     return this.#writes.finish();
   }
 
-  /** Frees the long string that a new one replaces. The sweeper would let the chunks of a hot key pile up for seconds. */
+  /**
+   * Frees the long string that a new one replaces. The sweeper would let the chunks of a hot key pile up for seconds.
+   */
   #freeLongString(key: string): void {
     if (decodeLink(this.#stored(key)?.value ?? '')?.type !== 'string') return;
     const replaced = this.#decode(key);

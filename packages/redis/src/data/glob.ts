@@ -1,7 +1,8 @@
 /**
  * Redis's patterns: `*`, `?`, `[a-z]`, `[^a]` and `\`. They are matched on the event loop.
  *
- * State: the steps that are left. Invariant: the work is linear in the length of the texts; a pattern that needs more is refused.
+ * State: the steps that are left. Invariant: the work is linear in the length of the texts; a pattern that needs more
+ * is refused.
  */
 import { PATTERN_BYTES_MAX } from '../limits.ts';
 import { fail, ReplyError } from '../resp/reply.ts';

@@ -3,8 +3,8 @@ import { fail } from '../resp/reply.ts';
 import { DECIMAL, INFINITY, NOT_A_FLOAT, readDouble } from './numbers.ts';
 
 /**
- * The sum for INCRBYFLOAT. Redis adds with a mantissa of 64 bits, and prints 17 decimals without trailing zeros. `problem` is the error
- * for a stored text that is no number.
+ * The sum for INCRBYFLOAT. Redis adds with a mantissa of 64 bits, and prints 17 decimals without trailing zeros.
+ * `problem` is the error for a stored text that is no number.
  */
 export function addLongDoubles(stored: string, increment: string, problem: string): string {
   const [a, b] = [parseLongDouble(stored, problem), parseLongDouble(increment, NOT_A_FLOAT)];

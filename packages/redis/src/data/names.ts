@@ -69,8 +69,8 @@ export function checkChannel({ length }: string): void {
 }
 
 /**
- * Returns the key of a published message. The nonce keeps the messages of concurrent transactions, and those of one, from sharing a
- * key.
+ * Returns the key of a published message. The nonce keeps the messages of concurrent transactions, and those of one,
+ * from sharing a key.
  */
 export function eventKeyOf(nonce: string, channel: string, kind: ChannelKind = 'channel'): string {
   const padded = nonce.padEnd(EVENT_NONCE_BYTES);

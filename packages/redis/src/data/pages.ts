@@ -1,9 +1,9 @@
 /**
- * The stored form of a large collection: a head with the tops of its trees, and a page for each other node. Both are attachments of
- * the collection's key. docs/reference/disk-format.md specifies them.
+ * The stored form of a large collection: a head with the tops of its trees, and a page for each other node. Both are
+ * attachments of the collection's key. docs/reference/disk-format.md specifies them.
  *
- * Invariants: every change writes the head, and gives the changed pages a new stamp, which their parents repeat. So a page with the
- * expected stamp belongs to the head that was read, and it needs no check and can be cached.
+ * Invariants: every change writes the head, and gives the changed pages a new stamp, which their parents repeat. So a
+ * page with the expected stamp belongs to the head that was read, and it needs no check and can be cached.
  */
 import { KvorumError } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
@@ -105,7 +105,10 @@ export class Pages implements NodeSource {
     return this.#freed.length > FREED_PAGES_MAX || this.#chunksOfChangedLeaves().length > FREED_CHUNKS_MAX;
   }
 
-  /** Opens a collection from its head. Returns undefined if the head belongs to another key, as it does for a copy of the link. */
+  /**
+   * Opens a collection from its head. Returns undefined if the head belongs to another key, as it does for a copy of
+   * the link.
+   */
   open({ type, isExtended = false }: Link, owner: string, head: string): Collection | undefined {
     const [storedOwner, lastPage, header = '', ...tops] = parseItems(head) ?? incomplete();
     if (storedOwner !== owner) return undefined;
@@ -142,7 +145,10 @@ export class Pages implements NodeSource {
     if (owner !== this.#owner) this.#host.writePage(ownerKeyOf(this.id), owner);
   }
 
-  /** Deletes the pages of what remains of the collection, and half as many freed ones. That outweighs a copy of it. The sweeper frees the rest. */
+  /**
+   * Deletes the pages of what remains of the collection, and half as many freed ones. That outweighs a copy of it. The
+   * sweeper frees the rest.
+   */
   abandon(collection: Collection): void {
     const pagesBelow = ({ height, items = [] }: Node): number[] =>
       height === 0 ? [] : (items as Node[]).flatMap((child) => [child.page, ...pagesBelow(child)]);
@@ -195,7 +201,9 @@ export class Pages implements NodeSource {
     return [longEntry(items[0] as string, this.#host.chunks.open(this.id, items[2] as string))];
   }
 
-  /** Encodes a node, and writes the chunks of a new value that its page cannot hold. Such an entry is alone in its leaf. */
+  /**
+   * Encodes a node, and writes the chunks of a new value that its page cannot hold. Such an entry is alone in its leaf.
+   */
   #encode(node: Node): string {
     if (node.height > 0 || !mayHaveChunks(node)) return encodeNode(node);
     const [entry] = node.items as [Entry];
@@ -293,8 +301,8 @@ export function decodeNode(height: number, text: string, start: number): Entry[]
 }
 
 /**
- * Throws the error for a missing page. A concurrent change has the same effect. The transaction then finds that the head has
- * changed, and starts again.
+ * Throws the error for a missing page. A concurrent change has the same effect. The transaction then finds that the
+ * head has changed, and starts again.
  */
 export function incomplete(): never {
   throw new KvorumError('bad-request', 'the collection lacks some of its pages; complete its import, or delete it');

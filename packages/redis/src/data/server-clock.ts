@@ -1,16 +1,17 @@
 /**
- * The clock of TIME. Scripts use its microseconds as unique names and as an order, because in Redis no two of them run in the same one.
+ * The clock of TIME. Scripts use its microseconds as unique names and as an order, because in Redis no two of them run
+ * in the same one.
  *
- * State: the last reading, which the threads of a gateway share. Invariant: each reading is greater than all earlier ones, also after the
- * wall clock was set back.
+ * State: the last reading, which the threads of a gateway share. Invariant: each reading is greater than all earlier
+ * ones, also after the wall clock was set back.
  */
 
 /** The clock's last reading. A thread that receives it shares its memory. */
 export type ServerClock = BigInt64Array;
 
 /**
- * The offset from the monotonic clock to the wall clock. The former adds the fraction that the latter lacks, and the offset keeps it
- * within the current millisecond.
+ * The offset from the monotonic clock to the wall clock. The former adds the fraction that the latter lacks, and the
+ * offset keeps it within the current millisecond.
  */
 let offsetMs = performance.timeOrigin;
 

@@ -2,7 +2,8 @@
  * A stream, and its _header_: the stored item with everything but its trees. Stateless.
  *
  * A delivery adds a pending entry, which a full quota would refuse, so nobody could drain the stream. The header of a
- * stream with groups therefore ends with a _reserve_ of padding. Deliveries take from it, and acknowledgements refill it.
+ * stream with groups therefore ends with a _reserve_ of padding. Deliveries take from it, and acknowledgements refill
+ * it.
  */
 import { Tree } from './tree.ts';
 
@@ -11,7 +12,9 @@ export const ZERO_ID = '\0'.repeat(STREAM_ID_BYTES);
 
 /** The size of a header without its reserve. */
 export const STREAM_HEADER_BYTES = 2 * STREAM_ID_BYTES + 8;
-/** The sizes of a header with a full and an empty reserve. Both have three digits, so its length prefix keeps its size. */
+/**
+ * The sizes of a header with a full and an empty reserve. Both have three digits, so its length prefix keeps its size.
+ */
 const PADDED_BYTES_MAX = 999;
 const PADDED_BYTES_MIN = 100;
 
@@ -77,8 +80,8 @@ export function decodeStreamHeader(header: string): StreamHeader {
 }
 
 /**
- * Shortens the reserve of a new header by the growth of the stored stream, if the reserve covers that. A write that adds
- * an entry gets nothing, so producers are refused before consumers.
+ * Shortens the reserve of a new header by the growth of the stored stream, if the reserve covers that. A write that
+ * adds an entry gets nothing, so producers are refused before consumers.
  */
 export function spendReserve(header: string, storedHeader: string, growthBytes: number): string {
   const length = header.length - growthBytes;

@@ -1,9 +1,10 @@
 /**
- * A B+ tree with counts, which finds an entry by its key or by its rank. A list gives all entries the empty key, and uses only ranks.
+ * A B+ tree with counts, which finds an entry by its key or by its rank. A list gives all entries the empty key, and
+ * uses only ranks.
  *
  * Nodes are loaded on demand. They grow far beyond a page here, and pages.ts splits them when it stores them.
- * Invariants: only the top can be empty; the ancestors of a changed node are changed too; no key of a child is below its separator,
- * except in the first child.
+ * Invariants: only the top can be empty; the ancestors of a changed node are changed too; no key of a child is below
+ * its separator, except in the first child.
  */
 import { VALUE_BYTES_MAX } from '../limits.ts';
 import type { LongText } from './long-text.ts';
@@ -52,8 +53,8 @@ interface Place {
 /** About the stored size of an entry, besides its key and value. */
 const ENTRY_BYTES = 4;
 /**
- * The entries beyond which a leaf is divided in memory. An insertion moves the later entries of its leaf, so many insertions into
- * one leaf would take quadratic time.
+ * The entries beyond which a leaf is divided in memory. An insertion moves the later entries of its leaf, so many
+ * insertions into one leaf would take quadratic time.
  */
 const LEAF_ENTRIES_MAX = 2048;
 
@@ -221,7 +222,9 @@ export class Tree {
     return Math.min(start + count, last === undefined ? this.size : last.rank + last.node.count);
   }
 
-  /** Deletes the entries from rank `start` up to `end`. Reads only the leaves at the ends, and those that name chunks. */
+  /**
+   * Deletes the entries from rank `start` up to `end`. Reads only the leaves at the ends, and those that name chunks.
+   */
   deleteRanks(start: number, end: number): void {
     if (start >= end) return;
     const cutLeaves = this.leavesIn(start, end).filter(

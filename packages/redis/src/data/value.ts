@@ -1,7 +1,8 @@
 /**
  * The types of Redis values, and their stored form as one value, which docs/reference/disk-format.md specifies.
  *
- * Invariants: decoding an encoded value returns an equal one; bytes that no encoding yields are a string, so decoding never fails.
+ * Invariants: decoding an encoded value returns an equal one; bytes that no encoding yields are a string, so decoding
+ * never fails.
  */
 import { ATTACHMENT_ID_BYTES, hiddenKinds } from '@kvorum/common/internal';
 import { inPairs, unpaired } from '../resp/encode-reply.ts';

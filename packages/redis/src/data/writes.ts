@@ -1,9 +1,10 @@
 /**
- * Turns the values and messages of a draft into changes of stored keys. A collection moves into pages when it outgrows one, and back
- * into its key when it has shrunk to half of one. Under a prefix of `--keep-previous` it moves only when it outgrows a value, because
- * pages have no history. The sweeper frees the pages that no key links to any more.
+ * Turns the values and messages of a draft into changes of stored keys. A collection moves into pages when it outgrows
+ * one, and back into its key when it has shrunk to half of one. Under a prefix of `--keep-previous` it moves only when
+ * it outgrows a value, because pages have no history. The sweeper frees the pages that no key links to any more.
  *
- * A full quota refuses growth. So in a cluster with quotas, a collection that shrinks takes no form that adds to its size.
+ * A full quota refuses growth. So in a cluster with quotas, a collection that shrinks takes no form that adds to its
+ * size.
  *
  * State: the pages of the open collections, the messages, and the changes so far.
  */
@@ -35,12 +36,15 @@ import {
   typeOf,
 } from './value.ts';
 
-/** The most fields of a hash that keeps its order of insertion. Redis keeps it in a small hash, and programs come to rely on that. */
+/**
+ * The most fields of a hash that keeps its order of insertion. Redis keeps it in a small hash, and programs come to
+ * rely on that.
+ */
 const ORDERED_FIELDS_MAX = 128;
 const ORDERED_ITEM_BYTES_MAX = 64;
 /**
- * The bounds on what one transaction moves into pages. Pages take up to three times the bytes of one value, and several keys, so
- * more might not fit.
+ * The bounds on what one transaction moves into pages. Pages take up to three times the bytes of one value, and several
+ * keys, so more might not fit.
  */
 const MOVED_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 const CHANGES_BEFORE_MOVE_MAX = 2000;
@@ -176,14 +180,16 @@ export class Writes implements PageHost {
     this.writePage(ownerKeyOf(id), key);
   }
 
-  /** A value with chunks takes the id that it had in an earlier attempt, even under another key, such as a new job's. */
+  /**
+   * A value with chunks takes the id that it had in an earlier attempt, even under another key, such as a new job's.
+   */
   #newId(key: string, hasChunks: boolean): string {
     return (hasChunks ? this.chunks.takeStagedId() : undefined) ?? newIdBeside(key, this.#host.layout);
   }
 
   /**
-   * Returns the collection, or a copy if a trim has freed many pages and left little. The copy gets new pages, and the sweeper frees
-   * the old ones.
+   * Returns the collection, or a copy if a trim has freed many pages and left little. The copy gets new pages, and the
+   * sweeper frees the old ones.
    */
   #withoutTrimmedPages(collection: Collection): Collection {
     const isTrimmed = this.#pages.get(collection)?.hasFreedMuch === true;
@@ -211,7 +217,10 @@ export class Writes implements PageHost {
     return isCrowded && encoded.length <= VALUE_BYTES_MAX ? encoded : undefined;
   }
 
-  /** Whether a collection in pages has shrunk enough for one value. A stream would refill its reserve there, and so might grow. */
+  /**
+   * Whether a collection in pages has shrunk enough for one value. A stream would refill its reserve there, and so
+   * might grow.
+   */
   #leavesPages(collection: Collection): boolean {
     if (isStreamWithGroups(collection)) return !this.hasQuotas && bytesOf(collection) <= PAGE_BYTES / 4;
     return treesOf(collection).every(({ top }) => top.bytes <= PAGE_BYTES / 2);

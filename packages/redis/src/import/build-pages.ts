@@ -1,4 +1,7 @@
-/** Builds the pages of a collection from its sorted entries, from the leaves up. State: the unfinished node of each height. */
+/**
+ * Builds the pages of a collection from its sorted entries, from the leaves up. State: the unfinished node of each
+ * height.
+ */
 import { CHUNK_NONCE_BYTES, chunkKeyOf, chunkNameOf, chunksOf, encodeReference } from '../data/chunks.ts';
 import { encodeItems } from '../data/items.ts';
 import { bytesOfItem, encodeNode, headKeyOf, PAGE_BYTES, pageKeyOf, STAMP_BYTES } from '../data/pages.ts';

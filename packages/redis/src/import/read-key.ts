@@ -165,8 +165,8 @@ function checkLongText(bytes: number, takesFormat3: boolean): void {
 }
 
 /**
- * Yields the entries of a collection in pieces. A list or stream ends where it did at its description, so that a producer cannot
- * prolong the copy.
+ * Yields the entries of a collection in pieces. A list or stream ends where it did at its description, so that a
+ * producer cannot prolong the copy.
  */
 async function* piecesOf(call: Call, { name, type, length, bytes, lastId }: Description): AsyncIterable<Entry[]> {
   if (length === 0) return;

@@ -89,7 +89,10 @@ export class SavedCollection {
     return present !== undefined && present === (await this.#digest(onPage));
   }
 
-  /** Copies the collection into the cluster under a new id. The old one may be in use under another key, or in the middle of its removal. */
+  /**
+   * Copies the collection into the cluster under a new id. The old one may be in use under another key, or in the
+   * middle of its removal.
+   */
   async writeTo(target: Target, ttlMs: number | undefined, onProgress: (pages: number) => void): Promise<Outcome> {
     const { client, timeoutMs, signal, overwrite, dryRun } = target;
     const { key } = this;

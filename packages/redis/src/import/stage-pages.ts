@@ -1,9 +1,11 @@
 /**
- * Writes the pages of an imported collection, and switches its key to them last. Until then the key keeps its old value. Stateless.
+ * Writes the pages of an imported collection, and switches its key to them last. Until then the key keeps its old
+ * value. Stateless.
  *
- * 1. Pages that exceed one transaction first belong to a staging key, so the sweeper keeps them. That key lies in no database, and begins
- *    with the collection's name, so the same tokens and quotas apply.
- * 2. Each transaction checks the staging key and renews its TTL. The sweeper frees the pages when the key expires or a new import takes it.
+ * 1. Pages that exceed one transaction first belong to a staging key, so the sweeper keeps them. That key lies in no
+ *    database, and begins with the collection's name, so the same tokens and quotas apply.
+ * 2. Each transaction checks the staging key and renews its TTL. The sweeper frees the pages when the key expires or a
+ *    new import takes it.
  * 3. The last transaction writes the head and moves the link to the collection's key, as a RENAME does.
  */
 import { createHash } from 'node:crypto';
@@ -24,7 +26,10 @@ import type { Outcome, Target } from './target.ts';
 
 export const STAGING_SPACE = `${hiddenKinds.named}i`;
 const STAGING_TTL_MS = 60_000;
-/** The size at which a transaction of staged pages is committed. Each page counts `PAGE_BYTES` more, which bounds their number. */
+/**
+ * The size at which a transaction of staged pages is committed. Each page counts `PAGE_BYTES` more, which bounds their
+ * number.
+ */
 const STAGED_BYTES_MAX = 512 * PAGE_BYTES;
 
 export interface PagedCopy {

@@ -1,8 +1,8 @@
 /**
  * Replies, independent of the protocol version.
  *
- * Throughout this package, bytes are strings with one character per byte (Latin-1). They serve as keys of maps, compare in byte order,
- * and pass to a worker thread without further encoding.
+ * Throughout this package, bytes are strings with one character per byte (Latin-1). They serve as keys of maps, compare
+ * in byte order, and pass to a worker thread without further encoding.
  */
 
 /** A string is a bulk string, and a number is an integer. */
@@ -11,7 +11,10 @@ export type Reply = null | boolean | number | bigint | string | Reply[] | TypedR
 type TypedReply =
   | { readonly type: 'status' | 'error' | 'verbatim' | 'big-number'; readonly text: string }
   | { readonly type: 'double'; readonly value: number }
-  /** An aggregate of RESP3. In a map and in a list of pairs, two consecutive items belong together. RESP2 has all four as flat arrays. */
+  /**
+   * An aggregate of RESP3. In a map and in a list of pairs, two consecutive items belong together. RESP2 has all four
+   * as flat arrays.
+   */
   | { readonly type: 'map' | 'pairs' | 'set' | 'push'; readonly items: Reply[] }
   /** A map that RESP2 has as an array of pairs. */
   | { readonly type: 'paired-map'; readonly items: Reply[] }

@@ -1,10 +1,11 @@
 /**
  * Splits a connection's bytes into commands, in the array form or the inline form.
  *
- * A command that is too large is refused at once and then skipped. Closing the connection would make some clients send it again forever.
+ * A command that is too large is refused at once and then skipped. Closing the connection would make some clients send
+ * it again forever.
  *
- * State: the unparsed bytes, and the command that is partly read. Invariants: what is emitted does not depend on how the input is cut
- * into chunks; the memory is bounded by the limits, whatever lengths the input announces.
+ * State: the unparsed bytes, and the command that is partly read. Invariants: what is emitted does not depend on how
+ * the input is cut into chunks; the memory is bounded by the limits, whatever lengths the input announces.
  */
 import { ARGUMENT_BYTES, INLINE_BYTES_MAX, REQUEST_BYTES_MAX, TEXT_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts';
 import { splitInline } from './inline-command.ts';

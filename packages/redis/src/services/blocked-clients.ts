@@ -1,15 +1,16 @@
 /**
- * The clients of this node that wait for a key, in order of arrival. A blocked command is a watch and a retry, so waiting writes nothing.
+ * The clients of this node that wait for a key, in order of arrival. A blocked command is a watch and a retry, so
+ * waiting writes nothing.
  *
- * A change of the key wakes the first client, and a client that was woken wakes the next when it leaves. Reading a stream takes nothing
- * from it, so there a change wakes all. A newcomer leaves an element to each client ahead of it. A push at this node does not
- * rely on the watch: it serves the clients before it is answered.
+ * A change of the key wakes the first client, and a client that was woken wakes the next when it leaves. Reading a
+ * stream takes nothing from it, so there a change wakes all. A newcomer leaves an element to each client ahead of it. A
+ * push at this node does not rely on the watch: it serves the clients before it is answered.
  *
  * The consumers of a group have their own line, so a change wakes one of them. The key's deletion does so too, because
  * it ends their commands. If the latest read has left a backlog, one is woken for each entry, and they share a commit.
  *
- * State: a line of clients for each key and type or group, with its watch. Invariant: a watch opens before the attempt that its first wake causes,
- * so no change is missed.
+ * State: a line of clients for each key and type or group, with its watch. Invariant: a watch opens before the attempt
+ * that its first wake causes, so no change is missed.
  */
 import { createHash } from 'node:crypto';
 import type { Watch, WatchEvent } from '@kvorum/client';
@@ -55,8 +56,8 @@ export class BlockedClients {
   }
 
   /**
-   * Adds a client to the lines of its keys, before its first attempt. `Place.leave` must follow. Fails if the node has no room for
-   * the keys.
+   * Adds a client to the lines of its keys, before its first attempt. `Place.leave` must follow. Fails if the node has
+   * no room for the keys.
    */
   enter(type: Wait['type'], keys: readonly string[], account: ClientAccount, group?: string): Place {
     const streamKind = group === undefined ? 'read' : 'consume';
@@ -105,8 +106,8 @@ export class BlockedClients {
   }
 
   /**
-   * Lets the clients that wait for these keys pop, in order, until one finds nothing. `steps` have filled the keys. Returns undefined if
-   * nobody waits.
+   * Lets the clients that wait for these keys pop, in order, until one finds nothing. `steps` have filled the keys.
+   * Returns undefined if nobody waits.
    */
   serve(keys: Iterable<string>, steps: readonly unknown[]): Promise<unknown> | undefined {
     const awaited = [...keys].filter((key) => this.isAwaited(key));
@@ -126,8 +127,8 @@ export class BlockedClients {
   }
 
   /**
-   * Cancels the clients that are cut off, and closes the unused watches. A watch outlasts its last client until the next tick,
-   * because most clients block again at once.
+   * Cancels the clients that are cut off, and closes the unused watches. A watch outlasts its last client until the
+   * next tick, because most clients block again at once.
    */
   tick(nowMs: number): void {
     for (const { places, staleSinceMs = nowMs } of this.#lines.values())
@@ -185,8 +186,8 @@ export class BlockedClients {
 }
 
 /**
- * Divides a line into waves, whose pops share commits. A wave is no longer than those before it together, which bounds the attempts that
- * find nothing. Its clients have one token, because only then do their requests keep their order.
+ * Divides a line into waves, whose pops share commits. A wave is no longer than those before it together, which bounds
+ * the attempts that find nothing. Its clients have one token, because only then do their requests keep their order.
  */
 function* wavesOf(places: readonly Place[]): Iterable<Place[]> {
   const tokenAt = (at: number) => places[at]?.account.holder[0];
@@ -276,7 +277,9 @@ export class Place {
     return new Map(this.#lines.map(({ key, places }) => [key, [...places].filter((place) => place.#hasWaited).length]));
   }
 
-  /** Returns whether the clients ahead need all elements, and then wakes them. `lengths` are in the order of the keys. */
+  /**
+   * Returns whether the clients ahead need all elements, and then wakes them. `lengths` are in the order of the keys.
+   */
   yields(lengths: readonly number[]): boolean {
     if (lengths.some((length, at) => length > (this.#ahead[at] as number))) return false;
     for (const [at, line] of this.#lines.entries()) if (lengths[at] !== 0) wake(line);

@@ -1,6 +1,6 @@
 /**
- * The positions of scans, by cursor. They are stored in the cluster too, so that any node continues a scan. If that write fails, as it does
- * on a full disk, the cursor works at this node only.
+ * The positions of scans, by cursor. They are stored in the cluster too, so that any node continues a scan. If that
+ * write fails, as it does on a full disk, the cursor works at this node only.
  *
  * State: the positions that this node has lately saved, and the pages that SCAN has read ahead.
  */

@@ -10,7 +10,9 @@ import type { Retainer } from './retainer.ts';
 /** The keys that show, while they have these versions, that nothing links to the pages. */
 type Evidence = readonly KeyVersion[];
 
-/** Returns the evidence that `owner` does not link to the pages; undefined if it does. Only a user's key can own any. */
+/**
+ * Returns the evidence that `owner` does not link to the pages; undefined if it does. Only a user's key can own any.
+ */
 export async function proveUnlinked(client: Client, id: string, owner: Uint8Array): Promise<Evidence | undefined> {
   if (keyValueProblem(owner, 0, defaultLimits) !== undefined || nameStartOf(owner) === undefined) return [];
   const found = await client.get(owner);

@@ -1,7 +1,8 @@
 /**
  * The prefixes of `--keep-previous`, under which a collection stays one value and so has a history.
  *
- * State: the last answer, and the read in flight. Invariant: unless a read fails, an answer is at most `KEPT_PREFIXES_MS` old.
+ * State: the last answer, and the read in flight. Invariant: unless a read fails, an answer is at most
+ * `KEPT_PREFIXES_MS` old.
  */
 import { transactionPartsOf } from '@kvorum/client/internal';
 import { KEPT_PREFIXES_MS } from '@kvorum/common/internal';

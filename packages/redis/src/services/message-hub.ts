@@ -1,9 +1,9 @@
 /**
- * Delivers the cluster's messages to this node's subscribers. All messages are events of one partition, which one watch follows, so
- * each arrives once and in the order of the commits.
+ * Delivers the cluster's messages to this node's subscribers. All messages are events of one partition, which one watch
+ * follows, so each arrives once and in the order of the commits.
  *
- * A change of a subscription takes effect at a barrier: an event that the hub writes with the subscriber counts, and then meets in its
- * own watch. So a subscriber gets exactly the messages that were committed between its two barriers.
+ * A change of a subscription takes effect at a barrier: an event that the hub writes with the subscriber counts, and
+ * then meets in its own watch. So a subscriber gets exactly the messages that were committed between its two barriers.
  *
  * State: the subscribers by channel and pattern, the watch, and the changes that wait for their barrier.
  * Invariant: a subscriber that would miss a message, or whose node stays cut off, is disconnected.
@@ -110,8 +110,8 @@ export class MessageHub {
   }
 
   /**
-   * Keeps the watch open for a Sentinel client, and writes nothing. Resolves when the watch runs, or after a moment: the
-   * client must hear of a failover also while the partition of the messages is down.
+   * Keeps the watch open for a Sentinel client, and writes nothing. Resolves when the watch runs, or after a moment:
+   * the client must hear of a failover also while the partition of the messages is down.
    */
   async listen(subscriber: Subscriber): Promise<void> {
     this.#listeners.add(subscriber);
@@ -236,7 +236,10 @@ export class MessageHub {
     }
   }
 
-  /** Gives the subscribers that are behind a moment to read, and evicts those that read nothing. `full` must read half of its backlog. */
+  /**
+   * Gives the subscribers that are behind a moment to read, and evicts those that read nothing. `full` must read half
+   * of its backlog.
+   */
   async #relieve(full: Subscriber): Promise<void> {
     let behind = Array.from(this.#all, (subscriber) => ({ subscriber, bytes: subscriber.backlogBytes }));
     for (let waitedMs = 0; ; waitedMs += RELIEF_CHECK_MS) {

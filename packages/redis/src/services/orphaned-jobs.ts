@@ -1,6 +1,7 @@
 /**
- * The running jobs whose clients have left. Such a job still runs, as in Redis, but must not take effect much later: its client may have
- * timed out, and sent it again. So it is withdrawn if the cluster is unavailable, and in any case after `ORPHAN_MS_MAX`.
+ * The running jobs whose clients have left. Such a job still runs, as in Redis, but must not take effect much later:
+ * its client may have timed out, and sent it again. So it is withdrawn if the cluster is unavailable, and in any case
+ * after `ORPHAN_MS_MAX`.
  *
  * State: the jobs, and the running count that tests the partitions. Invariant: a withdrawn job starts no commit.
  */
@@ -22,7 +23,9 @@ export interface RunningJob {
 export const ORPHAN_MS_MAX = 20_000;
 /** The wait after which a job or a partition counts as overdue. It is longer than an election. */
 const OVERDUE_MS = 500;
-/** The options of a count that tests whether all partitions answer. No key has this prefix, so no lock delays the count. */
+/**
+ * The options of a count that tests whether all partitions answer. No key has this prefix, so no lock delays the count.
+ */
 const EMPTY_COUNT = { prefix: toBytes(`${hiddenKinds.temporary}probe`), timeoutMs: OVERDUE_MS };
 
 export class OrphanedJobs {
@@ -68,7 +71,10 @@ function withdraw(job: RunningJob): void {
   for (const step of job.steps) if (isRequest(step)) step.isWithdrawn = true;
 }
 
-/** Returns a test of whether a write of this client can stem from one of the jobs: the job is older, and names one of the write's keys. */
+/**
+ * Returns a test of whether a write of this client can stem from one of the jobs: the job is older, and names one of
+ * the write's keys.
+ */
 function writesOf(jobs: readonly RunningJob[], parts: TransactionParts) {
   const namedMs = new Map<string, number>();
   for (const { steps, startMs } of jobs.filter((job) => job.parts === parts))

@@ -107,7 +107,9 @@ export class OwnCluster {
     this.#node.announceLargeRequest?.();
   }
 
-  /** Announces a commit of many steps, and lets the announcement leave before the commit's encoding pauses this node. */
+  /**
+   * Announces a commit of many steps, and lets the announcement leave before the commit's encoding pauses this node.
+   */
   async announceCommit(steps: number): Promise<void> {
     if (steps <= UNANNOUNCED_STEPS_MAX) return;
     this.announceLargeRequest();
@@ -154,7 +156,9 @@ function shapeOf(layout: Layout): Shape {
   return shape;
 }
 
-/** Swallows a `KvorumError`, for work that the gateway can do without, or does again later. Any other error is a bug. */
+/**
+ * Swallows a `KvorumError`, for work that the gateway can do without, or does again later. Any other error is a bug.
+ */
 export function ignoreOutage(cause: unknown): undefined {
   if (!(cause instanceof KvorumError)) throw cause;
   return undefined;

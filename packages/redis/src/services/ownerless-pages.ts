@@ -1,8 +1,9 @@
 /**
- * Finds the pages that have no owner record, which no quota counts and no sweep visits. An import of release 0.4 writes the records last,
- * so an interrupted one leaves such pages, and any client of that release can write them.
+ * Finds the pages that have no owner record, which no quota counts and no sweep visits. An import of release 0.4 writes
+ * the records last, so an interrupted one leaves such pages, and any client of that release can write them.
  *
- * 1. Pages are left alone until a second search finds them. An import writes a link and its head just before the other pages.
+ * 1. Pages are left alone until a second search finds them. An import writes a link and its head just before the other
+ *    pages.
  * 2. If the head names a key that links to it, the collection is in use, and gets its record.
  * 3. Otherwise the pages are freed, unless they are retained or a restore is running.
  *

@@ -1,10 +1,12 @@
 /**
- * The scripts that the cluster has seen, by their SHA-1. Each node caches them, and they are stored in hidden keys for the other nodes.
- * If the cluster refuses that write, the script is known at this node only. Libraries send a script again after `NOSCRIPT`.
+ * The scripts that the cluster has seen, by their SHA-1. Each node caches them, and they are stored in hidden keys for
+ * the other nodes. If the cluster refuses that write, the script is known at this node only. Libraries send a script
+ * again after `NOSCRIPT`.
  *
  * Each caller stores its own copy, so that it can be flushed or displaced without the copies of others.
  *
- * State: the caches, the latest writes, and how much this node has stored since it last trimmed. Invariant: no number of EVALs displaces a loaded script.
+ * State: the caches, the latest writes, and how much this node has stored since it last trimmed. Invariant: no number
+ * of EVALs displaces a loaded script.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
@@ -20,8 +22,8 @@ import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 
 /**
- * How a script became known. Programs rely on a `loaded` script, also inside a MULTI, where a NOSCRIPT cannot be retried. A program
- * that writes its arguments into the source makes any number of `evaluated` ones.
+ * How a script became known. Programs rely on a `loaded` script, also inside a MULTI, where a NOSCRIPT cannot be
+ * retried. A program that writes its arguments into the source makes any number of `evaluated` ones.
  */
 type Kind = 'loaded' | 'evaluated';
 
@@ -34,12 +36,17 @@ interface Stored {
 const KINDS = ['loaded', 'evaluated'] as const;
 const SHA_LENGTH = 40;
 const ENTRY_BYTES = 1024;
-/** The size of the newest scripts that the cluster keeps of each kind. A node trims them whenever it has stored an eighth of that. */
+/**
+ * The size of the newest scripts that the cluster keeps of each kind. A node trims them whenever it has stored an
+ * eighth of that.
+ */
 const STORED_BYTES_MAX = 16 * 1024 * 1024;
 /** The size of a caller's newest scripts that are trimmed last. */
 const SHARE_BYTES = STORED_BYTES_MAX / 4;
 const EVALUATED_MS = 24 * 60 * 60 * 1000;
-/** The time after which a caller's EVAL stores a cached script again, because its copy may have expired or been flushed. */
+/**
+ * The time after which a caller's EVAL stores a cached script again, because its copy may have expired or been flushed.
+ */
 const REWRITE_MS = 60_000;
 const WRITTEN_MAX = 4096;
 /** The most writes of evaluated scripts in flight. The script of a further EVAL is stored when it is next evaluated. */
@@ -50,7 +57,10 @@ const WRITE_OPTIONS = { loaded: { timeoutMs: RETRY_MS_MAX }, evaluated: { timeou
 
 const sizeOf = ({ length }: { readonly length: number }): number => ENTRY_BYTES + length;
 const prefixOf = (kind: Kind): string => ownKeys.scripts + kind[0];
-/** Returns the key of a caller's copy. The caller's id is hashed again, because the hash of its token must not be readable. */
+/**
+ * Returns the key of a caller's copy. The caller's id is hashed again, because the hash of its token must not be
+ * readable.
+ */
 const keyOf = (kind: Kind, sha: string, callerId: string): string => prefixOf(kind) + sha + shaOf(callerId);
 const shaIn = (key: string): string => key.slice(-2 * SHA_LENGTH, -SHA_LENGTH);
 const ownerIn = (key: string): string => key.slice(-SHA_LENGTH);
@@ -81,7 +91,10 @@ export class Scripts {
     return script;
   }
 
-  /** Caches and stores a script. Returns the SHA-1. In an outage the script works at this node, and is stored afterwards. */
+  /**
+   * Caches and stores a script. Returns the SHA-1. In an outage the script works at this node, and is stored
+   * afterwards.
+   */
   async load(source: string, callerId: string): Promise<string> {
     const script = { sha: shaOf(source), source };
     this.#cached.loaded.set(script.sha, script);
@@ -137,8 +150,8 @@ export class Scripts {
   }
 
   /**
-   * Returns whether the script exists. Asks the cluster, so that it sees another node's load or flush. In an outage, returns
-   * undefined unless the script is cached.
+   * Returns whether the script exists. Asks the cluster, so that it sees another node's load or flush. In an outage,
+   * returns undefined unless the script is cached.
    */
   async fetch(sha: string): Promise<boolean | undefined> {
     if (!this.#cluster.hasHiddenKeys) return this.get(sha) !== undefined;
@@ -155,7 +168,10 @@ export class Scripts {
     if (this.#cluster.hasHiddenKeys) await this.#cluster.client.delete(toBytes(keyOf('evaluated', sha, callerId)));
   }
 
-  /** Deletes the scripts. `client` has the caller's rights. Unless it may write every key, only the caller's own copies go. */
+  /**
+   * Deletes the scripts. `client` has the caller's rights. Unless it may write every key, only the caller's own copies
+   * go.
+   */
   async flush(client: Client, callerId: string): Promise<void> {
     try {
       if (this.#cluster.hasHiddenKeys) await client.deletePrefix(toBytes(ownKeys.scripts));

@@ -54,8 +54,8 @@ export class Sentinel {
   }
 
   /**
-   * Like `primary`, but first waits for the primary's next heartbeat. A client can notice a crash before this node does,
-   * and node-redis never stops dialing an address that it was given.
+   * Like `primary`, but first waits for the primary's next heartbeat. A client can notice a crash before this node
+   * does, and node-redis never stops dialing an address that it was given.
    */
   async confirmedPrimary(): Promise<Primary | undefined> {
     for (let waitedMs = 0; waitedMs < CONFIRMATION_MS_MAX; waitedMs += CONFIRMATION_CHECK_MS) {

@@ -1,12 +1,13 @@
 /**
- * The number of subscribers of each channel and pattern in the cluster. A node stores its own in a few tables, under a lease, so those of
- * a dead node disappear. The channels are spread over the tables by a hash, and the patterns have one table.
- * Shard channels have tables of their own.
+ * The number of subscribers of each channel and pattern in the cluster. A node stores its own in a few tables, under a
+ * lease, so those of a dead node disappear. The channels are spread over the tables by a hash, and the patterns have
+ * one table. Shard channels have tables of their own.
  *
- * A full table is shared out like any resource of a node: the largest holder loses subscribers to a claimant that holds less.
+ * A full table is shared out like any resource of a node: the largest holder loses subscribers to a claimant that holds
+ * less.
  *
- * Sentinel clients stay subscribed while the cluster is idle, and renewing a lease is a write. So their counts travel in
- * the node's directory instead.
+ * Sentinel clients stay subscribed while the cluster is idle, and renewing a lease is a write. So their counts travel
+ * in the node's directory instead.
  *
  * State: this node's tables, those that have changed since they were written, and the lease.
  */
@@ -78,7 +79,9 @@ export class SubscriberCounts {
     return names.every((name) => (this.#own.get(tableOf(kind, name))?.bytes ?? 0) + bytes <= TABLE_BYTES_MAX);
   }
 
-  /** Counts the claimant's subscriptions. Fails, and adds nothing, if a table is full and the claimant has its share. */
+  /**
+   * Counts the claimant's subscriptions. Fails, and adds nothing, if a table is full and the claimant has its share.
+   */
   add(claimant: Claimant, kind: SubscriptionKind, names: readonly string[]): void {
     for (const name of names) this.#change(claimant, kind, name, 1);
     if (names.every((name) => makeRoom(this.#own.get(tableOf(kind, name)) as Table, kind, claimant))) return;
@@ -201,8 +204,8 @@ export class SubscriberCounts {
 }
 
 /**
- * Evicts subscribers of the largest holder from a full table. Returns whether the table is within its limit. The subscribers of a
- * name divide its weight among them.
+ * Evicts subscribers of the largest holder from a full table. Returns whether the table is within its limit. The
+ * subscribers of a name divide its weight among them.
  */
 function makeRoom(table: Table, kind: SubscriptionKind, claimant: Claimant): boolean {
   const holderOf = ({ account }: Claimant) => account?.holder ?? [''];
@@ -224,8 +227,8 @@ function makeRoom(table: Table, kind: SubscriptionKind, claimant: Claimant): boo
 }
 
 /**
- * Returns what a name counts against its table's limit. Every message is matched with every pattern, so a node takes far fewer of
- * those.
+ * Returns what a name counts against its table's limit. Every message is matched with every pattern, so a node takes
+ * far fewer of those.
  */
 function weightOf(kind: SubscriptionKind, { length }: string): number {
   return kind === 'pattern' ? 128 + 8 * length : 16 + length;

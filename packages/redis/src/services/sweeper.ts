@@ -3,13 +3,15 @@
  * after a delete, an overwrite or an expiry.
  *
  * 1. A record names the owner of each collection. It is written with the link, and after it by an import.
- * 2. The head is deleted in a transaction that checks the owner's key and the record. From then on nothing can use the pages, or add one.
- * 3. Each further transaction checks that no import or restore has brought the head back. The last one deletes the record, so the next
- *    sweep completes one that was interrupted.
+ * 2. The head is deleted in a transaction that checks the owner's key and the record. From then on nothing can use the
+ *    pages, or add one.
+ * 3. Each further transaction checks that no import or restore has brought the head back. The last one deletes the
+ *    record, so the next sweep completes one that was interrupted.
  * 4. Nothing is freed by the first sweep that sees its record.
  * 5. If the key has a history, the transaction of rule 2 retains the pages instead (retainer.ts).
  *
- * A sweep also deletes stored messages. Their partition stores those that reach it before its leader has learned of the finalize.
+ * A sweep also deletes stored messages. Their partition stores those that reach it before its leader has learned of the
+ * finalize.
  *
  * State: for each partition, the highest version of a record that its last sweep saw, and the partitions of the owners.
  */
@@ -29,7 +31,10 @@ import type { Revisions } from './revisions.ts';
 const PAUSE_MS_MIN = 5000;
 /** The pause between sweeps for each collection in use, so that checking them takes little of a node's time. */
 const PAUSE_MS_PER_COLLECTION = 2;
-/** How many times faster the pause passes while a quota is nearly full, because a crash can lose a note of unlinked pages. */
+/**
+ * How many times faster the pause passes while a quota is nearly full, because a crash can lose a note of unlinked
+ * pages.
+ */
 const HURRY_FACTOR = 10;
 const RECORDS = keysWith(toBytes(hiddenKinds.owner));
 const MESSAGES = keysWith(toBytes(ALL_MESSAGES));

@@ -1,9 +1,10 @@
 /**
- * Runs a blocking command: it is tried like any other, and again whenever it is woken, until it has a result or its time is up.
- * Behind clients that wait, a pop first only reads the lengths of its keys, and a consumer leaves an entry to each of them.
- * A command times out only after it has seen them empty.
+ * Runs a blocking command: it is tried like any other, and again whenever it is woken, until it has a result or its
+ * time is up. Behind clients that wait, a pop first only reads the lengths of its keys, and a consumer leaves an entry
+ * to each of them. A command times out only after it has seen them empty.
  *
- * State: the command that is waiting. Invariant: after `interrupt` no further attempt begins, and a later attempt that is running does not commit.
+ * State: the command that is waiting. Invariant: after `interrupt` no further attempt begins, and a later attempt that
+ * is running does not commit.
  */
 import type { ClientAccount } from '@kvorum/common/internal';
 import type { Wait } from '../commands/command.ts';
@@ -19,7 +20,9 @@ import type { BlockedClients, Place } from '../services/blocked-clients.ts';
 
 type Execute = (request: Request) => Promise<string>;
 
-/** The memory that a blocked command is charged for each key: a part of the watch that the key's clients have in common. */
+/**
+ * The memory that a blocked command is charged for each key: a part of the watch that the key's clients have in common.
+ */
 const KEY_BYTES = 1024;
 
 export class Blocking {
@@ -93,7 +96,10 @@ export class Blocking {
     return reply.startsWith('-ERR ') && !this.#isInterrupted ? this.#execute({ ...request, readsPart: true }) : reply;
   }
 
-  /** Reads the lengths of the keys in one MULTI. Returns undefined after an error, which the command itself then reports. */
+  /**
+   * Reads the lengths of the keys in one MULTI. Returns undefined after an error, which the command itself then
+   * reports.
+   */
   async #lengthsOf(
     type: Wait['type'],
     names: readonly string[],

@@ -51,7 +51,10 @@ export const connectionCommands: SessionCommands = {
   }),
 };
 
-/** Lists the Redis connections of all nodes that the caller may see. The nodes report groups, so a line has no id and no port. */
+/**
+ * Lists the Redis connections of all nodes that the caller may see. The nodes report groups, so a line has no id and no
+ * port.
+ */
 async function listClients({ client }: SessionContext, args: readonly string[]): Promise<Reply> {
   if (args.length > 0) fail('ERR the filters of CLIENT LIST are unsupported in Kvorum');
   const groups = (await clientsOf(client, {}, {})).flatMap((node) => node.groups);

@@ -1,8 +1,8 @@
 /**
  * A connection's MULTI and WATCH.
  *
- * State: the queued commands, and the watched keys with their versions. Invariants: EXEC and DISCARD clear both, whatever they reply; after
- * a refused command or a failed WATCH, the EXEC that follows runs nothing.
+ * State: the queued commands, and the watched keys with their versions. Invariants: EXEC and DISCARD clear both,
+ * whatever they reply; after a refused command or a failed WATCH, the EXEC that follows runs nothing.
  */
 import type { Version } from '@kvorum/common';
 import type { Step } from '../commands/request.ts';

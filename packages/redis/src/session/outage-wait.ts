@@ -1,9 +1,11 @@
 /**
- * Makes an outage, an overload or a held key look like a slow server: a connection's work that would fail with TRYAGAIN is repeated for
- * `redisWaitMs`. Redis clients take an unknown error for a fault of the program, and some resend their commands after a closed connection.
+ * Makes an outage, an overload or a held key look like a slow server: a connection's work that would fail with TRYAGAIN
+ * is repeated for `redisWaitMs`. Redis clients take an unknown error for a fault of the program, and some resend their
+ * commands after a closed connection.
  *
- * State: the running job, and whether the connection is ending. Invariants: work is repeated only after a failure that applied nothing,
- * and only while its client is there; once work has failed for a client that has left, none of that client's later writes starts.
+ * State: the running job, and whether the connection is ending. Invariants: work is repeated only after a failure that
+ * applied nothing, and only while its client is there; once work has failed for a client that has left, none of that
+ * client's later writes starts.
  */
 import { KvorumError } from '@kvorum/common';
 import type { Replies } from '../execution/failures.ts';

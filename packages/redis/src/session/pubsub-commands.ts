@@ -1,4 +1,7 @@
-/** The commands of subscribers, and PUBSUB. They use the node's rights, after the cluster has checked those of the caller. */
+/**
+ * The commands of subscribers, and PUBSUB. They use the node's rights, after the cluster has checked those of the
+ * caller.
+ */
 import { KvorumError } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
 import { requireHiddenKeys } from '../data/draft-host.ts';
@@ -51,7 +54,9 @@ async function authorize(session: CallerContext, kind: SubscriptionKind, names: 
     await Promise.all(keys.slice(at, at + BATCH_KEYS_MAX).map((key) => client.get(key)));
 }
 
-/** Subscribes a Sentinel client, which may have any token. Returns false if the subscription must be an ordinary one. */
+/**
+ * Subscribes a Sentinel client, which may have any token. Returns false if the subscription must be an ordinary one.
+ */
 async function listenForEvents(
   session: SessionContext,
   kind: SubscriptionKind,

@@ -1,5 +1,6 @@
 /**
- * SCAN. It reads a run of pages at once, and stores where each of them ends with one write. A cursor names a run and one of those ends.
+ * SCAN. It reads a run of pages at once, and stores where each of them ends with one write. A cursor names a run and
+ * one of those ends.
  *
  * 1. The node keeps the pages for a moment, for the same caller and options. Before it returns one, it checks
  *    which of its keys still exist.
@@ -116,7 +117,10 @@ async function readAgain(scan: Scan, { ends }: Run, after: string): Promise<Scan
   return end === after ? undefined : { names: names.filter((name) => name <= end), end };
 }
 
-/** Saves the run, and returns the page's reply. Saving the run again writes only if the new cursor might not last its hour. */
+/**
+ * Saves the run, and returns the page's reply. Saving the run again writes only if the new cursor might not last its
+ * hour.
+ */
 async function replyWith(cursors: Cursors, { id, ends, stored }: Run, { names, end }: ScanPage): Promise<Reply> {
   if (end === undefined) return ['0', names];
   await cursors.save([[String(id), stored]]);

@@ -17,7 +17,10 @@ export interface Peer {
   readonly localAddress: string;
   /** False on a node without security, which ignores passwords. */
   readonly takesTokens: boolean;
-  /** Returns undefined for a wrong password, and for none where one is needed. Throws a `KvorumError` for other refusals. */
+  /**
+   * Returns undefined for a wrong password, and for none where one is needed. Throws a `KvorumError` for other
+   * refusals.
+   */
   authenticate(password: string | undefined): Caller | undefined;
   /** Whether the caller with this password has no prefixes. */
   seesAllKeys(password: string | undefined): boolean;

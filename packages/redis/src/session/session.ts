@@ -57,11 +57,17 @@ export class Session implements SessionContext {
   protocol: Protocol = 2;
   /** The connection's resource usage; undefined before the first login. */
   account: ClientAccount | undefined;
-  /** Whether the connection must close: after QUIT, a blocking command that was interrupted, or a failure at a node that is rejoining. */
+  /**
+   * Whether the connection must close: after QUIT, a blocking command that was interrupted, or a failure at a node that
+   * is rejoining.
+   */
   hasEnded = false;
   /** Whether the socket has closed. */
   isClosed = false;
-  /** Whether a failed command ends the connection, as if Redis were not there. It does while the node is starting or shutting down. */
+  /**
+   * Whether a failed command ends the connection, as if Redis were not there. It does while the node is starting or
+   * shutting down.
+   */
   closesOnFailure = false;
   readonly #blocking: Blocking;
   readonly #scripts: SessionScripts;
@@ -370,7 +376,10 @@ export class Session implements SessionContext {
     return OK;
   }
 
-  /** Closes the MULTI, and returns what runs it. A SELECT in the MULTI lasts only if the MULTI runs. A refused one lasts in any case. */
+  /**
+   * Closes the MULTI, and returns what runs it. A SELECT in the MULTI lasts only if the MULTI runs. A refused one lasts
+   * in any case.
+   */
   #exec(): Step | Task {
     const [before, after] = [this.#databaseBeforeMulti, this.#database];
     if (isDatabase(after)) this.#database = before;

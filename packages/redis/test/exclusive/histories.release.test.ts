@@ -1,6 +1,6 @@
 /**
- * Clients of the gateways of three real servers. A rate limiter on one key is exact, and histories that are recorded while each node is
- * killed and restarted pass the checkers.
+ * Clients of the gateways of three real servers. A rate limiter on one key is exact, and histories that are recorded
+ * while each node is killed and restarted pass the checkers.
  */
 import { RateLimiterRedis, RateLimiterRes } from 'rate-limiter-flexible';
 import { beforeAll, expect, it } from 'vitest';

@@ -1,4 +1,6 @@
-/** The keyspace event `expired` on real servers: under load and kills, with tokens, and through restarts and restores. */
+/**
+ * The keyspace event `expired` on real servers: under load and kills, with tokens, and through restarts and restores.
+ */
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 /**
- * Redis libraries run unchanged on real servers: each alone with keys in any partition, and then all at once while the leader of their
- * keys is killed. None may see an error, a lost write or a repeated one.
+ * Redis libraries run unchanged on real servers: each alone with keys in any partition, and then all at once while the
+ * leader of their keys is killed. None may see an error, a lost write or a repeated one.
  */
 import { groupOfKey } from '@kvorum/common';
 import { beforeAll, expect, it } from 'vitest';

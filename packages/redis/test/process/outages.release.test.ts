@@ -1,6 +1,6 @@
 /**
- * The workers and producers of four queue libraries, with default settings, at one node of a real cluster that has outages.
- * A producer prints `added N` or `failed N` for each job, and a worker `ran N`.
+ * The workers and producers of four queue libraries, with default settings, at one node of a real cluster that has
+ * outages. A producer prints `added N` or `failed N` for each job, and a worker `ran N`.
  */
 import { expect, it } from 'vitest';
 import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';

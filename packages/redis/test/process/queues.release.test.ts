@@ -1,4 +1,7 @@
-/** Job queues and Socket.IO run unchanged on three real servers, with the producer, the worker and the listener at different nodes. */
+/**
+ * Job queues and Socket.IO run unchanged on three real servers, with the producer, the worker and the listener at
+ * different nodes.
+ */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';

@@ -1,4 +1,7 @@
-/** For each recursive part and each other limit of the Lua engine, a script that takes it to the depth or size ARGV[1]. Each first writes KEYS[1]. */
+/**
+ * For each recursive part and each other limit of the Lua engine, a script that takes it to the depth or size ARGV[1].
+ * Each first writes KEYS[1].
+ */
 
 const nested = 'local t = {1} for i = 2, n do t = {t} end';
 const filled = 'local t = {} for i = 1, n do t[i] = i end';

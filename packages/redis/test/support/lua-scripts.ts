@@ -1,4 +1,7 @@
-/** Scripts that probe the border between Lua and Redis. They run with the keys `s` (a string) and `h` (a hash), and three arguments. */
+/**
+ * Scripts that probe the border between Lua and Redis. They run with the keys `s` (a string) and `h` (a hash), and
+ * three arguments.
+ */
 
 const lines = (text: string): string[] => text.trim().split('\n');
 

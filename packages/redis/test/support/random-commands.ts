@@ -1,4 +1,7 @@
-/** Seeded commands for two connections. They avoid only what depends on timing, and the differences that the guide lists. */
+/**
+ * Seeded commands for two connections. They avoid only what depends on timing, and the differences that the guide
+ * lists.
+ */
 import { RandomStream } from '../../../../simulations/src/world/random-stream.ts';
 import { ALGEBRA_GRAMMAR, ALGEBRA_PHRASES } from './algebra-grammar.ts';
 
@@ -46,7 +49,10 @@ const KEYS_OF = {
 export const KEYS = Object.values(KEYS_OF).flat();
 export const DATABASES = ['0', '1', '15'];
 
-/** The arguments of each command. `<name>` is drawn from `draw`, `[a|b]` is optional, and `{a|b}` comes up to three times. */
+/**
+ * The arguments of each command. `<name>` is drawn from `draw`, `[a|b]` is optional, and `{a|b}` comes up to three
+ * times.
+ */
 export const GRAMMAR: Readonly<Record<string, string>> = {
   get: '<string>',
   set: '<string> <value> {nx|xx|get|keepttl|ex <ex>|px <px>|exat <exat>|pxat <pxat>}',
@@ -282,7 +288,10 @@ export class RandomCommands {
     return [['multi'], ...odd, ...(random.chance(0.9) ? this.#several(4) : []), split(end)];
   }
 
-  /** WATCH misses an absent key that is created and deleted again, so either the keys exist or one command without a deadline follows. */
+  /**
+   * WATCH misses an absent key that is created and deleted again, so either the keys exist or one command without a
+   * deadline follows.
+   */
   #watch(connection: 0 | 1): Round[] {
     const { random } = this;
     const between = random.chance(0.5) ? this.#data() : this.#several(3);

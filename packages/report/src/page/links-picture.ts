@@ -1,5 +1,6 @@
 /**
- * Who reaches whom at one moment: the nodes in a ring, cut links in red, the leader filled, and the messages on their way.
+ * Who reaches whom at one moment: the nodes in a ring, cut links in red, the leader filled, and the messages on their
+ * way.
  */
 import { element, numberAt, secondsText } from './canvas.ts';
 import type { MessageTable } from './message-table.ts';

@@ -73,7 +73,8 @@ export class Navigation {
     });
     document.addEventListener('keydown', (event) => {
       if (event.ctrlKey || event.metaKey || event.altKey) return;
-      // A list or button that was reached by key has its own use for these keys; one that was clicked has done its work.
+      // A list or button that was reached by key has its own use for these keys; one that was clicked has done its
+      // work.
       const hasOwnUse = event.target instanceof HTMLSelectElement || (event.key === ' ' && isControl(event.target));
       if (hasOwnUse && event.target !== clicked) return;
       const action = actions[event.key];

@@ -1,6 +1,6 @@
 /**
- * The whole run in one strip: who leads, when there were faults and elections, how much was sent; and the window that the
- * other pictures show, to be dragged.
+ * The whole run in one strip: who leads, when there were faults and elections, how much was sent; and the window that
+ * the other pictures show, to be dragged.
  */
 import { numberAt, secondsText, Surface, ticks } from './canvas.ts';
 import type { MessageTable } from './message-table.ts';

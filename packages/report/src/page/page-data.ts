@@ -1,6 +1,6 @@
 /**
- * What the page is given: columns of numbers rather than objects, so that a hundred thousand messages load at once. Times
- * are microseconds.
+ * What the page is given: columns of numbers rather than objects, so that a hundred thousand messages load at once.
+ * Times are microseconds.
  */
 import type { Moment } from './moment.ts';
 

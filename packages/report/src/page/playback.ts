@@ -1,6 +1,6 @@
 /**
- * Plays the run: a moment that goes through the window, and takes the window along. How fast follows from how much time the
- * window shows.
+ * Plays the run: a moment that goes through the window, and takes the window along. How fast follows from how much time
+ * the window shows.
  */
 import { element } from './canvas.ts';
 import type { TimeWindow } from './time-window.ts';

@@ -1,6 +1,6 @@
 /**
- * Reads the memory limits of this process's cgroup. `process.constrainedMemory()` cannot tell them apart: on cgroup v1 it also
- * reports the soft limit, which is a container's reservation and bounds nothing. Stateless.
+ * Reads the memory limits of this process's cgroup. `process.constrainedMemory()` cannot tell them apart: on cgroup v1
+ * it also reports the soft limit, which is a container's reservation and bounds nothing. Stateless.
  */
 import { readFileSync } from 'node:fs';
 

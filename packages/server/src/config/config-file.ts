@@ -1,6 +1,6 @@
 /**
- * Reads options from a TOML file. Its keys are the flags without their dashes, all at the top level. The whole file is validated,
- * also the keys that a flag or a variable overrides.
+ * Reads options from a TOML file. Its keys are the flags without their dashes, all at the top level. The whole file is
+ * validated, also the keys that a flag or a variable overrides.
  */
 import path from 'node:path';
 import { parse, TomlError } from 'smol-toml';

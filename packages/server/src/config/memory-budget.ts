@@ -11,8 +11,8 @@ export interface MemoryBudget {
 }
 
 /**
- * Chooses the node's memory budget. Only the hard limit bounds `--memory`. The default also stays below the point where the kernel
- * throttles.
+ * Chooses the node's memory budget. Only the hard limit bounds `--memory`. The default also stays below the point where
+ * the kernel throttles.
  */
 export function memoryBudget(
   givenBytes: number | undefined,

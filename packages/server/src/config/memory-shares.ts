@@ -1,8 +1,8 @@
 /**
  * Divides a node's memory budget, and derives its limits from the shares. Stateless.
  *
- * Invariants: the shares add up to the budget; no limit that the state machine reads depends on it, so replicas with different budgets
- * compute the same results.
+ * Invariants: the shares add up to the budget; no limit that the state machine reads depends on it, so replicas with
+ * different budgets compute the same results.
  */
 import type { Limits } from '@kvorum/common';
 import { defaultLimits } from '@kvorum/common';
@@ -11,11 +11,17 @@ const MIB = 1024 * 1024;
 export const MEMORY_BYTES_MIN = 256 * MIB;
 export const MEMORY_BYTES_DEFAULT = 1024 * MIB;
 
-/** Each share in MiB, at the smallest budget and at the default one. Other budgets are interpolated or extrapolated linearly. */
+/**
+ * Each share in MiB, at the smallest budget and at the default one. Other budgets are interpolated or extrapolated
+ * linearly.
+ */
 const SHARES = {
   /** Node.js, the program, and the threads with their heaps. */
   runtime: [113, 153],
-  /** The storage thread's buffer for the records that a flush looks up: one and a half times `flushBytes`, and one more record. */
+  /**
+   * The storage thread's buffer for the records that a flush looks up: one and a half times `flushBytes`, and one more
+   * record.
+   */
   lookups: [7, 7],
   /** Freed memory that the allocator keeps, and what is allocated between two samples of the memory watch. */
   reserve: [46, 172],
@@ -44,7 +50,9 @@ const SHARES = {
 
 export type MemoryPlan = Readonly<Record<keyof typeof SHARES, number>>;
 
-/** The multiple of its share that each client queue may take until memory is short. The queues are rarely full together. */
+/**
+ * The multiple of its share that each client queue may take until memory is short. The queues are rarely full together.
+ */
 const OVERDRAFT = 2;
 /** The largest size of the caches. Beyond this, memory serves better as the system's page cache. */
 const CACHE_BYTES_MAX = 1792 * MIB;

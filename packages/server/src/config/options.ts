@@ -14,8 +14,8 @@ import { logFormats, logLevels } from '../adapters/logs/log-options.ts';
 import * as values from './values.ts';
 
 /**
- * How a variable or a file writes the value. A `path` in a file is relative to that file. A `list` is one flag with commas, and
- * `repeated` is one flag per item; both have commas in a variable and are arrays in a file.
+ * How a variable or a file writes the value. A `path` in a file is relative to that file. A `list` is one flag with
+ * commas, and `repeated` is one flag per item; both have commas in a variable and are arrays in a file.
  */
 export type Kind = 'text' | 'path' | 'integer' | 'duration' | 'switch' | 'list' | 'repeated';
 

@@ -1,6 +1,6 @@
 /**
- * Decides which files secure a node. Any security option without a complete set of files is an error, so that a node never
- * starts half-secured.
+ * Decides which files secure a node. Any security option without a complete set of files is an error, so that a node
+ * never starts half-secured.
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * Merges the three sources of options: a flag overrides a variable, which overrides the configuration file. An option takes its
- * whole value from one source; lists are not joined.
+ * Merges the three sources of options: a flag overrides a variable, which overrides the configuration file. An option
+ * takes its whole value from one source; lists are not joined.
  */
 import type { Command } from 'commander';
 import { Option } from 'commander';

@@ -1,6 +1,6 @@
 /**
- * Parses the values of the server's options. Each parser takes text, from whichever source, and throws an InvalidArgumentError
- * that says what is expected.
+ * Parses the values of the server's options. Each parser takes text, from whichever source, and throws an
+ * InvalidArgumentError that says what is expected.
  */
 import { isIPv6 } from 'node:net';
 import { InvalidArgumentError } from 'commander';

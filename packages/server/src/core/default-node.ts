@@ -1,5 +1,6 @@
 /**
- * The exported node. It supplies the default protocols, which keeps their implementations out of the imports of node.ts.
+ * The exported node. It supplies the default protocols, which keeps their implementations out of the imports of
+ * node.ts.
  */
 import type { NodeCoreOptions, NodeOptions, NodePorts } from './node-options.ts';
 import { NodeCore } from './node.ts';

@@ -1,9 +1,9 @@
 /**
- * The metrics of the groups that a node hosts. With more than `groupsMax` groups, only the `groupsMax / 4` busiest have their own series
- * and the rest share one, so a scrape stays small.
+ * The metrics of the groups that a node hosts. With more than `groupsMax` groups, only the `groupsMax / 4` busiest have
+ * their own series and the rest share one, so a scrape stays small.
  *
- * State: each group's recent operation count, and the current series. A series that is created again counts from 0, as after a restart, so
- * sums over time stay correct when the set of busiest groups changes.
+ * State: each group's recent operation count, and the current series. A series that is created again counts from 0, as
+ * after a restart, so sums over time stay correct when the set of busiest groups changes.
  */
 import type { Counter, Gauge, GroupId, LogFields, Metrics, NodeId } from '@kvorum/common';
 import type { ReplicaFigures } from '@kvorum/common/internal';
@@ -11,7 +11,10 @@ import type { GroupReplica } from './replication/group-replica.ts';
 
 const sum = (one: number, other: number): number => one + other;
 
-/** The gauges of a group, and how each is combined in the shared series. Health gauges take the value of the worst group. */
+/**
+ * The gauges of a group, and how each is combined in the shared series. Health gauges take the value of the worst
+ * group.
+ */
 const gaugesTogether = {
   group_leader: sum,
   group_has_leader: Math.min,

@@ -1,15 +1,19 @@
 /**
- * Logs group events. The same event in several groups during one turn becomes a single line, because a node that dies changes the leader of
- * many groups at once.
+ * Logs group events. The same event in several groups during one turn becomes a single line, because a node that dies
+ * changes the leader of many groups at once.
  *
- * State: the lines of this turn; each group's leader and why this node last started an election in it; how long the disk has been stalled.
+ * State: the lines of this turn; each group's leader and why this node last started an election in it; how long the
+ * disk has been stalled.
  */
 import type { GroupId, Logger, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import { formatTerm } from '@kvorum/consensus';
 import type { ReplicaEvent } from './replication/replication-protocol.ts';
 
-/** Formats a line for several groups. `groups` and `ballots` are phrases, such as "groups 1, 2"; `terms` is the bare list of ballots. */
+/**
+ * Formats a line for several groups. `groups` and `ballots` are phrases, such as "groups 1, 2"; `terms` is the bare
+ * list of ballots.
+ */
 type Wording = (groups: string, ballots: string, terms: string) => string;
 
 /** The events of one turn that differ only in the group and its ballot. */
@@ -22,8 +26,9 @@ interface Line {
 }
 
 /**
- * Why a node starts an election. `no-leader`: it has known no leader since it started. `silent`: the leader does not answer. `unable`: the
- * leader answers, but its disk is stalled or it has no majority. `asked`: the leader is transferring leadership to this node.
+ * Why a node starts an election. `no-leader`: it has known no leader since it started. `silent`: the leader does not
+ * answer. `unable`: the leader answers, but its disk is stalled or it has no majority. `asked`: the leader is
+ * transferring leadership to this node.
  */
 export type ElectionCause = 'no-leader' | 'silent' | 'unable' | 'asked';
 
@@ -53,7 +58,9 @@ export class GroupNews {
     this.#host = host;
   }
 
-  /** Logs an event that matters to operators. The caller reports `snapshot-needed` only once the transfer has started. */
+  /**
+   * Logs an event that matters to operators. The caller reports `snapshot-needed` only once the transfer has started.
+   */
   tell(group: GroupId, event: ReplicaEvent): void {
     const term = 'term' in event ? formatTerm(event.term) : '';
     const peer = 'from' in event ? nodeName(event.from) : '';
@@ -128,7 +135,9 @@ export class GroupNews {
     }
   }
 
-  /** Logs that the disk began to hang, or responds again. Each argument is undefined unless its operation is overdue. */
+  /**
+   * Logs that the disk began to hang, or responds again. Each argument is undefined unless its operation is overdue.
+   */
   onHeartbeatRound(hungCommitMs: number | undefined, hungReadMs?: number, hungFlushMs?: number): void {
     const before = this.#hungMs;
     this.#hungMs = hungCommitMs ?? hungReadMs ?? hungFlushMs;

@@ -2,7 +2,8 @@
  * Encodes the groups of a heartbeat reply. An idle node repeats the same list in every round, so the sender encodes it
  * once, and the receiver only compares its bytes.
  *
- * State: the encoding of each list that is still in use. Invariant: an unchanged list or body is read as the same object.
+ * State: the encoding of each list that is still in use. Invariant: an unchanged list or body is read as the same
+ * object.
  */
 import type { GroupId, Reader, Writer } from '@kvorum/common';
 import { copyBytes, PARTITIONS_MAX } from '@kvorum/common';

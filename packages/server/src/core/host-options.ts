@@ -34,7 +34,11 @@ export interface HostPorts {
   readonly stateStorage: AppliedStateStorage;
   /** Without it, a removed node keeps the data that it would set aside. @internal */
   readonly disposal?: Disposal;
-  /** The files that an erasure rewrites. Without them, the storages are assumed to keep no copy of deleted data. @internal */
+  /**
+   * The files that an erasure rewrites. Without them, the storages are assumed to keep no copy of deleted data.
+   *
+   * @internal
+   */
   readonly purgedFiles?: PurgedFiles;
   /** @internal */
   readonly nodeRecords?: NodeRecords;

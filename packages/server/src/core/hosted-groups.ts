@@ -1,6 +1,6 @@
 /**
- * A running member: opens its replicas, and delivers heartbeat rounds, layouts and replica events to the shared parts (member-parts.ts).
- * The parts own their state. docs/internals/architecture.md describes the data path.
+ * A running member: opens its replicas, and delivers heartbeat rounds, layouts and replica events to the shared parts
+ * (member-parts.ts). The parts own their state. docs/internals/architecture.md describes the data path.
  */
 import type { Address, CheckInState, GroupId, GroupLayout, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
@@ -61,7 +61,9 @@ export class HostedGroups implements Member {
   #hasDelayedRequests = false;
   #lastRoundMs: number;
 
-  /** Reads the logs and states of the groups. Throws CorruptRecord, UnknownFormat or UnknownProtocol if one is unusable. */
+  /**
+   * Reads the logs and states of the groups. Throws CorruptRecord, UnknownFormat or UnknownProtocol if one is unusable.
+   */
   constructor(ports: HostPorts, loop: NodeLoop, options: HostOptions) {
     const { clock, logger } = ports;
     const settings = fitToVolume(options.settings, ports.logStorage.space, options.layout.groups.length);
@@ -472,7 +474,8 @@ export class HostedGroups implements Member {
       // Only Sequence Paxos can object to a leader. The other protocols replace one that seems silent.
       if (unwanted !== undefined && replica.protocol.name !== METADATA_PROTOCOL)
         answers = new Map([...answers].filter(([member]) => member !== unwanted));
-      // An elected replica that needs a snapshot would block its group until it has one, so it lets another member start an election.
+      // An elected replica that needs a snapshot would block its group until it has one, so it lets another member
+      // start an election.
       const isUnfit = (stalled && !this.#leadsReadOnly(replica)) || this.#parts.receiver.isAwaited(group);
       replica.onHeartbeatRound(answers, isUnfit, nowMs, delayed, unwanted);
     }
@@ -483,14 +486,17 @@ export class HostedGroups implements Member {
     this.#parts.liveness.announceLargeRequest();
   }
 
-  /** Whether the replica is a sole member whose WAL waits for disk space. No other node can take over, so it keeps serving reads. */
+  /**
+   * Whether the replica is a sole member whose WAL waits for disk space. No other node can take over, so it keeps
+   * serving reads.
+   */
   #leadsReadOnly(replica: Pick<GroupReplica, 'hosts' | 'leader'>): boolean {
     return this.#walWaitsForSpace && replica.hosts.length === 1 && replica.leader === this.self;
   }
 
   /**
-   * How long a stalled read has lasted, if there is one. A stalled read does not stop the heartbeats, so it must make the node unfit to
-   * lead, as a stalled WAL write does.
+   * How long a stalled read has lasted, if there is one. A stalled read does not stop the heartbeats, so it must make
+   * the node unfit to lead, as a stalled WAL write does.
    */
   get #hungReadMs(): number | undefined {
     const { stalledCommitRoundsMax, heartbeatRoundMs } = this.#options.settings.timings;
@@ -499,8 +505,8 @@ export class HostedGroups implements Member {
   }
 
   /**
-   * How long a stalled flush has lasted, if there is one. A node whose flush is stalled can still serve for a while, so it leads until
-   * another can. The disk guard handles waits for space.
+   * How long a stalled flush has lasted, if there is one. A node whose flush is stalled can still serve for a while, so
+   * it leads until another can. The disk guard handles waits for space.
    */
   get #hungFlushMs(): number | undefined {
     return this.#ports.logStorage.isFull || this.#parts.diskGuard.isLow ? undefined : this.#parts.flusher.hungMs;

@@ -15,7 +15,10 @@ export function instantOf(clock: Pick<Clock, 'monotonicMs' | 'wallMs'>): Instant
   return { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
 }
 
-/** Uses both clocks: the monotonic one may stop while the machine is suspended, and a wall clock jump can only raise the result. */
+/**
+ * Uses both clocks: the monotonic one may stop while the machine is suspended, and a wall clock jump can only raise the
+ * result.
+ */
 export function elapsedMsAtMost(since: Instant, now: Instant): number {
   return Math.max(now.monotonicMs - since.monotonicMs, now.wallMs - since.wallMs) * CLOCK_DRIFT;
 }

@@ -1,4 +1,7 @@
-/** Creates the parts that a member's replicas share, layer by layer. A part reaches one of a later layer through `MemberHost.parts`. */
+/**
+ * Creates the parts that a member's replicas share, layer by layer. A part reaches one of a later layer through
+ * `MemberHost.parts`.
+ */
 import type { GroupId, GroupLayout, GroupRequest, Layout, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
@@ -47,7 +50,9 @@ import { WatchHub } from './watch/watch-hub.ts';
 
 /** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
 const TRANSFERS_PER_INCARNATION = 2 ** 20;
-/** The size of the range in which each incarnation numbers its barriers, pins and cluster snapshots, and its sync waves. */
+/**
+ * The size of the range in which each incarnation numbers its barriers, pins and cluster snapshots, and its sync waves.
+ */
 const IDS_PER_INCARNATION = 2 ** 28;
 
 interface MembershipParts {

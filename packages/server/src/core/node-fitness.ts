@@ -1,9 +1,9 @@
 /**
- * Computes what the health probes report: whether the member reaches a quorum, and which of its replicas are caught up. Heartbeat rounds
- * supply the evidence, so a probe sends no message. Nothing in the node depends on the answers.
+ * Computes what the health probes report: whether the member reaches a quorum, and which of its replicas are caught up.
+ * Heartbeat rounds supply the evidence, so a probe sends no message. Nothing in the node depends on the answers.
  *
- * State: the catch-up of each replica, when a quorum last answered, and whether the node has caught up since it started. Invariant:
- * evidence expires, so a node that was paused or cut off must prove both again.
+ * State: the catch-up of each replica, when a quorum last answered, and whether the node has caught up since it
+ * started. Invariant: evidence expires, so a node that was paused or cut off must prove both again.
  */
 import type { Clock, GroupId, Layout, NodeId, Timings } from '@kvorum/common';
 import { CatchUp } from './replication/catch-up.ts';
@@ -49,12 +49,17 @@ export class NodeFitness {
     this.#isNewcomer = !isMember && hasMovesTo(host.self, firstLayout);
   }
 
-  /** Whether the node began without replicas, as after `cluster add` or `--replace`, and its first ones are still moving to it. */
+  /**
+   * Whether the node began without replicas, as after `cluster add` or `--replace`, and its first ones are still moving
+   * to it.
+   */
   get isNewcomer(): boolean {
     return this.#isNewcomer;
   }
 
-  /** Whether a majority of at least one group answers. The loss of one group must not take every node out of service. */
+  /**
+   * Whether a majority of at least one group answers. The loss of one group must not take every node out of service.
+   */
   get reachesQuorum(): boolean {
     return this.#isFresh(this.#quorumIn, this.#clock.monotonicMs());
   }

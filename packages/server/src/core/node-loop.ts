@@ -1,11 +1,11 @@
 /**
- * The node's main loop. At the end of a turn of the event loop it steps every group that has input, and batches their effects into one
- * storage commit, one frame per peer and one reply frame per client connection.
+ * The node's main loop. At the end of a turn of the event loop it steps every group that has input, and batches their
+ * effects into one storage commit, one frame per peer and one reply frame per client connection.
  *
- * State: the batch being written, the next batch, and the outgoing messages by peer. Invariant: a message that depends on a write is sent
- * after the commit that holds the write, and so after every earlier one. Heartbeats have priority: they wait neither for the end of the
- * turn nor behind queued frames, and a long turn leaves its remaining groups to the next one. A frame that holds only decisions may wait
- * for the commit in flight.
+ * State: the batch being written, the next batch, and the outgoing messages by peer. Invariant: a message that depends
+ * on a write is sent after the commit that holds the write, and so after every earlier one. Heartbeats have priority:
+ * they wait neither for the end of the turn nor behind queued frames, and a long turn leaves its remaining groups to
+ * the next one. A frame that holds only decisions may wait for the commit in flight.
  */
 import type { Clock, Counter, GroupId, Histogram, NodeId, PeerTransport } from '@kvorum/common';
 import { Arena, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
@@ -106,8 +106,10 @@ export class NodeLoop {
   }
 
   /**
-   * Like `wake`, for a step that only leads to a WAL write. The write cannot start before the commit in flight ends, so inputs accumulate
-   * until then. @internal
+   * Like `wake`, for a step that only leads to a WAL write. The write cannot start before the commit in flight ends, so
+   * inputs accumulate until then.
+   *
+   * @internal
    */
   wakeToWrite(group: GroupId): void {
     if (this.#committing === undefined) this.wake(group);
@@ -119,7 +121,9 @@ export class NodeLoop {
     return this.#committing !== undefined;
   }
 
-  /** Keeps the next commit from starting, so that writes that are on their way can join it (sync-waves.ts). @internal */
+  /**
+   * Keeps the next commit from starting, so that writes that are on their way can join it (sync-waves.ts). @internal
+   */
   holdCommits(isHeld: boolean): void {
     this.#isHeld = isHeld;
     if (isHeld) return;
@@ -147,17 +151,22 @@ export class NodeLoop {
     this.#run();
   };
 
-  /** A heartbeat round ended. Returns whether others should lead: the disk is full, or has not finished a commit for long. */
+  /**
+   * A heartbeat round ended. Returns whether others should lead: the disk is full, or has not finished a commit for
+   * long.
+   */
   onHeartbeatRound(): boolean {
     this.#commitRounds = this.#committing === undefined ? 0 : this.#commitRounds + 1;
     if (this.#outbox.size > 0) this.schedule();
-    // While only a flush waits for space, the WAL still takes the deletes that free some. disk-guard.ts decides who leads then.
+    // While only a flush waits for space, the WAL still takes the deletes that free some. disk-guard.ts decides who
+    // leads then.
     if (this.#ports.storage.space !== undefined && this.#commitRounds <= 1) return false;
     return this.#ports.storage.isFull || this.#commitRounds > this.#ports.stalledCommitRoundsMax;
   }
 
   /**
-   * How long the commit in flight has taken, if that makes the node unfit to lead. Undefined while it waits for disk space.
+   * How long the commit in flight has taken, if that makes the node unfit to lead. Undefined while it waits for disk
+   * space.
    * @internal
    */
   get hungCommitMs(): number | undefined {
@@ -215,7 +224,8 @@ export class NodeLoop {
     const startedMs = this.#ports.clock.monotonicMs();
     if (this.#awake.size > 0) this.#turnAwake(startedMs);
     this.#releaseIfNothingToWrite();
-    // Start the disk write first, because it takes longest. Serve clients before peers, whose frames often only announce decisions.
+    // Start the disk write first, because it takes longest. Serve clients before peers, whose frames often only
+    // announce decisions.
     this.#startCommit();
     this.#ports.endTurn();
     this.#flushOutbox();
@@ -307,8 +317,8 @@ export class NodeLoop {
   }
 
   /**
-   * Sends the frames for the peers. The end of a commit usually sends acknowledgements, so decisions wait for it, though not beyond the
-   * heartbeat round.
+   * Sends the frames for the peers. The end of a commit usually sends acknowledgements, so decisions wait for it,
+   * though not beyond the heartbeat round.
    */
   #flushOutbox(): void {
     if (this.#outbox.size === 0) return;
@@ -332,14 +342,17 @@ export class NodeLoop {
   }
 }
 
-/** The failure detector's messages. Unsolicited heartbeats (round 0) are not timed, and a turn may have one for each group. */
+/**
+ * The failure detector's messages. Unsolicited heartbeats (round 0) are not timed, and a turn may have one for each
+ * group.
+ */
 function isHeartbeat(message: PeerMessage): boolean {
   return message.type === 'heartbeat-request' || (message.type === 'heartbeat-reply' && message.round !== 0);
 }
 
 /**
- * Whether the replica leads and is behind in applying. Clients wait until a leader has applied all decided entries, which after a restart
- * is its whole log. Meanwhile the other replicas apply one entry per turn.
+ * Whether the replica leads and is behind in applying. Clients wait until a leader has applied all decided entries,
+ * which after a restart is its whole log. Meanwhile the other replicas apply one entry per turn.
  */
 function isUrgent(replica: GroupReplica): boolean {
   return replica.applied?.isBehind === true && replica.serves;

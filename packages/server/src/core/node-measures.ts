@@ -1,6 +1,6 @@
 /**
- * The metrics of the core: counters and histograms that are updated as it runs, and gauges of groups and peers that are set on demand. All
- * go through the `Metrics` port, in production and in simulation.
+ * The metrics of the core: counters and histograms that are updated as it runs, and gauges of groups and peers that are
+ * set on demand. All go through the `Metrics` port, in production and in simulation.
  */
 import type { Counter, Gauge, GroupId, Histogram, Layout, Limits, Metrics, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';

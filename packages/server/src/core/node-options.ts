@@ -18,7 +18,9 @@ export interface SeedNamePort {
   readonly mayBeSole: boolean;
   /** Looks the name up, without a cache. A failure gives no hosts. */
   resolve(done: (hosts: readonly string[], failure?: string) => void): void;
-  /** Changes the advertised host to this machine's IP address that is closest to `hosts`, unless the operator chose one. */
+  /**
+   * Changes the advertised host to this machine's IP address that is closest to `hosts`, unless the operator chose one.
+   */
   advertiseNear(hosts: readonly string[]): void;
 }
 
@@ -38,7 +40,10 @@ export interface SecurityOptions {
   readonly mode: 'transitional' | 'secured';
   /** The hash of a token that becomes the token named `admin`, once. */
   readonly initialAdminHash?: string | undefined;
-  /** The node has learned that the cluster is enforced. The adapters must close and refuse plaintext connections from now on. */
+  /**
+   * The node has learned that the cluster is enforced. The adapters must close and refuse plaintext connections from
+   * now on.
+   */
   onEnforced(): void;
 }
 
@@ -66,7 +71,9 @@ export interface NodeOptions extends FormationOptions {
   readonly replaces?: NodeId;
   /** Called when this node cannot be part of the cluster. The caller should stop the process. */
   readonly onRejected: (reason: string) => void;
-  /** Called before the node stores or serves a layout of this version, so that the adapters can lock out older binaries. */
+  /**
+   * Called before the node stores or serves a layout of this version, so that the adapters can lock out older binaries.
+   */
   readonly onClusterVersion?: (version: ClusterVersion) => void;
   /** Absent for an open node, which serves everybody. */
   readonly security?: SecurityOptions | undefined;
@@ -82,7 +89,9 @@ export interface NodeOptions extends FormationOptions {
   readonly settings?: Settings;
   /** The replication protocols that groups may use. Default: all built-in protocols. */
   readonly protocols?: ProtocolTable;
-  /** Replaces the state machine of log protocols. The node then refuses transactions, TTLs, leases, locks and watches. */
+  /**
+   * Replaces the state machine of log protocols. The node then refuses transactions, TTLs, leases, locks and watches.
+   */
   readonly createMachine?: StateMachineFactory;
 }
 

@@ -73,8 +73,9 @@ export class NodeCore {
   #isStopAnnounced = false;
 
   /**
-   * Reads the node records. Throws CorruptRecord or UnknownFormat for unusable records, and InvalidSettings, UnknownProtocol or
-   * OtherProtocol for unusable options. A data directory that is enforced makes options without `security` invalid.
+   * Reads the node records. Throws CorruptRecord or UnknownFormat for unusable records, and InvalidSettings,
+   * UnknownProtocol or OtherProtocol for unusable options. A data directory that is enforced makes options without
+   * `security` invalid.
    */
   constructor(ports: NodePorts, options: NodeCoreOptions) {
     const { settings = defaultSettings, protocol, protocols } = options;
@@ -224,7 +225,11 @@ export class NodeCore {
     return groups?.isNamed === true ? groups.fitness.reachesQuorum : this.#joiner.isAnswered;
   }
 
-  /** The current length of a heartbeat round, which spans the round trip to every peer; 0 unless the node is a member. @internal */
+  /**
+   * The current length of a heartbeat round, which spans the round trip to every peer; 0 unless the node is a member.
+   *
+   * @internal
+   */
   get heartbeatRoundMs(): number {
     return this.#local.groups?.heartbeatDelayMs ?? 0;
   }
@@ -240,8 +245,8 @@ export class NodeCore {
   }
 
   /**
-   * Returns the refusal of a credential that may not open a client connection, or read the status and the metrics. It needs no
-   * quorum. Denials are logged, with `remote` if it is given.
+   * Returns the refusal of a credential that may not open a client connection, or read the status and the metrics. It
+   * needs no quorum. Denials are logged, with `remote` if it is given.
    */
   authenticate(
     credential: Credential,
@@ -299,7 +304,11 @@ export class NodeCore {
     return this.report();
   }
 
-  /** The same report as `status`, with its precise type. The released signature of `status` is an untyped record. @internal */
+  /**
+   * The same report as `status`, with its precise type. The released signature of `status` is an untyped record.
+   *
+   * @internal
+   */
   report(): NodeStatus {
     const { transport, logStorage } = this.#ports;
     const resources = {
@@ -375,8 +384,8 @@ export class NodeCore {
   }
 
   /**
-   * The graceful part of a shutdown, to be called before `stop`. Transfers leadership and flushes the applied state, so that the next
-   * start replays less of the log.
+   * The graceful part of a shutdown, to be called before `stop`. Transfers leadership and flushes the applied state, so
+   * that the next start replays less of the log.
    */
   prepareToStop(done: () => void): void {
     const end = (): void => this.#peerCommits.save(done);
@@ -407,7 +416,10 @@ export class NodeCore {
     this.#endpoint.onClose(link);
   }
 
-  /** Called when the node at `address` treats this node as a member of its cluster. `clusterId` names that cluster, if the caller knows it. */
+  /**
+   * Called when the node at `address` treats this node as a member of its cluster. `clusterId` names that cluster, if
+   * the caller knows it.
+   */
   onStranger(address: Address, clusterId = this.clusterId): void {
     this.#bootstrap.onForeignNode(address);
     this.#seedName?.onPeerCall(address);

@@ -1,8 +1,8 @@
 /**
  * Decodes peer frames and hands each message to the part that serves it.
  *
- * State: the count of malformed frames. Invariants: no message is delivered after `stop`, not even the rest of the current frame; a
- * request with a large reply is served once per frame, however often the frame repeats it.
+ * State: the count of malformed frames. Invariants: no message is delivered after `stop`, not even the rest of the
+ * current frame; a request with a large reply is served once per frame, however often the frame repeats it.
  */
 import type { GroupId, NodeId } from '@kvorum/common';
 import { DecodeError, nodeName } from '@kvorum/common';
@@ -196,7 +196,10 @@ export class PeerDispatcher {
     }
   }
 
-  /** If the peer has seen more WAL writes from this node than the disk holds, the data directory is stale: see peer-commits.ts. */
+  /**
+   * If the peer has seen more WAL writes from this node than the disk holds, the data directory is stale: see
+   * peer-commits.ts.
+   */
   #onWriteCounts(from: NodeId, ofPeer: CommitCount, seen: CommitCount): void {
     const { peerCommits } = this.#options;
     peerCommits.note(from, ofPeer);

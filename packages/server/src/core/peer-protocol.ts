@@ -1,6 +1,6 @@
 /**
- * The protocol between the nodes of a cluster. A frame is a list of messages for any number of groups. Messages between the replicas of a
- * group are opaque here, because the group's replication protocol encodes them.
+ * The protocol between the nodes of a cluster. A frame is a list of messages for any number of groups. Messages between
+ * the replicas of a group are opaque here, because the group's replication protocol encodes them.
  */
 import type { GroupId, GroupReply, GroupRequest, Layout, NodeId, NodeLayout, Writer } from '@kvorum/common';
 import {
@@ -60,14 +60,20 @@ export type PeerMessage =
   | ControlMessage
   /** A step of a cluster snapshot. It needs cluster version 3. */
   | { readonly type: 'pin'; readonly body: PinMessage }
-  /** The sender's remaining disk space, sent to its groups' peers in every round while it is short. It needs cluster version 3. */
+  /**
+   * The sender's remaining disk space, sent to its groups' peers in every round while it is short. It needs cluster
+   * version 3.
+   */
   | {
       readonly type: 'disk-space';
       readonly isLow: boolean;
       readonly isBacklogged: boolean;
       readonly spareBytes: number;
     }
-  /** A node with a full disk asks for the sizes of the groups. Request and reply need cluster version 3. See rebuild-guard.ts. */
+  /**
+   * A node with a full disk asks for the sizes of the groups. Request and reply need cluster version 3. See
+   * rebuild-guard.ts.
+   */
   | { readonly type: 'size-request'; readonly shortage: number }
   | {
       readonly type: 'size-reply';
@@ -82,7 +88,10 @@ export type PeerMessage =
   /** Asks for the receiver's wall clock; the reply repeats `probe`. Both need cluster version 4. See clock-watch.ts. */
   | { readonly type: 'clock-request'; readonly probe: number }
   | { readonly type: 'clock-reply'; readonly probe: number; readonly wallMs: number }
-  /** The sender's memory for the sessions and the leases of each replica, and for a large transaction. It needs cluster version 5. See member-budgets.ts. */
+  /**
+   * The sender's memory for the sessions and the leases of each replica, and for a large transaction. It needs cluster
+   * version 5. See member-budgets.ts.
+   */
   | {
       readonly type: 'memory';
       readonly sessionBytes: number;
@@ -92,7 +101,10 @@ export type PeerMessage =
     }
   /** The sender works on a large request. It needs cluster version 5. See grace-period.ts. */
   | { readonly type: 'large-request' }
-  /** This frame has the sender's part of the entries that `origin` causes in these groups. It needs cluster version 6. See sync-waves.ts. */
+  /**
+   * This frame has the sender's part of the entries that `origin` causes in these groups. It needs cluster version 6.
+   * See sync-waves.ts.
+   */
   | {
       readonly type: 'sync-wave';
       readonly origin: NodeId;
@@ -109,8 +121,8 @@ export type PeerMessage =
   /** Asks for a heartbeat reply. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
-   * Answers a heartbeat request with the state of the groups that both nodes share. Round 0 marks an unsolicited update, which is sent as
-   * soon as a group's state changes.
+   * Answers a heartbeat request with the state of the groups that both nodes share. Round 0 marks an unsolicited
+   * update, which is sent as soon as a group's state changes.
    */
   | {
       readonly type: 'heartbeat-reply';
@@ -122,19 +134,23 @@ export type PeerMessage =
       /** The epoch of the sender's layout. */
       readonly epoch: number;
       /**
-       * The nodes that the sender would reach as a leader: itself, and the members of its groups that answered in its last round. Empty
-       * while its disk is stalled.
+       * The nodes that the sender would reach as a leader: itself, and the members of its groups that answered in its
+       * last round. Empty while its disk is stalled.
        */
       readonly reaches: readonly NodeId[];
       readonly groups: readonly GroupHeartbeat[];
     }
-  /** Part of every frame: the number of the sender's durable WAL commits, and the highest number that it has seen from the receiver. */
+  /**
+   * Part of every frame: the number of the sender's durable WAL commits, and the highest number that it has seen from
+   * the receiver.
+   */
   | { readonly type: 'commits'; readonly own: CommitCount; readonly yours: CommitCount }
   /** A message between the replicas of a group, encoded by the group's protocol. */
   | { readonly type: 'replica'; readonly group: GroupId; readonly body: Uint8Array }
   /**
-   * A client request for the receiver to serve, or to forward again if `hops` is below the limit. The receiver ignores a duplicate, and a
-   * message addressed to an earlier incarnation, because the first copy may have been refused as not applied.
+   * A client request for the receiver to serve, or to forward again if `hops` is below the limit. The receiver ignores
+   * a duplicate, and a message addressed to an earlier incarnation, because the first copy may have been refused as not
+   * applied.
    */
   | {
       readonly type: 'forward';
@@ -156,7 +172,10 @@ export type PeerMessage =
       readonly part: number;
       /** The fewest log entries that the state must reflect. */
       readonly atLeast: number;
-      /** What the requester kept of an earlier transfer. The sender skips those records if its state has the same log position. */
+      /**
+       * What the requester kept of an earlier transfer. The sender skips those records if its state has the same log
+       * position.
+       */
       readonly resume: SnapshotProgress | undefined;
       /** The size that the part may have, if that is more than one chunk. It needs cluster version 6. @internal */
       readonly bytes?: number;
@@ -174,17 +193,27 @@ export type PeerMessage =
       /** The checksum of all records of the transfer up to the end of this part. */
       readonly checksum: number;
       readonly records: readonly StateRecord[];
-      /** The records replace or delete those of earlier parts, and lead to a later `index`. It needs cluster version 3. @internal */
+      /**
+       * The records replace or delete those of earlier parts, and lead to a later `index`. It needs cluster version 3.
+       *
+       * @internal
+       */
       readonly isChanges?: true;
     }
   /** The sender cannot serve this transfer, or no longer can. The requester must start a new one. */
   | { readonly type: 'snapshot-lost'; readonly group: GroupId; readonly transfer: number }
-  /** Asks the receiver to keep its log from `index` on. A node that fetches a replica snapshot sends it to every member in every round. */
+  /**
+   * Asks the receiver to keep its log from `index` on. A node that fetches a replica snapshot sends it to every member
+   * in every round.
+   */
   | { readonly type: 'snapshot-retain'; readonly group: GroupId; readonly index: number };
 
 export type PeerMessageOf<Type extends PeerMessage['type']> = Extract<PeerMessage, { type: Type }>;
 
-/** The received part of a replica snapshot: the records of the state at log position `index`, up to and including `lastKey`. */
+/**
+ * The received part of a replica snapshot: the records of the state at log position `index`, up to and including
+ * `lastKey`.
+ */
 export interface SnapshotProgress {
   readonly index: number;
   readonly lastKey: Uint8Array;
@@ -243,7 +272,10 @@ export const INCARNATION_MAX = 2 ** 24;
 const RECORD_KEY_BYTES_MAX = 2 ** 15;
 const PROOF_BYTES_MAX = 1024;
 
-/** Begins a replica message, whose body the group's protocol writes directly into the frame. Pass the result to `writer.endSized` to end the message. */
+/**
+ * Begins a replica message, whose body the group's protocol writes directly into the frame. Pass the result to
+ * `writer.endSized` to end the message.
+ */
 export function beginReplicaMessage(writer: Writer, group: GroupId): number {
   return writer.u8(kinds.indexOf('replica')).uint(group).beginSized();
 }
@@ -363,8 +395,8 @@ function readCommitCount(reader: Reader): CommitCount {
 }
 
 /**
- * Throws a DecodeError if the frame is not a list of messages. A group heartbeat that equals its counterpart in `before`, as most do, is
- * returned as that same object, so callers can detect changes by identity.
+ * Throws a DecodeError if the frame is not a list of messages. A group heartbeat that equals its counterpart in
+ * `before`, as most do, is returned as that same object, so callers can detect changes by identity.
  */
 export function decodePeerFrame(frame: Uint8Array, before: readonly GroupHeartbeat[] = []): PeerMessage[] {
   const reader = new Reader(frame);

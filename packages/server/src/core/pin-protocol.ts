@@ -1,6 +1,6 @@
 /**
- * The messages between the coordinator of a cluster snapshot and the nodes that lead the groups. They need cluster version 3.
- * docs/internals/cluster-snapshots.md describes the protocol.
+ * The messages between the coordinator of a cluster snapshot and the nodes that lead the groups. They need cluster
+ * version 3. docs/internals/cluster-snapshots.md describes the protocol.
  */
 import type { ErrorCode, GroupId, Reader, Writer } from '@kvorum/common';
 import { errorCodes, FRAME_BYTES_MAX, PARTITIONS_MAX, readKind } from '@kvorum/common';
@@ -12,8 +12,8 @@ export interface PinnedCommit extends IntentId {
 }
 
 /**
- * The coordinator numbers its barriers, and a leader numbers its pins. No node uses a number twice, so a duplicate of `pause` makes
- * a second pin, which nobody reads.
+ * The coordinator numbers its barriers, and a leader numbers its pins. No node uses a number twice, so a duplicate of
+ * `pause` makes a second pin, which nobody reads.
  */
 export type PinRequest =
   /** A pause is about to follow. This step and `long-pause` need cluster version 6. */

@@ -1,6 +1,7 @@
 /**
- * Bounds the replies that reads produce for one destination: a client connection, or a peer that forwards reads. The size of a reply
- * is unknown until the values are read, so the budget is checked when the read is served, not when it arrives.
+ * Bounds the replies that reads produce for one destination: a client connection, or a peer that forwards reads. The
+ * size of a reply is unknown until the values are read, so the budget is checked when the read is served, not when it
+ * arrives.
  */
 import type { Answer, ReadReply, ReplyBody } from '@kvorum/common';
 import { RETRY_AFTER_MS_MAX } from '@kvorum/common';
@@ -19,15 +20,24 @@ export interface ReadBudget {
   onForwarded?(): void;
 }
 
-/** The reply to a read that has no budget. The node of the client's connection retries such a read once its budget allows. */
+/**
+ * The reply to a read that has no budget. The node of the client's connection retries such a read once its budget
+ * allows.
+ */
 export const OVER_BUDGET = refusal('busy', 'too many bytes of read replies are in flight; retry later');
 
-/** Also recognizes the refusal after it has come from a peer. Its message is therefore part of the peer protocol: do not reword it. */
+/**
+ * Also recognizes the refusal after it has come from a peer. Its message is therefore part of the peer protocol: do not
+ * reword it.
+ */
 export function isOverBudget(body: ReplyBody): boolean {
   return body.type === 'refused' && hasPhrase(body.message, 'over-read-budget');
 }
 
-/** The reply to a read that was parked for too long. The client's node recognizes it by its message, and logs the client. */
+/**
+ * The reply to a read that was parked for too long. The client's node recognizes it by its message, and logs the
+ * client.
+ */
 export const NO_TIME = {
   ...refusal('busy', "this client's reads exceed its share of the node's time; send fewer at once, or retry later"),
   retryAfterMs: RETRY_AFTER_MS_MAX,

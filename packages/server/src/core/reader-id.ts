@@ -1,4 +1,7 @@
-/** Whose share of a node's time a read counts against. It consists of hashes, so that a forwarded read can carry it cheaply. Stateless. */
+/**
+ * Whose share of a node's time a read counts against. It consists of hashes, so that a forwarded read can carry it
+ * cheaply. Stateless.
+ */
 import type { NodeId } from '@kvorum/common';
 import { crc32 } from '@kvorum/common';
 import type { Holder } from '@kvorum/common/internal';

@@ -28,7 +28,10 @@ export function groupReply(reply: AppliedReply, served: Served): GroupReply {
   }
 }
 
-/** The refusal for a request whose answer will not come. A read can be retried elsewhere; a command may have been executed. */
+/**
+ * The refusal for a request whose answer will not come. A read can be retried elsewhere; a command may have been
+ * executed.
+ */
 export function noAnswer(isRead: boolean, message: string): Refused {
   return refusal(isRead ? 'unavailable' : 'outcome-unknown', message);
 }

@@ -1,8 +1,8 @@
 /**
  * Authorizes each decoded client request and hands it to the part that serves it.
  *
- * State: the status report of the current turn. Invariants: no request is served or forwarded before it is authorized; the report is
- * built once per turn, however many requests ask for it, and again only if a scrub is added.
+ * State: the status report of the current turn. Invariants: no request is served or forwarded before it is authorized;
+ * the report is built once per turn, however many requests ask for it, and again only if a scrub is added.
  */
 import type { GroupReply, GroupRequest, Layout, PeerTransport, ReplyBody, RequestBody } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
@@ -33,7 +33,10 @@ export interface RequestHandlers extends JoinRequestHost {
 const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster yet');
 /** Sent as `wrong-group`, which makes clients of every release refresh their layout and retry. */
 const REMOVED = 'this node has been removed from the cluster';
-/** The most client listings per principal and turn. Each visits every connection, so one frame of them could stall the node. */
+/**
+ * The most client listings per principal and turn. Each visits every connection, so one frame of them could stall the
+ * node.
+ */
 const CLIENT_LISTS_PER_TURN_MAX = 4;
 
 export class RequestDispatcher {
@@ -187,7 +190,10 @@ export class RequestDispatcher {
     return { type: 'clients', json: JSON.stringify(clients.serve(link.credential, filter, disconnect)) };
   }
 
-  /** Binds a request that uses a session to its sender. The log holds a principal from cluster version 2 on, and its name from 3 on. */
+  /**
+   * Binds a request that uses a session to its sender. The log holds a principal from cluster version 2 on, and its
+   * name from 3 on.
+   */
   #withSender(request: GroupRequest, { principal, credential }: ClientLink, layout: Layout): GroupRequest {
     if (
       principal === 0 ||

@@ -1,7 +1,8 @@
 /**
  * Wakes groups at the times that they ask for.
  *
- * State: at most one timer per group, for the earliest time requested. A group that is woken too early simply asks again.
+ * State: at most one timer per group, for the earliest time requested. A group that is woken too early simply asks
+ * again.
  */
 import type { CancelTimer, Clock, GroupId } from '@kvorum/common';
 

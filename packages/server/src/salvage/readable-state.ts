@@ -2,7 +2,8 @@
  * A view of one group's damaged state, in which unreadable records are absent. It scans only forwards.
  *
  * State: what could not be read. Invariant: every value comes from a point read, which fails rather than pass a corrupt
- * block that may have a newer record. No command may run on this view, since it would take a lost key for a deleted one.
+ * block that may have a newer record. No command may run on this view, since it would take a lost key for a deleted
+ * one.
  */
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';

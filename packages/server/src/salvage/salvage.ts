@@ -1,4 +1,6 @@
-/** Turns the data directories of stopped nodes into a per-partition backup. docs/operations/salvage.md has the rules. */
+/**
+ * Turns the data directories of stopped nodes into a per-partition backup. docs/operations/salvage.md has the rules.
+ */
 import { accessSync, constants, existsSync, lstatSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import { encodeBackupBlock } from '@kvorum/client/core';

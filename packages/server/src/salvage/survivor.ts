@@ -158,8 +158,9 @@ function withLog(replica: Replica, log: StoredLog, isLearner: boolean): Replica 
 }
 
 /**
- * Adds a log that ends at damage, which gives the replica as it was at an earlier time. The log must have decided all of
- * the stored state: otherwise that state may come from a later leader, whose entries replaced these in the lost commits.
+ * Adds a log that ends at damage, which gives the replica as it was at an earlier time. The log must have decided all
+ * of the stored state: otherwise that state may come from a later leader, whose entries replaced these in the lost
+ * commits.
  */
 function withBeginning(replica: Replica, group: GroupLayout, log: StoredLog | undefined): Replica {
   const { appliedIndex } = replica;

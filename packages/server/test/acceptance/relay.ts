@@ -1,6 +1,6 @@
 /**
- * Relays the TCP connections to a node, and makes trouble on the way: one direction of them carries nothing any more, or
- * waits.
+ * Relays the TCP connections to a node, and makes trouble on the way: one direction of them carries nothing any more,
+ * or waits.
  */
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { connect, createServer } from 'node:net';

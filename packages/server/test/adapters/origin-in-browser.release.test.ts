@@ -1,6 +1,6 @@
 /**
- * What pages can do to a server on the same machine, in a real browser. The four cases: a page of another origin, a name that
- * was rebound to this address, a program without Origin, a page of this very origin.
+ * What pages can do to a server on the same machine, in a real browser. The four cases: a page of another origin, a
+ * name that was rebound to this address, a program without Origin, a page of this very origin.
  */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

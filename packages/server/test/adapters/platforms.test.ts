@@ -1,4 +1,6 @@
-/** Storage as on macOS and Windows: real files, with the platform injected and the syncs of file handles intercepted. */
+/**
+ * Storage as on macOS and Windows: real files, with the platform injected and the syncs of file handles intercepted.
+ */
 import fs, { fstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { open } from 'node:fs/promises';

@@ -1,6 +1,7 @@
 /**
- * A directory that knows what is on disk of it and what only the system remembers, of the bytes of files and of their names. A
- * process that works in it can be killed at every call, the power can fail, and calls can fail or write less than they should.
+ * A directory that knows what is on disk of it and what only the system remembers, of the bytes of files and of their
+ * names. A process that works in it can be killed at every call, the power can fail, and calls can fail or write less
+ * than they should.
  */
 import type { Noise } from '@kvorum/testing';
 import { systemError } from '@kvorum/test-support/system-error';
@@ -244,7 +245,10 @@ export class SimulatedFiles implements StorageFiles {
     return content;
   }
 
-  /** `part` is what may have come of the effect when the call does not return, or fails. Calls that allocate pass `asNoRoom`, as the real ones do. */
+  /**
+   * `part` is what may have come of the effect when the call does not return, or fails. Calls that allocate pass
+   * `asNoRoom`, as the real ones do.
+   */
   #call<T>(effect: () => T, part: () => void = () => undefined, toError = (error: unknown) => error): Promise<T> {
     this.calls += 1;
     const { killedAt, failsAt } = this.#trouble;

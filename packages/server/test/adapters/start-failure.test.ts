@@ -1,4 +1,6 @@
-/** Every failure that an operator can do something about has a sentence; a stack is for a fault of ours, and in a field. */
+/**
+ * Every failure that an operator can do something about has a sentence; a stack is for a fault of ours, and in a field.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

@@ -45,7 +45,8 @@ it('a WAL reopens unchanged after many segments and oversized entries, and keeps
 it.runIf(isPosix)('a file whose preallocation fails is truncated to zero bytes', () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-log-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  // As on a full disk, what is written behind the middle of the file fails. In a process of its own: the limit comes with a signal.
+  // As on a full disk, what is written behind the middle of the file fails. In a process of its own: the limit comes
+  // with a signal.
   const files = new URL('../../dist/adapters/storage/storage-files.js', import.meta.url);
   const program = `import('${files.href}').then(({ openFiles }) => openFiles('.').create('fresh', 64 * 1024)).catch(({ code }) => console.log(code))`;
   const limited = ['-c', 'ulimit -f 32; exec "$@"', 'bash', process.execPath, '-e', program];

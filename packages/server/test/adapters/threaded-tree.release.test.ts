@@ -1,4 +1,6 @@
-/** A tree that is written by its own thread, on real files. The storage acceptance suite runs through that thread too. */
+/**
+ * A tree that is written by its own thread, on real files. The storage acceptance suite runs through that thread too.
+ */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import {

@@ -20,7 +20,8 @@ function temporaryDirectory(): string {
 it('restores a flag at once and repeatedly while a thread starts, and no longer', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   onTestFinished(() => void vi.useRealTimers());
-  // The thread must not end by itself: its exit restores the flag too, and can be reported in the same turn as its start.
+  // The thread must not end by itself: its exit restores the flag too, and can be reported in the same turn as its
+  // start.
   const [thread, restore] = [startThread('test', 'setInterval(() => {}, 3_600_000)', 1), vi.fn()];
   onTestFinished(async () => void (await thread.terminate()));
   restoreDuringStart(thread, restore);

@@ -19,7 +19,10 @@ function frameOf(first: number, payload: Uint8Array, mask: number | undefined): 
   return Buffer.concat([head, payload.map((byte) => byte ^ (mask ?? 0))]);
 }
 
-/** The bytes of a client in pieces that may be sent apart: mostly whole messages, but also all else that the protocol allows or forbids. */
+/**
+ * The bytes of a client in pieces that may be sent apart: mostly whole messages, but also all else that the protocol
+ * allows or forbids.
+ */
 function piecesOf(noise: Noise): Buffer[] {
   const bytes = () => Buffer.alloc([0, 1, 125, 126, 3000][noise.below(5)] as number, noise.below(128));
   const plain = () => frameOf(FINAL | BINARY, bytes(), 0);

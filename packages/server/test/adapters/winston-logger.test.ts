@@ -1,4 +1,7 @@
-/** What a line looks like, to people and to programs. In a process of its own, since it is its standard error that counts. */
+/**
+ * What a line looks like, to people and to programs. In a process of its own, since it is its standard error that
+ * counts.
+ */
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 

@@ -1,4 +1,7 @@
-/** The WAL of a node works while its flushes hang, as when `state/` has a volume of its own or the storage thread is stuck. */
+/**
+ * The WAL of a node works while its flushes hang, as when `state/` has a volume of its own or the storage thread is
+ * stuck.
+ */
 import type { GroupRequest } from '@kvorum/common';
 import { encodeCommands } from '@kvorum/common';
 import { expect, it } from 'vitest';

@@ -1,4 +1,7 @@
-/** Inputs that used to stop a node, most of them at every start. Each is built here, so that no seed has to find it again. */
+/**
+ * Inputs that used to stop a node, most of them at every start. Each is built here, so that no seed has to find it
+ * again.
+ */
 import type { Command, GroupRequest, Layout } from '@kvorum/common';
 import { DecodeError, encodeCommands, encodeRestoreMarker, encodeUtf8, groupOfKey, Writer } from '@kvorum/common';
 import type { ChainMessage } from '@kvorum/consensus';

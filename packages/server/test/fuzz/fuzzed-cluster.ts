@@ -1,9 +1,9 @@
 /**
- * One seeded run: three members and a spare on in-memory ports, under writes, restarts and a change of members, while hostile clients
- * or peers talk to them. An exception that escapes a node ends the run.
+ * One seeded run: three members and a spare on in-memory ports, under writes, restarts and a change of members, while
+ * hostile clients or peers talk to them. An exception that escapes a node ends the run.
  *
- * State: an open session and the restore marker's version for each group, so that requests reach the state machine; the nodes that
- * have stopped themselves.
+ * State: an open session and the restore marker's version for each group, so that requests reach the state machine; the
+ * nodes that have stopped themselves.
  */
 import type { Credential, GroupId, Layout, NodeId, ReplyBody, RequestBody } from '@kvorum/common';
 import {
@@ -159,7 +159,9 @@ export class FuzzedCluster {
     if (frame !== undefined) this.#sendFrame(node, mutator.oneIn(8) ? mutator.noise.mutate(frame) : frame);
   }
 
-  /** Sends a valid write. Now and then it also manages tokens, and learns the restore marker's version from a mismatch. */
+  /**
+   * Sends a valid write. Now and then it also manages tokens, and learns the restore marker's version from a mismatch.
+   */
   #write(node: Node): void {
     const target = this.#target(node);
     const { group } = target;

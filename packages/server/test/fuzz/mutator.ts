@@ -1,8 +1,8 @@
 /**
  * Changes one field of a message, at any depth, to a boundary value or to a value that contradicts the other fields.
  *
- * Encoded parts (commands, log entries, layouts, sealed records) are decoded, changed and encoded again, so that the change passes the
- * outer decoders and checksums and reaches the code behind them.
+ * Encoded parts (commands, log entries, layouts, sealed records) are decoded, changed and encoded again, so that the
+ * change passes the outer decoders and checksums and reaches the code behind them.
  */
 import type { CommandBlock, Reader } from '@kvorum/common';
 import {

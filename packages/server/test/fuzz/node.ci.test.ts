@@ -1,5 +1,6 @@
 /**
- * Structural fuzzing of the client and peer protocols through whole nodes. `FUZZ_SEEDS=1000 npx vitest run fuzz/node` runs more seeds.
+ * Structural fuzzing of the client and peer protocols through whole nodes. `FUZZ_SEEDS=1000 npx vitest run fuzz/node`
+ * runs more seeds.
  */
 import { describe, expect, it } from 'vitest';
 import { FuzzedCluster } from './fuzzed-cluster.ts';

@@ -1,7 +1,8 @@
 /**
  * Turns the frames between honest nodes into frames with boundary and inconsistent values.
  *
- * State: the running checksum of each snapshot transfer, so that a changed part and its successors still pass the receiver's check.
+ * State: the running checksum of each snapshot transfer, so that a changed part and its successors still pass the
+ * receiver's check.
  */
 import { Writer } from '@kvorum/common';
 import type { PeerMessage, PeerMessageOf } from '../../src/core/index.ts';

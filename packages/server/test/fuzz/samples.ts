@@ -1,6 +1,7 @@
 /**
- * One plausible message of every type, built from a node's present state so that it passes the checks of ballot, position and epoch.
- * Stateless. The tables are keyed by type, so a new type of message does not compile without a sample.
+ * One plausible message of every type, built from a node's present state so that it passes the checks of ballot,
+ * position and epoch. Stateless. The tables are keyed by type, so a new type of message does not compile without a
+ * sample.
  */
 import type {
   AccessRequest,

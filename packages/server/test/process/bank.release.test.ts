@@ -1,6 +1,6 @@
 /**
- * A bank over 12 partitions on real servers keeps its total in every snapshot and in every restored backup, while nodes are killed, paused,
- * added and drained. Each round has all of these faults.
+ * A bank over 12 partitions on real servers keeps its total in every snapshot and in every restored backup, while nodes
+ * are killed, paused, added and drained. Each round has all of these faults.
  */
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';

@@ -191,7 +191,9 @@ describe('durable state that is lost', () => {
     await three.endAll('SIGTERM');
   }, 2 * WAIT_MS_MAX);
 
-  /** Three stopped servers that know what each has written. `older` is an earlier copy of the last one's `directory`. */
+  /**
+   * Three stopped servers that know what each has written. `older` is an earlier copy of the last one's `directory`.
+   */
   function stoppedThree(): { cluster: Cluster; client: TestClient; directory: string; older: string } {
     const cluster = three.copyTo(testBench());
     const { directory } = cluster.node(2);

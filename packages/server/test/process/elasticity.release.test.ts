@@ -136,7 +136,8 @@ it('rolls an add back when the disk of the target fills up, and repeats it once 
   const filler = path.join(disk, 'filler');
   const { bavail, bsize } = statfsSync(disk);
   writeFileSync(filler, Buffer.alloc(bavail * bsize - MIB));
-  // The node takes up to 2 s to notice. One replica fits into its reserve, and a move that completes meanwhile would keep it a member.
+  // The node takes up to 2 s to notice. One replica fits into its reserve, and a move that completes meanwhile would
+  // keep it a member.
   await spare.server.logged(/low disk space in/);
 
   const failed = await contact.kvorum('cluster', 'add', spare.endpoint, '--yes');

@@ -1,6 +1,6 @@
 /**
- * A server is killed, paused or stopped while clients write. Every group takes writes before that server is back, no operation fails, and
- * the server catches up.
+ * A server is killed, paused or stopped while clients write. Every group takes writes before that server is back, no
+ * operation fails, and the server catches up.
  */
 import { beforeAll, beforeEach, expect, it } from 'vitest';
 import { sharedBench } from '@kvorum/test-support/servers/bench';

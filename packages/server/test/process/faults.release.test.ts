@@ -1,6 +1,7 @@
 /**
- * Runs real servers under every kind of fault, in a seeded order: single and repeated kills, pauses, links cut in one or both
- * directions and, as root, full or failing disks. The history must be linearizable, and the replicas must converge after recovery.
+ * Runs real servers under every kind of fault, in a seeded order: single and repeated kills, pauses, links cut in one
+ * or both directions and, as root, full or failing disks. The history must be linearizable, and the replicas must
+ * converge after recovery.
  *
  * `npm run soak` does the same for as long as it is told.
  */

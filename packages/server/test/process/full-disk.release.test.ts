@@ -1,6 +1,7 @@
 /**
- * A disk without room: a server writes nothing, lets others lead, and goes on by itself once there is room. Where files may not grow, which
- * no room would change, the process stops and says why. Nothing is acknowledged that is not on disk.
+ * A disk without room: a server writes nothing, lets others lead, and goes on by itself once there is room. Where files
+ * may not grow, which no room would change, the process stops and says why. Nothing is acknowledged that is not on
+ * disk.
  */
 import { rmSync, statfsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

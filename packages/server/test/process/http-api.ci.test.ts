@@ -1,6 +1,6 @@
 /**
- * The HTTP API of real servers, while their cluster is secured. Each group has one replica, so most keys live on another node than
- * the one that is asked. The tests run in order.
+ * The HTTP API of real servers, while their cluster is secured. Each group has one replica, so most keys live on
+ * another node than the one that is asked. The tests run in order.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';

@@ -1,6 +1,7 @@
 /**
- * Real servers are killed, or stand still, one after the other, the next one once all are well again, while many clients read and write: what
- * they saw is linearizable, nothing acknowledged is lost, and no operation fails. `npm run soak:one` does it for as long as it is told.
+ * Real servers are killed, or stand still, one after the other, the next one once all are well again, while many
+ * clients read and write: what they saw is linearizable, nothing acknowledged is lost, and no operation fails.
+ * `npm run soak:one` does it for as long as it is told.
  */
 import { Noise } from '@kvorum/testing';
 import { it } from 'vitest';

@@ -1,6 +1,6 @@
 /**
- * Real servers of which some still reach each other: the three partial partitions that stall other protocols (Ng, Haridi and Carbone, "Omni-Paxos",
- * EuroSys 2023, section 2), and writes go on in each before it heals.
+ * Real servers of which some still reach each other: the three partial partitions that stall other protocols (Ng,
+ * Haridi and Carbone, "Omni-Paxos", EuroSys 2023, section 2), and writes go on in each before it heals.
  */
 import { it } from 'vitest';
 import { testBench } from '@kvorum/test-support/servers/bench';

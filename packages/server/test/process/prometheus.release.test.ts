@@ -1,6 +1,7 @@
 /**
- * The files in deploy/monitoring under promtool, and in a real Prometheus that scrapes two clusters: a secured one, which is under
- * load and loses nodes, and an open one, which stays healthy. Skipped without Prometheus, unless `CI` is set.
+ * The files in deploy/monitoring under promtool, and in a real Prometheus that scrapes two clusters: a secured one,
+ * which is under load and loses nodes, and an open one, which stays healthy. Skipped without Prometheus, unless `CI` is
+ * set.
  */
 import { writeFileSync } from 'node:fs';
 import { createClient } from '@kvorum/client';

@@ -1,6 +1,6 @@
 /**
- * Each protocol on real servers, sockets and disks: one is killed and comes back, another stands still, all are killed at once;
- * what clients saw is what the protocol promises.
+ * Each protocol on real servers, sockets and disks: one is killed and comes back, another stands still, all are killed
+ * at once; what clients saw is what the protocol promises.
  */
 import type { Call } from '@kvorum/linearizability';
 import { expect, it } from 'vitest';

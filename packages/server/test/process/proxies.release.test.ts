@@ -1,6 +1,6 @@
 /**
- * The configurations of docs/operations/proxies.md, in real nginx and HAProxy in front of real servers. Skipped without those
- * programs, unless `CI` is set.
+ * The configurations of docs/operations/proxies.md, in real nginx and HAProxy in front of real servers. Skipped without
+ * those programs, unless `CI` is set.
  */
 import { once } from 'node:events';
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';

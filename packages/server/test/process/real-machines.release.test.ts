@@ -1,4 +1,6 @@
-/** Real servers under a quota, on a volume with an unusual block size, on a stopped terminal, and with a wrong clock. */
+/**
+ * Real servers under a quota, on a volume with an unusual block size, on a stopped terminal, and with a wrong clock.
+ */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,6 @@
 /**
- * Who may reach what on the port of a secured server: every HTTP route and WebSocket path against every kind of caller, and standard tools.
+ * Who may reach what on the port of a secured server: every HTTP route and WebSocket path against every kind of caller,
+ * and standard tools.
  */
 import { execFile } from 'node:child_process';
 import type { Client } from '@kvorum/client';
@@ -21,7 +22,10 @@ const ROLES = ['admin', 'writer', 'reader', 'monitor'] as const;
 const PROBES = ['/livez', '/readyz', '/servingz', '/healthz'];
 const DAY_MS = 24 * 60 * 60 * 1000;
 
-/** The status of `/status` and `/metrics`, of the client WebSocket, of the same relayed to another node, and of the peer WebSocket. */
+/**
+ * The status of `/status` and `/metrics`, of the client WebSocket, of the same relayed to another node, and of the peer
+ * WebSocket.
+ */
 const EXPECTED = {
   admin: [200, 101, 101, 403],
   writer: [200, 101, 101, 403],

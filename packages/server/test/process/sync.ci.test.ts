@@ -1,6 +1,6 @@
 /**
- * What is acknowledged is synced: between the request and its reply, and between an accept and its answer, a segment of the log is
- * written and on disk. The system calls of a real server show it.
+ * What is acknowledged is synced: between the request and its reply, and between an accept and its answer, a segment of
+ * the log is written and on disk. The system calls of a real server show it.
  */
 import type { GroupId } from '@kvorum/common';
 import { CLIENT_PATH, decodeAll, decodeCommands, decodeReplies, decodeRequests, decodeUtf8 } from '@kvorum/common';
@@ -34,7 +34,10 @@ function needTrace(context: TestContext): void {
   context.skip(reason);
 }
 
-/** What is wrong with what happened between a request with this text and the acknowledgement of it; undefined if nothing. */
+/**
+ * What is wrong with what happened between a request with this text and the acknowledgement of it; undefined if
+ * nothing.
+ */
 function fault(
   calls: readonly SystemCall[],
   text: string,
@@ -79,7 +82,10 @@ async function restartTraced(
 /** It is whole when its server has ended. */
 const traceFile = (cluster: Cluster, place: number): string => cluster.bench.directory(`trace-${place}`);
 
-/** A client can have a reply before the call that sent it has returned, and is in the trace: a server that answers again is past it. */
+/**
+ * A client can have a reply before the call that sent it has returned, and is in the trace: a server that answers again
+ * is past it.
+ */
 const pastReplies = (cluster: Cluster): Promise<void> => cluster.healthy();
 
 /** Puts to a cluster of one under trace. Returns what is wrong with each of them. */
@@ -99,7 +105,9 @@ async function faultsOfPuts(
   return values.map((value) => fault(calls, value, isReply));
 }
 
-/** Puts to a cluster of three, of which a follower is under trace. Returns what is wrong with its answers to the leader. */
+/**
+ * Puts to a cluster of three, of which a follower is under trace. Returns what is wrong with its answers to the leader.
+ */
 async function faultsOfAccepts(bench: Bench, bug?: PlantedBug): Promise<(string | undefined)[]> {
   // On a busy machine, the default timeout would let the traced follower win an election.
   const cluster = await Cluster.form(bench, 3, { partitions: 3, flags: ['--election-timeout', '1000'] });

@@ -1,5 +1,6 @@
 /**
- * Clusters that an earlier release founded grow and shrink during and after their upgrade, and older clients follow them.
+ * Clusters that an earlier release founded grow and shrink during and after their upgrade, and older clients follow
+ * them.
  */
 import { beforeAll, expect, it } from 'vitest';
 import { testBench } from '@kvorum/test-support/servers/bench';

@@ -1,6 +1,6 @@
 /**
- * Calls that gave the right result on 0.3, and come near something that a later release refuses. They run against this checkout in
- * CI, and against 0.3 itself in the release check, which shows that they were right there.
+ * Calls that gave the right result on 0.3, and come near something that a later release refuses. They run against this
+ * checkout in CI, and against 0.3 itself in the release check, which shows that they were right there.
  */
 import { writeFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it, vi } from 'vitest';

@@ -1,5 +1,6 @@
 /**
- * Transactions across partitions and snapshot backups during an upgrade, and the clients of earlier releases beside them.
+ * Transactions across partitions and snapshot backups during an upgrade, and the clients of earlier releases beside
+ * them.
  */
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';

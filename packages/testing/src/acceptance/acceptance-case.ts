@@ -1,6 +1,6 @@
 /**
- * What an acceptance suite is: a list of named cases that throw when the adapter fails one. They assert with node:assert, so
- * that every test runner can run them: `for (const { name, run } of suite(open)) it(name, run)`.
+ * What an acceptance suite is: a list of named cases that throw when the adapter fails one. They assert with
+ * node:assert, so that every test runner can run them: `for (const { name, run } of suite(open)) it(name, run)`.
  */
 import { encodeUtf8 } from '@kvorum/common';
 import type { StateRecord } from '@kvorum/server/core';

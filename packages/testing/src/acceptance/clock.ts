@@ -81,7 +81,8 @@ export function clockSuite(open: Open<OpenedClock>): AcceptanceCase[] {
           });
         });
       }
-      // Busy until all are due, however far apart they were set; a simulated clock stands still in a turn, and sets them at once.
+      // Busy until all are due, however far apart they were set; a simulated clock stands still in a turn, and sets
+      // them at once.
       for (let looks = 0; looks < LOOKS_MAX && clock.monotonicMs() < setMs + 10; looks += 1);
     });
     assert.deepEqual(order.slice(0, 6), ['timer', 'timer', 'timer', 'deferred', 'deferred', 'deferred']);

@@ -14,8 +14,8 @@ import { casesOf, recordsOf } from './acceptance-case.ts';
 
 export interface OpenedLogStorage extends OpenedStorage<ReplicatedLogStorage> {
   /**
-   * Replaces every record as it stands on disk, between a closing and an opening. For adapters that seal their records as
-   * `seal` does; without it nothing is asked about damage and formats.
+   * Replaces every record as it stands on disk, between a closing and an opening. For adapters that seal their records
+   * as `seal` does; without it nothing is asked about damage and formats.
    */
   rewrite?(change: (record: Uint8Array) => Uint8Array): Promise<void>;
 }

@@ -1,8 +1,8 @@
 /**
  * A client connection to a node of the in-process cluster. Like TCP, it holds its traffic back during a split.
  *
- * State: the events in flight in each direction. Invariants: events arrive in order and in a later turn of the event loop; each
- * end learns of the close once, and receives nothing after that.
+ * State: the events in flight in each direction. Invariants: events arrive in order and in a later turn of the event
+ * loop; each end learns of the close once, and receives nothing after that.
  */
 import { SystemClock } from '@kvorum/client';
 import type { Connection, ConnectionHandlers } from '@kvorum/common';

@@ -1,8 +1,8 @@
 /**
  * One node of the in-process cluster: the production core on disks in memory.
  *
- * State: the disks, which outlive a kill, and the running incarnation with its timers and connections. Invariant: no callback of
- * an incarnation runs after its kill.
+ * State: the disks, which outlive a kill, and the running incarnation with its timers and connections. Invariant: no
+ * callback of an incarnation runs after its kill.
  */
 import { createHash } from 'node:crypto';
 import { SystemClock, SystemRandom } from '@kvorum/client';

@@ -63,7 +63,9 @@ export class ManualClock implements Clock {
     this.#nowMs = endMs;
   }
 
-  /** The process stands still: the timers that were due fire late, then what had `arrived` is read, then the turn ends. */
+  /**
+   * The process stands still: the timers that were due fire late, then what had `arrived` is read, then the turn ends.
+   */
   standStill(ms: number, arrived: () => void = () => undefined): void {
     this.#nowMs += ms;
     const due = this.#timers.filter((timer) => timer.atMs <= this.#nowMs).sort((a, b) => a.atMs - b.atMs);

@@ -1,6 +1,6 @@
 /**
- * Writes that take effect in order, when the test calls `finish`; or at once, when it sets `immediate`; or by themselves, when it
- * gives them somebody to call back.
+ * Writes that take effect in order, when the test calls `finish`; or at once, when it sets `immediate`; or by
+ * themselves, when it gives them somebody to call back.
  */
 export class Commits {
   readonly waiting: (() => void)[] = [];

@@ -3,7 +3,9 @@ import path from 'node:path';
 import type { Pruned } from './prune.ts';
 import { prune } from './prune.ts';
 
-/** Tests build their inputs and expectations with these, which keep the release's code: constants, and two utilities. */
+/**
+ * Tests build their inputs and expectations with these, which keep the release's code: constants, and two utilities.
+ */
 const TEST_TOOL = /^(?:[A-Z][A-Z\d_]+|RandomStream|inPairs)$/;
 const TEST_FOLDER = /^packages\/[^/]+\/test\//;
 const PUBLIC_FILE = /^(?:docs\/|fixtures\/|packages\/[^/]+\/(?:bin\/|test\/|package\.json$))/;

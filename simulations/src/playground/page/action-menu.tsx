@@ -1,4 +1,7 @@
-/** The actions of a node or a link, shown where it was clicked. The menu holds the keyboard's focus, and closes when it loses it. */
+/**
+ * The actions of a node or a link, shown where it was clicked. The menu holds the keyboard's focus, and closes when it
+ * loses it.
+ */
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { Frame } from '../frame.ts';

@@ -1,4 +1,7 @@
-/** One protocol's run at the current time. State: the message that is inspected, and the node or link whose menu is open. */
+/**
+ * One protocol's run at the current time. State: the message that is inspected, and the node or link whose menu is
+ * open.
+ */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ProtocolName } from '@kvorum/common';

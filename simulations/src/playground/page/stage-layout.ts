@@ -1,4 +1,7 @@
-/** Where each part of a frame is drawn. The labels of links avoid the nodes and clients, and those of messages avoid all of these. Stateless. */
+/**
+ * Where each part of a frame is drawn. The labels of links avoid the nodes and clients, and those of messages avoid all
+ * of these. Stateless.
+ */
 import type { Endpoint, Frame, Message, NodeState } from '../frame.ts';
 import { ANY_NODE } from '../plan.ts';
 import type { Label, Point, Shape } from './label-space.ts';

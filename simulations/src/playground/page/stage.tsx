@@ -1,4 +1,7 @@
-/** The picture of a cluster: nodes on a circle, their links, the clients outside, and the messages in flight. A click selects. State: its size. */
+/**
+ * The picture of a cluster: nodes on a circle, their links, the clients outside, and the messages in flight. A click
+ * selects. State: its size.
+ */
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Frame } from '../frame.ts';

@@ -1,4 +1,7 @@
-/** The controls of time, and the arrow keys. State: the slider's range, and the presses of Back and Step that wait for their frames. */
+/**
+ * The controls of time, and the arrow keys. State: the slider's range, and the presses of Back and Step that wait for
+ * their frames.
+ */
 import type { JSX } from 'preact';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import type { Frame } from '../frame.ts';

@@ -1,7 +1,8 @@
 /**
  * Keeps the URL's fragment and the session in step.
  *
- * State: the run of the current history entry. Invariant: a change that discards actions starts a new entry, so the browser's Back undoes it.
+ * State: the run of the current history entry. Invariant: a change that discards actions starts a new entry, so the
+ * browser's Back undoes it.
  */
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { SharedRun } from '../plan.ts';

@@ -1,7 +1,8 @@
 /**
  * Gets the frames of an instant from one worker per protocol.
  *
- * State: the workers, and the latest frames. Invariant: one request is in flight, and only the newest of those that came meanwhile follows.
+ * State: the workers, and the latest frames. Invariant: one request is in flight, and only the newest of those that
+ * came meanwhile follows.
  */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Frame, FrameRequest } from '../frame.ts';

@@ -9,7 +9,9 @@ const ELAPSED_MS_MAX = 100;
 /** The wait for an event that is known to come passes this much faster. */
 const IDLE_SPEEDUP = 8;
 
-/** `frames` is undefined while the run is paused or the frames of `atMs` are still missing. `speed` is 1 for real time. */
+/**
+ * `frames` is undefined while the run is paused or the frames of `atMs` are still missing. `speed` is 1 for real time.
+ */
 export function usePlayback(
   atMs: number,
   frames: readonly Frame[] | undefined,

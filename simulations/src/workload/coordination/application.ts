@@ -1,6 +1,6 @@
 /**
- * One incarnation of a client process that uses the coordination features, with the production engines. All its timers run on the process's
- * clock, so a pause delays them and a crash ends them.
+ * One incarnation of a client process that uses the coordination features, with the production engines. All its timers
+ * run on the process's clock, so a pause delays them and a crash ends them.
  */
 import type { AtomicCommand, GroupId, KvorumError, Versioned } from '@kvorum/common';
 import { decodeUtf8 } from '@kvorum/common';

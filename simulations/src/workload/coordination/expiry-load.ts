@@ -1,6 +1,6 @@
 /**
- * Creates many keys, leases and locks whose deadlines are close together, and looks for them with every kind of read and check. Nothing
- * extends a deadline, so each has one countdown.
+ * Creates many keys, leases and locks whose deadlines are close together, and looks for them with every kind of read
+ * and check. Nothing extends a deadline, so each has one countdown.
  *
  * State: what was created, and what the operations have seen of it.
  */

@@ -1,8 +1,10 @@
 /**
- * Pages through the history of keys and prefixes. In some runs it also changes the groups' retention, and in some it writes large values,
- * which fill segments and push other changes out of the rings. In some it overwrites secrets, and purges them and other keys.
+ * Pages through the history of keys and prefixes. In some runs it also changes the groups' retention, and in some it
+ * writes large values, which fill segments and push other changes out of the rings. In some it overwrites secrets, and
+ * purges them and other keys.
  *
- * State: the acknowledged purges, every read, and the changes that were returned, from which later reads take versions and times.
+ * State: the acknowledged purges, every read, and the changes that were returned, from which later reads take versions
+ * and times.
  */
 import type { GroupId, Version } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, keysWith, NO_KEY } from '@kvorum/common';

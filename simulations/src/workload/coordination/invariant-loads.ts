@@ -1,4 +1,7 @@
-/** Applications whose invariants hold only if their transactions are serializable. They need neither a history nor the model. */
+/**
+ * Applications whose invariants hold only if their transactions are serializable. They need neither a history nor the
+ * model.
+ */
 import type { TransactionOperation } from '@kvorum/common';
 import { encodeUtf8, NO_EXPIRY } from '@kvorum/common';
 import type { TransactionRead } from '../../checkers/index.ts';
@@ -13,7 +16,10 @@ const ACCOUNTS = ['bank/1', 'bank/2', 'bank/3', 'bank/4'];
 const BALANCE_MIN = -10;
 const DOCTORS = ['on-leave/1', 'on-leave/2', 'on-leave/3'];
 
-/** Transfers keep the total, and overdraw no account by more than its limit. Half of them add, and the others read and put. */
+/**
+ * Transfers keep the total, and overdraw no account by more than its limit. Half of them add, and the others read and
+ * put.
+ */
 export const bankLoad: Program = {
   run(app) {
     const { random } = app.host;

@@ -1,5 +1,6 @@
 /**
- * Grants leases, attaches keys in several groups to them, and revokes them or lets them expire. Leases take keys from each other.
+ * Grants leases, attaches keys in several groups to them, and revokes them or lets them expire. Leases take keys from
+ * each other.
  *
  * State: every lease that a client has held.
  */

@@ -1,6 +1,7 @@
 /**
- * The contenders for one lock, and what they were told. A holder never checks whether it still holds the lock, and sometimes writes after
- * its release, so only the guard protects the data. Each process also observes the lock, as the followers of an election do.
+ * The contenders for one lock, and what they were told. A holder never checks whether it still holds the lock, and
+ * sometimes writes after its release, so only the guard protects the data. Each process also observes the lock, as the
+ * followers of an election do.
  */
 import type { TransactionOperation } from '@kvorum/common';
 import { encodeUtf8, NO_EXPIRY } from '@kvorum/common';

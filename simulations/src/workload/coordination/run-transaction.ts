@@ -1,4 +1,6 @@
-/** Runs the commit and retry logic of `client.transaction()` for a body that reads its keys one by one, and then writes. */
+/**
+ * Runs the commit and retry logic of `client.transaction()` for a body that reads its keys one by one, and then writes.
+ */
 import type { AtomicCommand, Committed, TransactionOperation } from '@kvorum/common';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import type { Operation, OperationResult } from '@kvorum/client/core';

@@ -1,10 +1,16 @@
-/** Sends a transaction twice under one idempotency key. Each request has its own sequence number, so only the key keeps it from executing. */
+/**
+ * Sends a transaction twice under one idempotency key. Each request has its own sequence number, so only the key keeps
+ * it from executing.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { AtomicCommand } from '@kvorum/common';
 import { encodeUtf8, IDEMPOTENCY_DIGEST_BYTES, withIdempotency } from '@kvorum/common';
 import type { Application, Reply } from './application.ts';
 
-/** The second request follows the first one's reply or, across groups, may run beside it. `done` gets the reply that says most. */
+/**
+ * The second request follows the first one's reply or, across groups, may run beside it. `done` gets the reply that
+ * says most.
+ */
 export function submitTwice(app: Application, transaction: AtomicCommand, done: (reply: Reply) => void): void {
   const { host } = app;
   const key = encodeUtf8(host.freshValue().padEnd(IDEMPOTENCY_DIGEST_BYTES));

@@ -1,4 +1,7 @@
-/** The one application with a token. Nobody else writes its keys, so a change's key tells which author the history must show. */
+/**
+ * The one application with a token. Nobody else writes its keys, so a change's key tells which author the history must
+ * show.
+ */
 import { encodeUtf8, NO_EXPIRY } from '@kvorum/common';
 import { atomic } from './application.ts';
 import type { Program } from './applications.ts';

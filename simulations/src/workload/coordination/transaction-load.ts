@@ -1,10 +1,11 @@
 /**
- * Transactions on a few keys under two tags, mixed with plain gets and puts, and their history. One tag can live in another group than
- * the other, so the history also shows the real-time order between groups. Some transactions are single `atomic` commands, and the others
- * run the logic of `client.transaction()`. Across groups the keys have no tags, are also deleted or expire, are read in snapshots,
- * and are written by large transactions.
+ * Transactions on a few keys under two tags, mixed with plain gets and puts, and their history. One tag can live in
+ * another group than the other, so the history also shows the real-time order between groups. Some transactions are
+ * single `atomic` commands, and the others run the logic of `client.transaction()`. Across groups the keys have no
+ * tags, are also deleted or expire, are read in snapshots, and are written by large transactions.
  *
- * Invariant: a transaction enters the history with an unknown outcome when it is invoked, so a crash of its client needs no handling.
+ * Invariant: a transaction enters the history with an unknown outcome when it is invoked, so a crash of its client
+ * needs no handling.
  */
 import { hasLargeTransactions, LargeTransaction } from '@kvorum/client/core/internal';
 import type { CommandResult, Committed, TransactionOperation } from '@kvorum/common';
@@ -128,7 +129,10 @@ export class TransactionLoad implements Program {
     });
   }
 
-  /** The history has the reads and writes of the body's last run. A write of an earlier run would be a value that nobody committed. */
+  /**
+   * The history has the reads and writes of the body's last run. A write of an earlier run would be a value that nobody
+   * committed.
+   */
   transact(
     app: Application,
     readKeys: readonly string[],

@@ -1,6 +1,6 @@
 /**
- * Writes a few keys with TTLs, and changes, keeps, removes and overwrites those TTLs. It keeps no history: the decided log has the
- * commands, and watchers see their effects. Some transactions are sent twice, with an idempotency key.
+ * Writes a few keys with TTLs, and changes, keeps, removes and overwrites those TTLs. It keeps no history: the decided
+ * log has the commands, and watchers see their effects. Some transactions are sent twice, with an idempotency key.
  */
 import type { Expiry, TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { encodeUtf8, KEEP_EXPIRY, keysWith, NO_EXPIRY } from '@kvorum/common';

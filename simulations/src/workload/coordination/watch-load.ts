@@ -1,8 +1,10 @@
 /**
- * Watchers and what they receive. A watcher consumes at an uneven pace, and sometimes not at all for seconds. It reopens its watch from
- * the last cursor at random moments, which may lie within a transaction or a state, and after a crash of its process.
+ * Watchers and what they receive. A watcher consumes at an uneven pace, and sometimes not at all for seconds. It
+ * reopens its watch from the last cursor at random moments, which may lie within a transaction or a state, and after a
+ * crash of its process.
  *
- * State of a watcher, which outlives crashes as if it were saved atomically: its cursor, its history, its resets, and the state being loaded.
+ * State of a watcher, which outlives crashes as if it were saved atomically: its cursor, its history, its resets, and
+ * the state being loaded.
  */
 import type { GroupId } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';

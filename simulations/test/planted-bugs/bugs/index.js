@@ -1,11 +1,11 @@
 /**
- * The planted bugs. Each is a change to compiled code: `find` stands exactly once in the declaration that is called `at` (see
- * ../anchors.js) and becomes `replace`.
+ * The planted bugs. Each is a change to compiled code: `find` stands exactly once in the declaration that is called
+ * `at` (see ../anchors.js) and becomes `replace`.
  * `scenario` is where it is looked for, one of the simulator's or random schedules (see ../plant.js); a bug that breaks
- * 'safety' must be caught by a check of what clients or replicas saw, one that breaks 'liveness' by a check of time. `hard`,
- * of one that is not caught yet: what would have to coincide. `turnUsMax`: the longest turn in its runs, microseconds, where that
- * is not to be left to the seed; `seconds`: how many simulated ones its runs have, where the scenario's own are too few; `bound`: a text
- * that the complaint must have, where only one bound is to catch it.
+ * 'safety' must be caught by a check of what clients or replicas saw, one that breaks 'liveness' by a check of time.
+ * `hard`, of one that is not caught yet: what would have to coincide. `turnUsMax`: the longest turn in its runs,
+ * microseconds, where that is not to be left to the seed; `seconds`: how many simulated ones its runs have, where the
+ * scenario's own are too few; `bound`: a text that the complaint must have, where only one bound is to catch it.
  */
 import { boundBugs } from './bounds.js';
 import { coordinationBugs } from './coordination.js';

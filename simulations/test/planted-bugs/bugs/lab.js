@@ -1,6 +1,6 @@
 /**
- * Bugs of the lab itself: faults that do not do what they say. Each must be noticed by the run that inflicts it, because it measures
- * the harm that its faults do.
+ * Bugs of the lab itself: faults that do not do what they say. Each must be noticed by the run that inflicts it,
+ * because it measures the harm that its faults do.
  */
 
 const harmless = (name, wrong, scenario, edit, options) => ({

@@ -1,4 +1,7 @@
-/** Mutants of replica moves: the seal, the copy and the cleanup. packages/consensus/test/reconfiguration scripts the rules too. */
+/**
+ * Mutants of replica moves: the seal, the copy and the cleanup. packages/consensus/test/reconfiguration scripts the
+ * rules too.
+ */
 
 export const moveBugs = [
   {

@@ -1,5 +1,6 @@
 /**
- * The connection to the source of an import. It never reconnects, because a cursor means nothing after a restart or a failover.
+ * The connection to the source of an import. It never reconnects, because a cursor means nothing after a restart or a
+ * failover.
  *
  * State: the selected database, the socket's error, and the timer that keeps the connection in use.
  */
@@ -12,8 +13,8 @@ import { Redis } from 'ioredis';
 import type { RedisUrl } from './parse-url.ts';
 
 /**
- * The longest time that the connection stays idle, as while a large collection is written. Hosted servers close idle connections,
- * after 1 s at the earliest.
+ * The longest time that the connection stays idle, as while a large collection is written. Hosted servers close idle
+ * connections, after 1 s at the earliest.
  */
 const IDLE_MS_MAX = 500;
 

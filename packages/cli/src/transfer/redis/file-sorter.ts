@@ -1,5 +1,6 @@
 /**
- * An external sort. It reads its blocks in the order of their first keys, so every entry below the next block's first key is final.
+ * An external sort. It reads its blocks in the order of their first keys, so every entry below the next block's first
+ * key is final.
  *
  * State: the latest entries, and a temporary file with sorted runs of the others, cut into blocks.
  */

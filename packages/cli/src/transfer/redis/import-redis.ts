@@ -1,7 +1,9 @@
 /**
- * The command `import` with the URL of a Redis server: lists its keys, copies them, and reads them all again to find those that changed.
+ * The command `import` with the URL of a Redis server: lists its keys, copies them, and reads them all again to find
+ * those that changed.
  *
- * State: for each copied key its digest and expiry, in a sorter; for each kind of finding a count and the first few keys.
+ * State: for each copied key its digest and expiry, in a sorter; for each kind of finding a count and the first few
+ * keys.
  */
 import { KvorumError } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
@@ -189,7 +191,9 @@ function stateOf(found: Found): [digest: string, earliestMs: number, latestMs: n
   return found instanceof LeftOut ? ['unread', 0, 0] : [found.content.digest, ...found.expiryMs];
 }
 
-/** Whether a key differs from its `former` state, which is empty if the first listing lacked it. An expiry is no change. */
+/**
+ * Whether a key differs from its `former` state, which is empty if the first listing lacked it. An expiry is no change.
+ */
 function hasChanged(former: string, found: Found): boolean {
   const [formerDigest, from, to] = former.split(' ');
   if (found === undefined) return Number(from) > Date.now() + DRIFT_MS;

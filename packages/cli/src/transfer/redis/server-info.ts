@@ -52,7 +52,9 @@ export class ServerInfo {
     if (this.#field('loading') === '1') this.#fail('is still loading its data; try again when INFO shows loading:0');
   }
 
-  /** A replica that has lost its primary passes, also after a restart, because it may hold the last copy of the data. */
+  /**
+   * A replica that has lost its primary passes, also after a restart, because it may hold the last copy of the data.
+   */
   refuseUnsyncedReplica(hasKeys: boolean): void {
     if (!hasKeys && this.#hello.includes('replica'))
       this.#fail('is an empty replica that may never have synced; import its primary, or allow INFO');
@@ -64,7 +66,9 @@ export class ServerInfo {
     this.#fail(`is a replica that has never synced; ${REPLICA_REMEDY}${ownKeys}`);
   }
 
-  /** Whether the link was up since the server's start. If not, Redis reports -1, and old versions the time since 1970. */
+  /**
+   * Whether the link was up since the server's start. If not, Redis reports -1, and old versions the time since 1970.
+   */
   get #wasLinked(): boolean {
     const downSeconds = Number(this.#field('master_link_down_since_seconds'));
     return downSeconds >= 0 && downSeconds <= Number(this.#field('uptime_in_seconds') ?? Infinity);

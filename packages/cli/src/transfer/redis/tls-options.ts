@@ -1,4 +1,6 @@
-/** Turns the ssl_ options of redis-py and Celery into those of Node.js, and reads the files that they name. Stateless. */
+/**
+ * Turns the ssl_ options of redis-py and Celery into those of Node.js, and reads the files that they name. Stateless.
+ */
 import { X509Certificate } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { readdir } from 'node:fs/promises';

@@ -13,7 +13,10 @@ const POLLS = { pauseMsMin: 25, pauseMsMax: 100 };
 /** A node that takes longer to learn a change is cut off from the metadata group. */
 const SPREAD_MS_MAX = 2000;
 
-/** Resolves once every node that answers has this version of the token table, or has timed out. Never rejects, because the change is already committed. */
+/**
+ * Resolves once every node that answers has this version of the token table, or has timed out. Never rejects, because
+ * the change is already committed.
+ */
 export async function awaitSpread(context: ClusterContext, version: number): Promise<void> {
   const addresses = [...context.seeds, ...membersOf(context).map(({ address }) => address)];
   const hasVersion = (status: NodeStatus | undefined): boolean =>
@@ -35,7 +38,9 @@ export async function awaitEnforced(context: ClusterContext): Promise<void> {
   throw new KvorumError('unavailable', message, { outcome: 'unknown' });
 }
 
-/** Returns whether the node's status passed the test in time. The status is undefined while the node does not answer. */
+/**
+ * Returns whether the node's status passed the test in time. The status is undefined while the node does not answer.
+ */
 function awaitStatus(
   context: ClusterContext,
   address: Address,

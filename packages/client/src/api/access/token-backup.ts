@@ -1,7 +1,8 @@
 /**
  * Saves and restores the access tokens as part of a backup. Stateless.
  *
- * Invariant: tokens are left out only for a reason that the report names. Any other failure fails the backup or the restore.
+ * Invariant: tokens are left out only for a reason that the report names. Any other failure fails the backup or the
+ * restore.
  */
 import type { Address, ReplyBody, SecurityStatus } from '@kvorum/common';
 import { formatAddress, KvorumError } from '@kvorum/common';

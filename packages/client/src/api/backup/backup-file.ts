@@ -20,7 +20,10 @@ export {
 const TEXT_SAMPLE_BYTES = 256;
 const WHITESPACE = [0x09, 0x0a, 0x0d];
 
-/** Yields the blocks of a backup. Throws a KvorumError, which names the offset, if the input is not a backup or is corrupt. */
+/**
+ * Yields the blocks of a backup. Throws a KvorumError, which names the offset, if the input is not a backup or is
+ * corrupt.
+ */
 export async function* readBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Block, void, undefined> {
   let rest: Uint8Array = new Uint8Array();
   let offset = 0;
@@ -60,7 +63,10 @@ function otherFileProblem(start: Uint8Array): string | undefined {
   return 'the input is text, not a backup; "kvorum client import FILE" loads an export, JSON or CSV, and its --dry-run checks one';
 }
 
-/** Tells a text file from a backup, whose first length field has control characters. UTF-16 text has them too, but begins with a byte order mark. */
+/**
+ * Tells a text file from a backup, whose first length field has control characters. UTF-16 text has them too, but
+ * begins with a byte order mark.
+ */
 function isText(sample: Uint8Array): boolean {
   const [first = 0, second] = sample;
   if (second === undefined) return false;

@@ -1,7 +1,7 @@
 /**
- * Writes and checks backups. A backup is a cluster snapshot. On request, or if the cluster cannot take snapshots, it exports the groups one
- * after another instead. A key is saved with its remaining TTL, and leased keys are left out. The tokens are read last, so that a
- * revocation during the backup is included.
+ * Writes and checks backups. A backup is a cluster snapshot. On request, or if the cluster cannot take snapshots, it
+ * exports the groups one after another instead. A key is saved with its remaining TTL, and leased keys are left out.
+ * The tokens are read last, so that a revocation during the backup is included.
  */
 import type { GroupId, Layout, Version } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
@@ -27,8 +27,8 @@ import type { RestoreProbe } from './restore-probe.ts';
 import type { WaitNotices } from './wait-notices.ts';
 
 /**
- * A `snapshot` is one instant of the whole cluster, and never holds part of a transaction. A `per-partition` backup holds each partition
- * as it was at a different moment.
+ * A `snapshot` is one instant of the whole cluster, and never holds part of a transaction. A `per-partition` backup
+ * holds each partition as it was at a different moment.
  */
 export type BackupKind = 'snapshot' | 'per-partition';
 
@@ -44,11 +44,13 @@ export interface BackupOptions {
 
 /** Options of `backup` and `restore`. */
 export interface BackupTokenOptions extends BackupOptions {
-  /** Whether to include the tokens and revocations, which needs the role `admin` or a node certificate. Default: true. */
+  /**
+   * Whether to include the tokens and revocations, which needs the role `admin` or a node certificate. Default: true.
+   */
   readonly tokens?: boolean | undefined;
   /**
-   * Called once, near the end, with what was done about tokens, unless neither the cluster nor the backup has any. Default: emits a process
-   * warning if tokens were left out although `tokens` was not `false`.
+   * Called once, near the end, with what was done about tokens, unless neither the cluster nor the backup has any.
+   * Default: emits a process warning if tokens were left out although `tokens` was not `false`.
    */
   readonly onTokens?: ((report: TokenReport) => void) | undefined;
   /**
@@ -61,8 +63,9 @@ export interface BackupTokenOptions extends BackupOptions {
 /** Options of `backup`. */
 export interface TakeBackupOptions extends BackupTokenOptions {
   /**
-   * What to do if no cluster snapshot can be taken: with `true` the backup fails, and with `false` it saves the partitions one by one. By
-   * default it fails, unless the cluster does not support cluster snapshots at all, as before cluster version 3.
+   * What to do if no cluster snapshot can be taken: with `true` the backup fails, and with `false` it saves the
+   * partitions one by one. By default it fails, unless the cluster does not support cluster snapshots at all, as before
+   * cluster version 3.
    */
   readonly snapshot?: boolean | undefined;
   /**
@@ -227,14 +230,17 @@ async function* section(
   }
 }
 
-/** Whether a failed cluster snapshot allows a fallback to exporting the groups one by one. Very slow links can look like an outage. */
+/**
+ * Whether a failed cluster snapshot allows a fallback to exporting the groups one by one. Very slow links can look like
+ * an outage.
+ */
 function isObstacle(error: unknown): error is KvorumError {
   return error instanceof KvorumError && error.code !== 'cancelled' && (error.retryable || hasNoInstant(error));
 }
 
 /**
- * Whether the error means that the cluster has no cluster snapshots. A node that has not yet learned of a finalize refuses like an
- * older cluster.
+ * Whether the error means that the cluster has no cluster snapshots. A node that has not yet learned of a finalize
+ * refuses like an older cluster.
  */
 function hasNoSnapshots({ code }: KvorumError, layout: Layout): boolean {
   return code === 'unsupported' || (code === 'unsupported-version' && !hasDistributed(layout));
@@ -312,8 +318,8 @@ export type OnEntries = (entries: readonly BackupEntry[]) => void;
 
 /**
  * Reads a backup to its end. Throws a KvorumError unless it is intact. `onEntries` replaces the search for `missing`
- * pages, which keeps every link in memory. `onInstant` is called at each section's first data: in a backup that is being
- * taken, that section holds no later write.
+ * pages, which keeps every link in memory. `onInstant` is called at each section's first data: in a backup that is
+ * being taken, that section holds no later write.
  */
 export async function checkBackup(
   chunks: AsyncIterable<Uint8Array>,

@@ -1,4 +1,7 @@
-/** Streams the keys of a group as of one revision, at the pace of the consumer. Backup and verify share this code and its retry policy. */
+/**
+ * Streams the keys of a group as of one revision, at the pace of the consumer. Backup and verify share this code and
+ * its retry policy.
+ */
 import type { Clock, GroupId, NodeId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { ClientCore, ClientTimings } from '../../core/index.ts';
@@ -26,7 +29,10 @@ export function exportRetries({ timings }: ExportSettings): RetryPolicy {
   return { pauseMsMin, pauseMsMax, mayRetry: ({ retryable }, attempt) => retryable && attempt < backupAttemptsMax };
 }
 
-/** Yields the group's entries in key order, from `member` or else from any member. Throws a retryable error if that member is lost. */
+/**
+ * Yields the group's entries in key order, from `member` or else from any member. Throws a retryable error if that
+ * member is lost.
+ */
 export async function* exportGroup(
   core: ClientCore,
   group: GroupId,

@@ -37,7 +37,10 @@ export class MissingPages {
     return Array.from(this.#withoutPages(), ({ key }) => key);
   }
 
-  /** Whether the cluster still has each link without pages, and no pages for it either. The backup has then lost nothing. */
+  /**
+   * Whether the cluster still has each link without pages, and no pages for it either. The backup has then lost
+   * nothing.
+   */
   async areVoidInCluster(readValue: ReadValue): Promise<boolean> {
     for (const { id, key } of this.#withoutPages()) {
       const head = await readValue(keyOfId('attachment', id));

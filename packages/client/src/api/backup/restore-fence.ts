@@ -8,12 +8,16 @@ import type { BackupFacts } from './backup.ts';
 import type { Execute } from '../calls/command-scope.ts';
 
 /**
- * A restore's first revision rises by this much per millisecond. No group advances that fast, so a later restore of the same backup
- * starts above every fencing token that an earlier one has issued. Servers accept claims of up to twice this rate since 1970.
+ * A restore's first revision rises by this much per millisecond. No group advances that fast, so a later restore of the
+ * same backup starts above every fencing token that an earlier one has issued. Servers accept claims of up to twice
+ * this rate since 1970.
  */
 const REVISIONS_PER_MS = 500;
 
-/** Fences the groups of an empty cluster. The role admin is needed only if a group turns out to have keys or leases of other principals. */
+/**
+ * Fences the groups of an empty cluster. The role admin is needed only if a group turns out to have keys or leases of
+ * other principals.
+ */
 export async function fenceForRestore(
   execute: Execute,
   groups: readonly GroupId[],

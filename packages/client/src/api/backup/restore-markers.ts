@@ -1,8 +1,9 @@
 /**
  * The markers of a restore in all groups; restore-marker.ts in @kvorum/common has the rules for one group.
  *
- * Invariant: the first group's marker tells what a rerun has left to do. It is set before the others, and all are set before any key is
- * written. It is cleared before the others, after all keys are written. So without it, only markers remain to be cleared.
+ * Invariant: the first group's marker tells what a rerun has left to do. It is set before the others, and all are set
+ * before any key is written. It is cleared before the others, after all keys are written. So without it, only markers
+ * remain to be cleared.
  */
 import type { CommandResult, GroupId, RestoreMarker, Version } from '@kvorum/common';
 import { decodeRestoreMarker, encodeRestoreMarker, KvorumError, RESTORE_MARKER_KEY } from '@kvorum/common';

@@ -1,10 +1,12 @@
 /**
  * Writes a backup into an empty cluster, or completes an unfinished restore of the same backup.
  *
- * A new restore first fences every group. A key gets the TTL that it had left at the time of the backup, in the same command as its value.
+ * A new restore first fences every group. A key gets the TTL that it had left at the time of the backup, in the same
+ * command as its value.
  *
- * Every write is conditional, so a rerun simply sends all keys again. Below cluster version 2 there are no fences, TTLs or markers: a write expects its
- * key to be absent, and a restore cannot be resumed, because a deleted key looks like one that was never written.
+ * Every write is conditional, so a rerun simply sends all keys again. Below cluster version 2 there are no fences, TTLs
+ * or markers: a write expects its key to be absent, and a restore cannot be resumed, because a deleted key looks like
+ * one that was never written.
  */
 import type { Command, GroupId, Layout, RestoreMarker, Version } from '@kvorum/common';
 import { groupOfKey, KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError } from '@kvorum/common';
@@ -28,7 +30,10 @@ export interface RestoreTarget {
   /** Frees the pages of deleted collections, if the cluster holds nothing else. */
   freeDeleted?(): Promise<void>;
   fence(groups: readonly GroupId[]): Promise<void>;
-  /** Restores the quotas and tokens. Runs after the last key and before the markers are cleared, so that a rerun repeats it. */
+  /**
+   * Restores the quotas and tokens. Runs after the last key and before the markers are cleared, so that a rerun repeats
+   * it.
+   */
   mergeSettings?(): Promise<void>;
 }
 
@@ -82,7 +87,10 @@ export async function restoreInto(
   }
 }
 
-/** Rejects unless the cluster is empty or can resume this backup. Returns the markers to resume from; undefined if it supports none. */
+/**
+ * Rejects unless the cluster is empty or can resume this backup. Returns the markers to resume from; undefined if it
+ * supports none.
+ */
 async function admit(
   target: RestoreTarget,
   markers: RestoreMarkers,
@@ -131,7 +139,10 @@ function describe({ clusterId, keys, digest }: RestoreMarker): string {
   return `another backup (${keys} keys of cluster ${clusterId}, SHA-256 ${digest})`;
 }
 
-/** Returns why the restore may be incomplete. A fenced write looks like a skipped one, so every marker must have stayed in place until the end. */
+/**
+ * Returns why the restore may be incomplete. A fenced write looks like a skipped one, so every marker must have stayed
+ * in place until the end.
+ */
 function whyIncomplete(before: MarkedGroups, after: MarkedGroups | undefined): string | undefined {
   for (const [group, { version }] of before) {
     const now = after?.get(group);

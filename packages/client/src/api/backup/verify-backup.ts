@@ -8,7 +8,10 @@ import type { BackupKind, BackupOptions } from './backup.ts';
 import { checkBackup, warningOf } from './backup.ts';
 import { missingPagesText } from './missing-pages.ts';
 
-/** A backup: the path of its file, its bytes, a stream of them, or a function that opens such a stream, as for `restore`. */
+/**
+ * A backup: the path of its file, its bytes, a stream of them, or a function that opens such a stream, as for
+ * `restore`.
+ */
 export type BackupSource = string | URL | Uint8Array | AsyncIterable<Uint8Array> | (() => AsyncIterable<Uint8Array>);
 
 /** The result of `verifyBackup`. */
@@ -32,8 +35,9 @@ const BACKUP_FIELDS = ['backup', 'file', 'path', 'read', 'stream'];
  * Reads a backup to its end and checks it, as `kvorum client verify FILE` does. It needs no server.
  *
  * @returns What the backup holds.
- * @throws `bad-request` if the backup is truncated or corrupt; `unsupported-version` for an unknown format; `invalid-value` if it lacks the
- *   members of a large Redis collection; `cancelled` if the signal fires. An error of the file or stream passes through.
+ * @throws `bad-request` if the backup is truncated or corrupt; `unsupported-version` for an unknown format;
+ *   `invalid-value` if it lacks the members of a large Redis collection; `cancelled` if the signal fires. An error of
+ *   the file or stream passes through.
  */
 export async function verifyBackup(
   backup: BackupSource,

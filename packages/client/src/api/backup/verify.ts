@@ -1,6 +1,6 @@
 /**
- * Checks that the members of each group agree, by merging their exports in key order while writes continue. The exports are taken at
- * different revisions, and a key's version tells which of them must contain it.
+ * Checks that the members of each group agree, by merging their exports in key order while writes continue. The exports
+ * are taken at different revisions, and a key's version tells which of them must contain it.
  */
 import type { GroupId, GroupLayout, NodeId, Version } from '@kvorum/common';
 import { KvorumError, nodeName } from '@kvorum/common';

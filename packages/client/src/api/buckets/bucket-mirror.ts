@@ -1,8 +1,9 @@
 /**
  * Decodes a mirror for a bucket. Validators may be asynchronous, so the decoded entries follow the source in steps.
  *
- * State: the valid entries, the invalid keys, and the latest change of each key that waits for the next step. Invariants: a step takes
- * all waiting changes and shows them at once, so it never splits a transaction or a reload; at most one change per key waits.
+ * State: the valid entries, the invalid keys, and the latest change of each key that waits for the next step.
+ * Invariants: a step takes all waiting changes and shows them at once, so it never splits a transaction or a reload; at
+ * most one change per key waits.
  */
 import type { KvorumError } from '@kvorum/common';
 import { callReporting, Listeners } from '../watch/listeners.ts';

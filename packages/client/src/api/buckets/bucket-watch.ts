@@ -1,8 +1,8 @@
 /**
  * Decodes the events of a watch for a bucket. An invalid value becomes an `invalid` event, and the watch continues.
  *
- * State: the last call of `next`, and the last position returned. Invariants: events keep their order, however long a validator
- * takes; `cursor` does not pass an event that is still being validated.
+ * State: the last call of `next`, and the last position returned. Invariants: events keep their order, however long a
+ * validator takes; `cursor` does not pass an event that is still being validated.
  */
 import { timeSlice } from '../calls/time-slices.ts';
 import { WatchIterator } from '../watch/watch-iterator.ts';

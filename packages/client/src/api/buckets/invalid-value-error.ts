@@ -13,7 +13,10 @@ export class InvalidValueError extends KvorumError {
   readonly bucket: string;
   /** The key within the bucket. */
   override readonly key: string;
-  /** The schema's issues. If the codec or the validator threw, one issue with its message; `cause` is then the exception. */
+  /**
+   * The schema's issues. If the codec or the validator threw, one issue with its message; `cause` is then the
+   * exception.
+   */
   readonly issues: readonly SchemaIssue[];
   /** The version of the stored value; `undefined` if a write was refused. */
   readonly version: Version | undefined;

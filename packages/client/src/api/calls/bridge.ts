@@ -1,7 +1,8 @@
 /**
  * Connects the core's actions and procedures to promises and abort signals.
  *
- * Invariant: an abort only stops the action. The promise settles when the action calls back, so its error has the true outcome.
+ * Invariant: an abort only stops the action. The promise settles when the action calls back, so its error has the true
+ * outcome.
  */
 import { setMaxListeners } from 'node:events';
 import { KvorumError } from '@kvorum/common';
@@ -56,7 +57,10 @@ export function withoutListenerLimit(signal: AbortSignal): AbortSignal {
   return signal;
 }
 
-/** Runs `task` with a signal that aborts with `signal`, and also when the task has ended, so that none of its work outlives it. */
+/**
+ * Runs `task` with a signal that aborts with `signal`, and also when the task has ended, so that none of its work
+ * outlives it.
+ */
 export async function withScope<Result>(
   signal: Signal,
   task: (scope: AbortSignal) => Promise<Result>,
@@ -97,14 +101,17 @@ function start<Result>(action: Action<Result>, signal: Signal, what?: string, ti
   });
 }
 
-/** Runs a procedure without a deadline. Unlike one in the core, it may throw or return any value, as the application's code does. */
+/**
+ * Runs a procedure without a deadline. Unlike one in the core, it may throw or return any value, as the application's
+ * code does.
+ */
 export function runProcedure<Result>(steps: Steps<Result>, signal?: AbortSignal): Promise<Result> {
   return new Promise((resolve, reject) => {
     function* settle(): Steps<void> {
       try {
         resolve(yield* steps);
       } catch (error) {
-        // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- the application may throw any value
+        // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- users may throw any value
         reject(error);
       }
     }
@@ -112,7 +119,10 @@ export function runProcedure<Result>(steps: Steps<Result>, signal?: AbortSignal)
   });
 }
 
-/** The `await` of a procedure in `runProcedure`. A stop does not interrupt it, so `task` must observe the signal itself. It must reject, not throw. */
+/**
+ * The `await` of a procedure in `runProcedure`. A stop does not interrupt it, so `task` must observe the signal itself.
+ * It must reject, not throw.
+ */
 export function* awaiting<Result>(task: () => Promise<Result>): Steps<Result> {
   const settled = yield* perform<{ value: Result } | { error: unknown }>((_timeoutMs, done) => {
     task().then(

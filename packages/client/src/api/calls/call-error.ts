@@ -1,8 +1,10 @@
 /**
- * Gives the error of a failed call its operation, its key and the caller's stack. Nothing here runs for a call that succeeds.
+ * Gives the error of a failed call its operation, its key and the caller's stack. Nothing here runs for a call that
+ * succeeds.
  *
- * V8 records the functions that await a promise only for an error that is created in a continuation of that promise. The core reports
- * failures from sockets and timers, and often one object for a whole batch, so each caller gets a copy that is created there.
+ * V8 records the functions that await a promise only for an error that is created in a continuation of that promise.
+ * The core reports failures from sockets and timers, and often one object for a whole batch, so each caller gets a copy
+ * that is created there.
  */
 import { isUtf8 } from 'node:buffer';
 import { defaultLimits, KvorumError } from '@kvorum/common';
@@ -14,10 +16,16 @@ const SHOWN_KEY_LENGTH_MAX = 100;
 /** Control characters that JSON leaves unescaped, line separators and bidirectional overrides. */
 const INVISIBLE = /[\x7f-\x9f\u2028-\u202e\u2066-\u2069]/g;
 
-/** The most errors that get a stack in one turn. Capturing a stack costs more than a call, and many calls fail at once in an outage. */
+/**
+ * The most errors that get a stack in one turn. Capturing a stack costs more than a call, and many calls fail at once
+ * in an outage.
+ */
 const STACKS_PER_TURN_MAX = 1024;
 let stacksInTurn = 0;
-/** The copies that already have a stack. A call of several steps copies its error at each step, but counts only once against the limit. */
+/**
+ * The copies that already have a stack. A call of several steps copies its error at each step, but counts only once
+ * against the limit.
+ */
 const copiesWithStack = new WeakSet<object>();
 
 /** The calls whose errors already name a server and its state, and are displayed as that server's status. */
@@ -26,7 +34,10 @@ const ABOUT_SERVERS = new Set(['connect', 'ready', 'inspect']);
 /** Errors that a function of the application has thrown. */
 const thrownByApplication = new WeakSet<object>();
 
-/** Wraps a function of the application, so that what it throws reaches its caller unchanged. Returns any other value as it is. */
+/**
+ * Wraps a function of the application, so that what it throws reaches its caller unchanged. Returns any other value as
+ * it is.
+ */
 export function keepingErrors<Callback>(callback: Callback): Callback {
   if (typeof callback !== 'function') return callback;
   return (async (...args: unknown[]) => {
@@ -60,7 +71,10 @@ export function callError(error: unknown, operation: string, key?: unknown): unk
   return withCallerStack(copy, error.stack);
 }
 
-/** Adds the counter's key to the message. A transaction may have several counters, and the command line and HTTP show only an error's `detail`. */
+/**
+ * Adds the counter's key to the message. A transaction may have several counters, and the command line and HTTP show
+ * only an error's `detail`.
+ */
 export function namingCounter({ code, detail, outcome, key }: KvorumError): KvorumError {
   return failure(code, `counter ${quote(boundedKey(key) ?? '')}: ${detail}`, outcome === 'unknown');
 }
@@ -71,7 +85,10 @@ function mayCaptureStack(): boolean {
   return stacksInTurn <= STACKS_PER_TURN_MAX;
 }
 
-/** Rejects with the caller's stack. For a failure that a callback reports, resolve the caller's promise with this function's result. */
+/**
+ * Rejects with the caller's stack. For a failure that a callback reports, resolve the caller's promise with this
+ * function's result.
+ */
 export async function rejectInCaller(error: unknown, operation: string, key?: unknown): Promise<never> {
   // The caller's promise adopts this one in the second microtask from now.
   await Promise.resolve();
@@ -79,7 +96,10 @@ export async function rejectInCaller(error: unknown, operation: string, key?: un
   throw callError(error, operation, key);
 }
 
-/** Adds the caller's stack after the frames of `origin`. For an invalid argument, those frames show even a caller that does not await. */
+/**
+ * Adds the caller's stack after the frames of `origin`. For an invalid argument, those frames show even a caller that
+ * does not await.
+ */
 function withCallerStack(error: KvorumError, origin: unknown): KvorumError {
   const before = framesOf(origin);
   Error.captureStackTrace(error, callError);
@@ -92,7 +112,10 @@ function framesOf(stack: unknown): string[] {
   return typeof stack === 'string' ? stack.split('\n').filter((line) => line.startsWith('    at ')) : [];
 }
 
-/** Truncates a key for an error, and decodes it unless it is not UTF-8. Returns undefined for an argument that is not a key. */
+/**
+ * Truncates a key for an error, and decodes it unless it is not UTF-8. Returns undefined for an argument that is not a
+ * key.
+ */
 function boundedKey(key: unknown): string | Uint8Array | undefined {
   if (typeof key === 'string') return key.slice(0, defaultLimits.keyBytesMax);
   if (!(key instanceof Uint8Array)) return undefined;

@@ -1,8 +1,10 @@
 /**
- * The boundary between the application and the client: admits calls, counts those in progress for a graceful close, traces them, and
- * names their errors. The steps within a call do not pass through here, so a call that has started can finish while new ones are refused.
+ * The boundary between the application and the client: admits calls, counts those in progress for a graceful close,
+ * traces them, and names their errors. The steps within a call do not pass through here, so a call that has started can
+ * finish while new ones are refused.
  *
- * State: the calls in progress, the iterators that are being read, the drain, and the bodies of `run` that wait for it. Invariant: each `begin` is followed by one `end`.
+ * State: the calls in progress, the iterators that are being read, the drain, and the bodies of `run` that wait for it.
+ * Invariant: each `begin` is followed by one `end`.
  */
 import type { CancelTimer, Clock } from '@kvorum/common';
 import { clientClosed } from '../../core/steps/errors.ts';
@@ -12,8 +14,8 @@ import { enclosingBodies } from './nested-runs.ts';
 import { isTracing, traceCall, traceIteration } from './tracing.ts';
 
 /**
- * How a call relates to `close`. `finite`: refused afterwards, and awaited. `waiting`: may wait indefinitely, so it is not awaited.
- * `cleanup`: awaited, and never refused.
+ * How a call relates to `close`. `finite`: refused afterwards, and awaited. `waiting`: may wait indefinitely, so it is
+ * not awaited. `cleanup`: awaited, and never refused.
  */
 export type CallKind = 'finite' | 'waiting' | 'cleanup';
 
@@ -59,8 +61,8 @@ export class Calls implements Boundary {
   }
 
   /**
-   * Whether a new call is refused because the client is closing. Calls from a body of `run` are still admitted, so that it can finish.
-   * So are calls from the listeners of a signal that a drain hook aborts.
+   * Whether a new call is refused because the client is closing. Calls from a body of `run` are still admitted, so that
+   * it can finish. So are calls from the listeners of a signal that a drain hook aborts.
    */
   get isRefusing(): boolean {
     return this.#isDraining && !this.#isInHooks && enclosingBodies(this).length === 0;
@@ -172,7 +174,8 @@ export class Calls implements Boundary {
   }
 
   /**
-   * A body of `run` cannot wait for its own end. For a caller in one, returns a promise that resolves once all other calls have ended.
+   * A body of `run` cannot wait for its own end. For a caller in one, returns a promise that resolves once all other
+   * calls have ended.
    */
   othersEnded(): Promise<void> | undefined {
     const bodies = enclosingBodies(this);

@@ -1,8 +1,9 @@
 /**
- * Warns when the body of `run` waits for the lock that it holds. Locks are not reentrant, so such a wait never ends by itself.
+ * Warns when the body of `run` waits for the lock that it holds. Locks are not reentrant, so such a wait never ends by
+ * itself.
  *
- * State: the enclosing runs of the present asynchronous context. Invariant: the context is tracked only while a body runs, because
- * tracking slows every promise of the process before Node.js 24.
+ * State: the enclosing runs of the present asynchronous context. Invariant: the context is tracked only while a body
+ * runs, because tracking slows every promise of the process before Node.js 24.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { textDecoder } from './results.ts';

@@ -1,4 +1,7 @@
-/** Converts the core's replies into the results that callers get. Bytes are copied, because the core's are views that retain a whole frame. */
+/**
+ * Converts the core's replies into the results that callers get. Bytes are copied, because the core's are views that
+ * retain a whole frame.
+ */
 import { inspect } from 'node:util';
 import type { CommandResult, GroupId } from '@kvorum/common';
 import { hasLeader, KvorumError, plainLevel } from '@kvorum/common';
@@ -71,14 +74,17 @@ export function servedBy(
 }
 
 /**
- * The getter of `text`, which all results share. V8 gives each object with its own getter function a new hidden class, which outlives
- * the object for long.
+ * The getter of `text`, which all results share. V8 gives each object with its own getter function a new hidden class,
+ * which outlives the object for long.
  */
 function text(this: { readonly value: Uint8Array | undefined }): string | undefined {
   return this.value && textDecoder.decode(this.value);
 }
 
-/** Defines an enumerable getter. This is three times as fast as `Object.defineProperty`, which would cost a tenth of a get. */
+/**
+ * Defines an enumerable getter. This is three times as fast as `Object.defineProperty`, which would cost a tenth of a
+ * get.
+ */
 export function withGetter<T extends object>(result: T, name: string, get: (this: T) => unknown): T {
   (result as T & { __defineGetter__(name: string, get: () => unknown): void }).__defineGetter__(name, get);
   return result;
@@ -105,7 +111,10 @@ const SHOWN_TEXT_LENGTH_MAX = 1000;
 type Valued = { readonly value: Uint8Array | undefined };
 type WithText<T extends Valued> = T & { readonly text: T['value'] extends Uint8Array ? string : string | undefined };
 
-/** Adds `text` as an own property, so that JSON and copies have it. A short value needs no inspection hook, which would slow a get. */
+/**
+ * Adds `text` as an own property, so that JSON and copies have it. A short value needs no inspection hook, which would
+ * slow a get.
+ */
 export function withText<T extends Valued>(result: T): WithText<T> {
   const { value } = result;
   if (value !== undefined && value.length > SHORT_BYTES_MAX) return withLazyText(result);
@@ -113,7 +122,9 @@ export function withText<T extends Valued>(result: T): WithText<T> {
   return result as WithText<T>;
 }
 
-/** Adds a `text` that is decoded on access. The inspection hook is not enumerable, so copies and comparisons ignore it. */
+/**
+ * Adds a `text` that is decoded on access. The inspection hook is not enumerable, so copies and comparisons ignore it.
+ */
 export function withLazyText<T extends Valued>(result: T): WithText<T> {
   return Object.defineProperty(withGetter(result, 'text', text), inspect.custom, inspection) as WithText<T>;
 }

@@ -1,9 +1,10 @@
 /**
- * Shares the event loop between the consumers of iterators and the rest of the process. A loop over buffered items runs in microtasks
- * only, so it would starve timers and sockets, and with them the renewal of leases.
+ * Shares the event loop between the consumers of iterators and the rest of the process. A loop over buffered items runs
+ * in microtasks only, so it would starve timers and sockets, and with them the renewal of leases.
  *
- * State, common to all clients because the event loop is: the steps that wait, and the end of this turn's slice. Invariants: steps run in
- * order; each runs in a microtask of its own, so that the consumer which it resumes is timed before many more are resumed.
+ * State, common to all clients because the event loop is: the steps that wait, and the end of this turn's slice.
+ * Invariants: steps run in order; each runs in a microtask of its own, so that the consumer which it resumes is timed
+ * before many more are resumed.
  */
 import { SystemClock } from '../../adapters/system-clock.ts';
 
@@ -19,7 +20,10 @@ let outgoing: (() => void)[] = [];
 let sliceEndMs: number | undefined;
 let state: 'idle' | 'running' | 'yielding' = 'idle';
 
-/** Runs `step` in a microtask, or in a later turn of the event loop if this turn's slice is spent. `step` must not throw. */
+/**
+ * Runs `step` in a microtask, or in a later turn of the event loop if this turn's slice is spent. `step` must not
+ * throw.
+ */
 export function runInSlice(step: () => void): void {
   incoming.push(step);
   if (state !== 'idle') return;

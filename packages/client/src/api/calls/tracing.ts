@@ -1,9 +1,9 @@
 /**
  * Publishes the application's calls on the tracing channel `kvorum:call`.
  *
- * State: the trace of the present asynchronous context, by which a request finds its call. Invariants: subscribers get no argument, no
- * result and no original error, because each may hold a value; the context is tracked only while a traced call is pending, because
- * tracking slows every promise of the process before Node.js 24.
+ * State: the trace of the present asynchronous context, by which a request finds its call. Invariants: subscribers get
+ * no argument, no result and no original error, because each may hold a value; the context is tracked only while a
+ * traced call is pending, because tracking slows every promise of the process before Node.js 24.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { tracingChannel } from 'node:diagnostics_channel';
@@ -15,19 +15,29 @@ import type { Action } from '../../core/steps/steps.ts';
 import type { Call } from '../../core/state/task.ts';
 import { failure } from '../../core/data-path/tasks.ts';
 
-/** The message of the tracing channel `kvorum:call`. All events of a call get the same object, which is complete in the last ones. */
+/**
+ * The message of the tracing channel `kvorum:call`. All events of a call get the same object, which is complete in the
+ * last ones.
+ */
 export interface CallTrace {
   /** The method, as in `KvorumError.operation`: for example `get`, `bucket.put` or `mutex.run`. */
   readonly operation: string;
-  /** The node that served the call's last request, or the one that was asked last. Undefined if no partition was asked. */
+  /**
+   * The node that served the call's last request, or the one that was asked last. Undefined if no partition was asked.
+   */
   readonly node: NodeId | undefined;
   /** The address of that node. */
   readonly address: Address | undefined;
-  /** The most attempts that one of the call's requests, or its transaction, took. 0 if the call failed before its first attempt. */
+  /**
+   * The most attempts that one of the call's requests, or its transaction, took. 0 if the call failed before its first
+   * attempt.
+   */
   readonly attempts: number;
   /** `ok`, the code of a `KvorumError`, or `error` for any other exception. Undefined until the call has ended. */
   readonly outcome: 'ok' | ErrorCode | 'error' | undefined;
-  /** Stands in for the call's error, whose message may quote a value. A `KvorumError` keeps its `code` and `outcome`. */
+  /**
+   * Stands in for the call's error, whose message may quote a value. A `KvorumError` keeps its `code` and `outcome`.
+   */
   readonly error?: Error;
 }
 
@@ -41,7 +51,10 @@ export function isTracing(): boolean {
   return channel.hasSubscribers;
 }
 
-/** Publishes the events of `tracePromise`, which itself would reveal the result and the error. `start` must reject, not throw. */
+/**
+ * Publishes the events of `tracePromise`, which itself would reveal the result and the error. `start` must reject, not
+ * throw.
+ */
 export function traceCall<Result>(operation: string, start: () => Promise<Result>): Promise<Result> {
   return begin(operation, (trace) => step(trace, start, () => true));
 }
@@ -75,12 +88,18 @@ export class TracedCore extends ClientCore {
     return this.#submitTraced(operation, timeoutMs, done, wanted, group);
   }
 
-  /** Binds an action to its caller's trace. A queued action would otherwise start in the context of the call whose end let it run. */
+  /**
+   * Binds an action to its caller's trace. A queued action would otherwise start in the context of the call whose end
+   * let it run.
+   */
   keepCaller<Result>(action: Action<Result>): Action<Result> {
     return pending === 0 ? action : AsyncLocalStorage.bind(action);
   }
 
-  /** Submits an operation of a traced call. It is separate from `submit`, so that the hot path allocates no closure context. */
+  /**
+   * Submits an operation of a traced call. It is separate from `submit`, so that the hot path allocates no closure
+   * context.
+   */
   #submitTraced(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, group?: GroupId): Call {
     const trace = current.getStore();
     // The core may call back before it returns the call.
@@ -112,8 +131,8 @@ function begin<Result>(operation: string, start: (trace: Trace) => Result): Resu
 }
 
 /**
- * Runs one step of a traced call. The promises form a single chain, so that an error keeps its caller's stack and an unhandled
- * rejection stays unhandled.
+ * Runs one step of a traced call. The promises form a single chain, so that an error keeps its caller's stack and an
+ * unhandled rejection stays unhandled.
  */
 function step<Result>(
   trace: Trace,

@@ -1,7 +1,9 @@
 /**
- * Asks many nodes for their status. The suspicions that their peers report tell a dead node from a distant one. Stateless.
+ * Asks many nodes for their status. The suspicions that their peers report tell a dead node from a distant one.
+ * Stateless.
  *
- * Invariant: a silent node that a peer suspects gets only the first attempt. Any other node is awaited until the caller's timeout.
+ * Invariant: a silent node that a peer suspects gets only the first attempt. Any other node is awaited until the
+ * caller's timeout.
  */
 import { performance } from 'node:perf_hooks';
 import type { NodeId } from '@kvorum/common';
@@ -14,7 +16,10 @@ interface Answer {
   readonly status: NodeStatus | undefined;
 }
 
-/** Returns the answers in the order of `targets`. A target without an `id` is waited for only while no other one answers. */
+/**
+ * Returns the answers in the order of `targets`. A target without an `id` is waited for only while no other one
+ * answers.
+ */
 export async function askAll<Target extends { readonly id?: NodeId | undefined }, Result extends Answer>(
   targets: readonly Target[],
   ask: (target: Target, timeoutMs: number) => Promise<Result>,

@@ -1,5 +1,6 @@
 /**
- * Waits for the end of an accepted change. It surveys all nodes, so it depends on no leader and on no single node. Stateless.
+ * Waits for the end of an accepted change. It surveys all nodes, so it depends on no leader and on no single node.
+ * Stateless.
  */
 import { performance } from 'node:perf_hooks';
 import type { ClusterChange, GroupLayout, Layout } from '@kvorum/common';
@@ -51,7 +52,10 @@ export async function awaitChange(
   });
 }
 
-/** Waits briefly for the final layout and the leaderships to settle, so that the caller sees the planned state. The change is complete either way. */
+/**
+ * Waits briefly for the final layout and the leaderships to settle, so that the caller sees the planned state. The
+ * change is complete either way.
+ */
 function awaitSettled(context: ClusterContext, first: Survey): Promise<void> {
   const deadlineMs = performance.now() + SETTLE_MS_MAX;
   return retryAsync(SETTLE_POLLS, async (poll) => {

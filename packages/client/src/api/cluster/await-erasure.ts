@@ -1,4 +1,7 @@
-/** Waits until the nodes have erased the values of a purge from their files. It polls the status of every member. Stateless. */
+/**
+ * Waits until the nodes have erased the values of a purge from their files. It polls the status of every member.
+ * Stateless.
+ */
 import { performance } from 'node:perf_hooks';
 import type { GroupId, Layout, NodeLayout, Version } from '@kvorum/common';
 import { formatAddress, hostsOf, KvorumError } from '@kvorum/common';
@@ -16,8 +19,8 @@ const POLLS = { pauseMsMin: 64, pauseMsMax: 500 };
 const PATIENCE_MS = 3000;
 
 /**
- * Waits for the erasure of a purge. `revisions` has each group's revision after the purge. Resolves with the holders that waiting does
- * not remove.
+ * Waits for the erasure of a purge. `revisions` has each group's revision after the purge. Resolves with the holders
+ * that waiting does not remove.
  */
 export function awaitErasure(
   context: ClusterContext,
@@ -40,8 +43,8 @@ export function awaitErasure(
 }
 
 /**
- * Returns every node as a holder. No node erases a purge that was sent before cluster version 4, even if the upgrade is finalized a
- * moment later.
+ * Returns every node as a holder. No node erases a purge that was sent before cluster version 4, even if the upgrade is
+ * finalized a moment later.
  */
 export function unsupportedHolders({ nodes }: Layout): PurgeHolder[] {
   const reason = 'it erases its files only after the upgrade is finalized; then purge again';

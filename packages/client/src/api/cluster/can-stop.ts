@@ -1,8 +1,9 @@
 /**
- * Implements `cluster.canStop`: surveys the nodes until stop-blockers.ts finds nothing, or the followers have had enough time to catch up. Stateless.
+ * Implements `cluster.canStop`: surveys the nodes until stop-blockers.ts finds nothing, or the followers have had
+ * enough time to catch up. Stateless.
  *
- * Invariant: a positive verdict rests on a survey that waited for no silent node and showed no newer layout. Any other survey holds
- * answers that may be as old as a timeout.
+ * Invariant: a positive verdict rests on a survey that waited for no silent node and showed no newer layout. Any other
+ * survey holds answers that may be as old as a timeout.
  */
 import type { NodeId } from '@kvorum/common';
 import { formatAddress, isSameAddress, KvorumError, nodeName, parseAddress } from '@kvorum/common';

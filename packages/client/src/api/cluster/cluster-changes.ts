@@ -1,6 +1,6 @@
 /**
- * Implements `ClusterChanges`: each call surveys the cluster, submits a change, and waits for its end. Stateless; the layout holds
- * the state of a change, so any client can resume waiting.
+ * Implements `ClusterChanges`: each call surveys the cluster, submits a change, and waits for its end. Stateless; the
+ * layout holds the state of a change, so any client can resume waiting.
  */
 import type { GroupLayout, NodeId } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP, nodeName } from '@kvorum/common';
@@ -80,7 +80,10 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
   };
 }
 
-/** Refuses at once if the metadata group cannot store a change. The request would only time out, with an unknown outcome. */
+/**
+ * Refuses at once if the metadata group cannot store a change. The request would only time out, with an unknown
+ * outcome.
+ */
 async function surveyBeforeChange(context: ClusterContext): Promise<Survey> {
   const before = await survey(context);
   requireAnswer(before);

@@ -1,6 +1,6 @@
 /**
- * The client's side of finalizing an upgrade: checks that every member is up and upgraded, then asks each until all have the new cluster
- * version.
+ * The client's side of finalizing an upgrade: checks that every member is up and upgraded, then asks each until all
+ * have the new cluster version.
  */
 import { performance } from 'node:perf_hooks';
 import type { NodeLayout, ReplyBody } from '@kvorum/common';
@@ -39,7 +39,10 @@ function statusOf(answer: Answer): NodeStatus | undefined {
   return !(answer instanceof KvorumError) && answer.type === 'status' ? parseNodeStatus(answer.json) : undefined;
 }
 
-/** A member of an older release would answer for its own newest version: it would report success, or even propose that version. */
+/**
+ * A member of an older release would answer for its own newest version: it would report success, or even propose that
+ * version.
+ */
 function requireSameSupport(statuses: readonly NodeStatus[]): void {
   const supportedBy = ({ clusterVersionMax = 1 }: NodeStatus): number => clusterVersionMax;
   const newest = Math.max(...statuses.map(supportedBy));

@@ -66,12 +66,17 @@ function viewGroup(
   };
 }
 
-/** The state of a group under a leaderless protocol. There, each member that reaches enough others reports that it leads. */
+/**
+ * The state of a group under a leaderless protocol. There, each member that reaches enough others reports that it
+ * leads.
+ */
 function withoutLeader(reports: GroupView['reports']): { leader: NodeId; state: GroupState } {
   return { leader: 0, state: reports.some(({ status }) => status.leading) ? 'ok' : 'does not serve' };
 }
 
-/** The member that claims to lead with the highest ballot; otherwise a silent leader that its followers do not suspect. */
+/**
+ * The member that claims to lead with the highest ballot; otherwise a silent leader that its followers do not suspect.
+ */
 function findLeader(
   members: readonly NodeId[],
   reports: GroupView['reports'],

@@ -11,7 +11,10 @@ type Answers = readonly Pick<NodeAnswer, 'id' | 'status'>[];
 /** The most clocks that a warning describes. More are only counted. */
 const CLOCKS_NAMED_MAX = 3;
 
-/** The faults that the nodes foresee. Nodes that say the same share a sentence. The text is the nodes' own, and is not escaped. */
+/**
+ * The faults that the nodes foresee. Nodes that say the same share a sentence. The text is the nodes' own, and is not
+ * escaped.
+ */
 export function foreseenFaults(answers: Answers): string[] {
   const nodesByText = new Map<string, string[]>();
   for (const { id, status } of answers)

@@ -6,8 +6,8 @@ import { fieldsOf } from '@kvorum/common/internal';
 import type { NodeAnswer } from './survey.ts';
 
 /**
- * Returns the quotas and their use. Each node reports the whole cluster's; this takes the report with the latest layout, the fewest
- * estimates, and then the most bytes.
+ * Returns the quotas and their use. Each node reports the whole cluster's; this takes the report with the latest
+ * layout, the fewest estimates, and then the most bytes.
  */
 export function viewQuotas(answers: readonly Pick<NodeAnswer, 'status'>[]): QuotaStatus[] {
   const reports = answers.map(({ status }) => {

@@ -1,6 +1,6 @@
 /**
- * Fences the groups that a recovery leaves intact, so that every lease and lock of the cluster ends and every watch is reset. The
- * recovered groups fence themselves, through their logs. Stateless.
+ * Fences the groups that a recovery leaves intact, so that every lease and lock of the cluster ends and every watch is
+ * reset. The recovered groups fence themselves, through their logs. Stateless.
  */
 import type { GroupId, Version } from '@kvorum/common';
 import { KvorumError, NO_KEY } from '@kvorum/common';
@@ -10,8 +10,8 @@ import type { Recovery } from './recovery-plan.ts';
 import type { ClusterContext } from './survey.ts';
 
 /**
- * Fences as soon as the recovery is accepted, because the user may stop waiting for the replicas to be rebuilt. A group that fails
- * then is tried again after `awaitRecovery`.
+ * Fences as soon as the recovery is accepted, because the user may stop waiting for the replicas to be rebuilt. A group
+ * that fails then is tried again after `awaitRecovery`.
  */
 export async function fencingIntactGroups(
   context: ClusterContext,

@@ -1,8 +1,8 @@
 /**
  * Plans the recovery from a lost quorum, from the survivors' reports. Pure functions.
  *
- * Invariants: a group with a live majority of its latest voters is left alone; the source of a group holds every entry that any
- * survivor knows to be decided.
+ * Invariants: a group with a live majority of its latest voters is left alone; the source of a group holds every entry
+ * that any survivor knows to be decided.
  */
 import type { ClusterChange, GroupId, GroupLayout, NodeId } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';

@@ -45,8 +45,8 @@ function checkAddress(text: unknown): Address {
 }
 
 /**
- * Resolves a node's name or address to its id. A numeric id is forwarded unchecked, because only the cluster can tell a removed node
- * from an unknown one.
+ * Resolves a node's name or address to its id. A numeric id is forwarded unchecked, because only the cluster can tell a
+ * removed node from an unknown one.
  */
 async function resolveNode(context: ClusterContext, layout: Layout, text: string): Promise<NodeId> {
   const id = /^n?([1-9]\d{0,8})$/i.exec(text)?.[1];

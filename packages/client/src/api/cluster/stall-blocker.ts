@@ -1,6 +1,6 @@
 /**
- * Explains a change that has made no progress for a while, although the nodes that it needs answer. These conditions also occur briefly in
- * every healthy move, so they count only then. Pure functions.
+ * Explains a change that has made no progress for a while, although the nodes that it needs answer. These conditions
+ * also occur briefly in every healthy move, so they count only then. Pure functions.
  *
  * Invariant: a stalled change always gets an explanation, if only a general one.
  */

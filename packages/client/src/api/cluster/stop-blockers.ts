@@ -1,8 +1,10 @@
 /**
- * Decides from two successive surveys whether every group keeps a caught-up majority without some nodes. Pure functions.
+ * Decides from two successive surveys whether every group keeps a caught-up majority without some nodes. Pure
+ * functions.
  *
- * A replica is caught up if it has applied, by the second survey, what its group had decided in the first. That needs no idle moment,
- * and only status fields that release 0.2.0 has too. Invariant: a node that does not answer both surveys never counts.
+ * A replica is caught up if it has applied, by the second survey, what its group had decided in the first. That needs
+ * no idle moment, and only status fields that release 0.2.0 has too. Invariant: a node that does not answer both
+ * surveys never counts.
  */
 import type { GroupId, GroupLayout, NodeId } from '@kvorum/common';
 import { hasLeader, nodeName } from '@kvorum/common';

@@ -1,6 +1,6 @@
 /**
- * Submits an operator's request, round after round, until the cluster accepts or refuses it or the timeout passes. Cluster changes,
- * token requests and finalize differ in whom a round asks. Stateless.
+ * Submits an operator's request, round after round, until the cluster accepts or refuses it or the timeout passes.
+ * Cluster changes, token requests and finalize differ in whom a round asks. Stateless.
  *
  * Invariant: an error has the outcome `unknown` if any attempt may have been proposed.
  */
@@ -35,7 +35,10 @@ interface Submission<Reply> {
 type Answer<Reply> = { readonly type: 'accepted'; readonly reply: Reply } | Failure;
 type LayoutReply = Extract<ReplyBody, { type: 'layout' }> & { readonly layout: Layout };
 
-/** A round throws the error that best explains its failure. Another round follows if that is retryable and there is time left. */
+/**
+ * A round throws the error that best explains its failure. Another round follows if that is retryable and there is time
+ * left.
+ */
 async function submit<Reply, Result>(
   context: ClusterContext,
   submission: Submission<Reply>,
@@ -82,8 +85,8 @@ async function submit<Reply, Result>(
 }
 
 /**
- * Asks one member per round. Resolves with the layout that holds the change, which the client adopts unless this is a dry run. The
- * survey has at least one answer.
+ * Asks one member per round. Resolves with the layout that holds the change, which the client adopts unless this is a
+ * dry run. The survey has at least one answer.
  */
 export async function submitChange(
   context: ClusterContext,
@@ -147,7 +150,10 @@ export function submitAccess<Type extends ReplyBody['type'] = 'access'>(
   });
 }
 
-/** Asks all members at once in each round, until none refuses. Resolves with the finalized layout. An abort waits for the round's end. */
+/**
+ * Asks all members at once in each round, until none refuses. Resolves with the finalized layout. An abort waits for
+ * the round's end.
+ */
 export function submitFinalize(context: ClusterContext, startMs: number): Promise<Layout> {
   const submission: Submission<LayoutReply> = {
     body: { type: 'finalize' },

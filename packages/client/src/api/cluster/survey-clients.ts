@@ -21,7 +21,9 @@ export interface ClientsRequest {
 export interface NodeClients extends ClientList {
   readonly node: string;
   readonly address: string;
-  /** How the node answered. The list is empty unless the state is `ok`. A node of a release before 0.4 keeps no list. */
+  /**
+   * How the node answered. The list is empty unless the state is `ok`. A node of a release before 0.4 keeps no list.
+   */
   readonly state: 'ok' | 'older-release' | 'no-answer';
 }
 

@@ -182,7 +182,10 @@ export async function statusAt(
   return status?.clusterId === context.layout.clusterId ? status : undefined;
 }
 
-/** Resolves with the reply, or with the reason why there is none. Rejects if the call is cancelled or the client is closed. */
+/**
+ * Resolves with the reply, or with the reason why there is none. Rejects if the call is cancelled or the client is
+ * closed.
+ */
 export async function ask(
   { core, signal }: ClusterContext,
   address: Address,

@@ -1,5 +1,6 @@
 /**
- * Sums up what the nodes report about transactions across partitions, for the command line and the dashboard. Stateless.
+ * Sums up what the nodes report about transactions across partitions, for the command line and the dashboard.
+ * Stateless.
  */
 import type { GroupId } from '@kvorum/common';
 import type { TransactionAttempts } from '@kvorum/common/internal';

@@ -12,7 +12,9 @@ import { EventStream } from './event-stream.ts';
 import { lastingFailure } from './seed-failure.ts';
 import type { OpenTransport, Transport } from './transport.ts';
 
-/** The symptoms of failed dials, by precedence. If the seeds fail differently, the first of these describes the error. */
+/**
+ * The symptoms of failed dials, by precedence. If the seeds fail differently, the first of these describes the error.
+ */
 const SYMPTOMS = ['connection-limit', 'local-port', 'no-server'] as const;
 
 export class Connections {
@@ -43,7 +45,9 @@ export class Connections {
     this.events.push(event);
   }
 
-  /** Calls back when the seeds have failed in a way that waiting will not fix. Returns a function that stops watching. */
+  /**
+   * Calls back when the seeds have failed in a way that waiting will not fix. Returns a function that stops watching.
+   */
   watchSeeds(onFailure: (error: KvorumError) => void): () => void {
     const check = (): void => {
       const error = lastingFailure(this.seeds, (seed) => this.transport.trouble(seed));

@@ -1,6 +1,6 @@
 /**
- * Broadcasts a client's connection events to any number of readers, including none. Each reader has its own bounded buffer, and loses the
- * oldest events if it falls behind. Nothing here throws into the client.
+ * Broadcasts a client's connection events to any number of readers, including none. Each reader has its own bounded
+ * buffer, and loses the oldest events if it falls behind. Nothing here throws into the client.
  */
 import { timeSlice } from '../calls/time-slices.ts';
 

@@ -1,11 +1,15 @@
 /**
- * Recognizes a first connection that will not succeed by waiting, so that the caller gets the cause instead of a timeout.
+ * Recognizes a first connection that will not succeed by waiting, so that the caller gets the cause instead of a
+ * timeout.
  */
 import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError } from '@kvorum/common';
 import type { DialTrouble } from '../../adapters/dial-trouble.ts';
 
-/** Returns the failure of the seeds that waiting will not fix; undefined while any seed has not failed, or if all failures may be transient. */
+/**
+ * Returns the failure of the seeds that waiting will not fix; undefined while any seed has not failed, or if all
+ * failures may be transient.
+ */
 export function lastingFailure(
   seeds: readonly Address[],
   troubleAt: (seed: Address) => DialTrouble | undefined,

@@ -1,4 +1,6 @@
-/** Implements `cluster.setHistory` and `cluster.purgeHistory`, which send one command to every data group. Stateless. */
+/**
+ * Implements `cluster.setHistory` and `cluster.purgeHistory`, which send one command to every data group. Stateless.
+ */
 import type { KeyRange, Layout } from '@kvorum/common';
 import { keysWith, KvorumError, NO_KEY, operationProblem, defaultLimits } from '@kvorum/common';
 import type { HistoryPolicyResult, HistorySetCommand, PurgeCommand } from '@kvorum/common/internal';
@@ -87,8 +89,8 @@ async function freePurgedPages(
 }
 
 /**
- * Returns the range to purge; undefined for the whole history. A key or prefix that is given as `undefined` is refused, so that a
- * mistake cannot widen the purge.
+ * Returns the range to purge; undefined for the whole history. A key or prefix that is given as `undefined` is refused,
+ * so that a mistake cannot widen the purge.
  */
 function purgedRange(options: PurgeOptions): KeyRange | undefined {
   if ('key' in options && 'prefix' in options) throw badRequest('purgeHistory() takes a key or a prefix, not both');

@@ -1,9 +1,10 @@
 /**
- * Finds the keys of a group that differ from their state at the moment of a revert. A key's first change after the moment gives that state,
- * as the value that it replaced, and its last change gives the current state. A trace records both for one key.
+ * Finds the keys of a group that differ from their state at the moment of a revert. A key's first change after the
+ * moment gives that state, as the value that it replaced, and its last change gives the current state. A trace records
+ * both for one key.
  *
- * The history has no index by key, so each pass reads all changes after the moment, and traces one slice of the range. A slice that
- * outgrows its memory limit leaves its upper half to the next pass.
+ * The history has no index by key, so each pass reads all changes after the moment, and traces one slice of the range.
+ * A slice that outgrows its memory limit leaves its upper half to the next pass.
  */
 import type { Expiry, GroupId, Version } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, equalBytes, KEEP_EXPIRY, mapKeyToBytes, NO_EXPIRY } from '@kvorum/common';
@@ -161,8 +162,8 @@ function countWrites(links: LinkWrites | undefined, id: string): number {
 }
 
 /**
- * Returns the write that reverts a key, or why it is skipped; undefined if it needs none. The earlier writes of an interrupted revert
- * leave no difference, so they do not count as changes after the preview.
+ * Returns the write that reverts a key, or why it is skipped; undefined if it needs none. The earlier writes of an
+ * interrupted revert leave no difference, so they do not count as changes after the preview.
  */
 function differenceOf(
   plan: RevertPlan,
@@ -187,8 +188,8 @@ function differenceOf(
 }
 
 /**
- * Returns the expiry of a restored key. A permanent value always becomes permanent again. Otherwise a wrong TTL or lease would remove
- * it after the revert.
+ * Returns the expiry of a restored key. A permanent value always becomes permanent again. Otherwise a wrong TTL or
+ * lease would remove it after the revert.
  */
 function expiryFor({ expiry }: KeyState, restoreTtl: boolean): Expiry {
   if (expiry === undefined) return NO_EXPIRY;
@@ -226,7 +227,10 @@ async function traceSlice(plan: RevertPlan, group: GroupId, start: Uint8Array): 
   return slice;
 }
 
-/** For each key whose first change after the moment lacks the replaced value, looks for the key's last change before the moment. */
+/**
+ * For each key whose first change after the moment lacks the replaced value, looks for the key's last change before the
+ * moment.
+ */
 async function findPredecessors(plan: RevertPlan, group: GroupId, slice: Slice): Promise<void> {
   const open = new Map([...slice.traces].filter(([, { target }]) => target === undefined));
   const names = [...open.keys()].sort();

@@ -3,8 +3,8 @@ import { readDuration } from '@kvorum/common';
 import { badArgument } from '../options/arguments.ts';
 
 /**
- * Matches a time of RFC 3339, with optional seconds. The zone is required, because a bare time could mean local time or the UTC that
- * listings show.
+ * Matches a time of RFC 3339, with optional seconds. The zone is required, because a bare time could mean local time or
+ * the UTC that listings show.
  */
 const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))$/;
 

@@ -27,8 +27,8 @@ const LARGE_ATTEMPTS_MAX = 8;
 const RECORDED_BYTES_MAX = 2 * 1024 * 1024;
 
 /**
- * The limits of a batch, by kind of transaction. `keyCopies` is how often a key counts against `bytes`. In an ordinary transaction,
- * the check and the operation each name it.
+ * The limits of a batch, by kind of transaction. `keyCopies` is how often a key counts against `bytes`. In an ordinary
+ * transaction, the check and the operation each name it.
  */
 const LIMITS = {
   ordinary: { keys: TRANSACTION_OPERATIONS_MAX, bytes: TRANSACTION_BYTES_MAX, keyCopies: 2 },
@@ -82,7 +82,10 @@ export function keepsPreviousValues(writes: readonly Write[]): boolean {
   return bytes <= RECORDED_BYTES_MAX || writes.length === 1;
 }
 
-/** Commits the writes whose keys have not changed. Returns those writes and the skipped keys, and omits keys that are already in their target state. */
+/**
+ * Commits the writes whose keys have not changed. Returns those writes and the skipped keys, and omits keys that are
+ * already in their target state.
+ */
 export async function commitWrites(
   context: ClientContext,
   planned: readonly Write[],

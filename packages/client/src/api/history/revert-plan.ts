@@ -1,7 +1,8 @@
 /**
  * The plan of a prefix revert, which is fixed before anything is written, and the reads of the history that it makes.
  *
- * Invariant: every page is checked against the moment, so a history that is trimmed meanwhile fails the revert instead of giving wrong values.
+ * Invariant: every page is checked against the moment, so a history that is trimmed meanwhile fails the revert instead
+ * of giving wrong values.
  */
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, encodeUtf8, fnv1a, groupsOfPrefix, KvorumError } from '@kvorum/common';
@@ -16,7 +17,10 @@ import { fillingKeysText } from './filling-keys.ts';
 import { PageStore } from './page-store.ts';
 import { filterOf, withChecksum } from './read-history.ts';
 
-/** The options of the requests that end a hold. An aborted or failed revert ends its holds too, and should not wait long for that. */
+/**
+ * The options of the requests that end a hold. An aborted or failed revert ends its holds too, and should not wait long
+ * for that.
+ */
 const RELEASE: CallOptions = { timeoutMs: 2000 };
 const NAMED_GROUPS_MAX = 16;
 /** The bits of the flags in a plan's text. */
@@ -88,7 +92,10 @@ export class RevertPlan {
     return this.#revisions?.[this.groups.indexOf(group)] ?? 0;
   }
 
-  /** Refuses a moment that any group cannot return to, unless the plan is partial, and fixes the revisions of a new plan. */
+  /**
+   * Refuses a moment that any group cannot return to, unless the plan is partial, and fixes the revisions of a new
+   * plan.
+   */
   async fix(): Promise<void> {
     const pages = await Promise.all(this.groups.map((group) => this.#read(group, { sinceWallMs: NEVER })));
     const reaches = pages.flatMap(({ revision, reach }) => (revision === 0 ? [] : reach));

@@ -120,7 +120,9 @@ class PrefixRevert {
     };
   }
 
-  /** Reverts the keys of all groups in batches. Full batches wait as long as one large transaction could hold them all. */
+  /**
+   * Reverts the keys of all groups in batches. Full batches wait as long as one large transaction could hold them all.
+   */
   async #revertGroups(): Promise<void> {
     const { partitionsMax } = this.#plan;
     let whole = this.#plan.mayBeLarge ? new RevertBatch('large', partitionsMax) : undefined;
@@ -148,8 +150,8 @@ class PrefixRevert {
   }
 
   /**
-   * Commits a batch. Splits a batch whose replaced values the history would not all record, unless it is the whole revert, which must
-   * stay atomic.
+   * Commits a batch. Splits a batch whose replaced values the history would not all record, unless it is the whole
+   * revert, which must stay atomic.
    */
   async #commit(writes: readonly Write[], isWhole = false): Promise<void> {
     if ((isWhole || keepsPreviousValues(writes)) && (await this.#tryCommit(writes, commitWrites))) return;
@@ -170,8 +172,8 @@ class PrefixRevert {
   }
 
   /**
-   * Sends one transaction, and returns the outcome for each key. Returns undefined if the writes exceed the nodes' memory, or if the
-   * present values have grown or a purge has hidden their size.
+   * Sends one transaction, and returns the outcome for each key. Returns undefined if the writes exceed the nodes'
+   * memory, or if the present values have grown or a purge has hidden their size.
    */
   async #write(writes: readonly Write[], commit: typeof commitInParts): Promise<(Write | Skip)[] | undefined> {
     try {
@@ -225,7 +227,9 @@ class PrefixRevert {
     if (this.#heldAtMs > -Infinity) await this.#plan.hold(false).catch(() => undefined);
   }
 
-  /** Adds the revert's progress and the remedy to an error. An exception of the caller's own callback passes unchanged. */
+  /**
+   * Adds the revert's progress and the remedy to an error. An exception of the caller's own callback passes unchanged.
+   */
   #interruption(error: unknown): unknown {
     if (!(error instanceof KvorumError)) return error;
     const { restored, deleted, plan } = this.#progress;

@@ -1,4 +1,7 @@
-/** Implements `client.revert`: finds the version in the history, and writes it again unless the key has changed. Stateless. */
+/**
+ * Implements `client.revert`: finds the version in the history, and writes it again unless the key has changed.
+ * Stateless.
+ */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, encodeUtf8, equalBytes, groupOfKey, KvorumError } from '@kvorum/common';
 import type { HistoryPosition, PastExpiry } from '@kvorum/common/internal';
@@ -74,7 +77,8 @@ export async function revert(
   const rules = options[BUCKET_RULES];
   if (target?.value !== undefined) await rules?.check(target.value);
 
-  // An earlier attempt may have found the version. A command that cannot succeed fetches the stored result of that attempt.
+  // An earlier attempt may have found the version. A command that cannot succeed fetches the stored result of that
+  // attempt.
   const expected = target === undefined || lacksPages ? UNREACHED_VERSION : (expectedVersion ?? target.currentVersion);
   const kept = expected === 0 && rules?.ttlMs !== undefined ? { ttlMs: rules.ttlMs } : { keepTtl: true };
   const write = (linked: CollectionHead | undefined) => {

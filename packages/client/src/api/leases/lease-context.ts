@@ -1,7 +1,9 @@
 /**
- * Connects the lease engine to a client: the admission of its actions, the step before a write that names a lease, and the close hook.
+ * Connects the lease engine to a client: the admission of its actions, the step before a write that names a lease, and
+ * the close hook.
  *
- * Invariant: a promise settles only when the engine calls back, so a cancelled claim is withdrawn before its caller hears of it.
+ * Invariant: a promise settles only when the engine calls back, so a cancelled claim is withdrawn before its caller
+ * hears of it.
  */
 import type { GroupId, LeaseId } from '@kvorum/common';
 import type { KeptLease } from '../../core/index.ts';
@@ -15,7 +17,10 @@ import type { Calls } from '../calls/calls.ts';
 import type { ClientContext } from '../context.ts';
 import type { RequestOptions } from './leases.ts';
 
-/** The most calls in flight. Further calls with the default timeout wait in a queue, so that a burst of any size does not time out. */
+/**
+ * The most calls in flight. Further calls with the default timeout wait in a queue, so that a burst of any size does
+ * not time out.
+ */
 const CALLS_IN_FLIGHT_MAX = 1024;
 
 export class LeaseContext {

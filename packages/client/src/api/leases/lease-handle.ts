@@ -1,7 +1,8 @@
 /**
  * The `Lease` that a caller holds.
  *
- * State: the signal, created on first use, and the revocation. Invariant: concurrent and repeated calls share one revocation.
+ * State: the signal, created on first use, and the revocation. Invariant: concurrent and repeated calls share one
+ * revocation.
  */
 import { formatLeaseId } from '@kvorum/common';
 import type { KeptLease } from '../../core/index.ts';
@@ -12,7 +13,8 @@ import type { Lease, RequestOptions } from './leases.ts';
 import { lossSignal } from './loss-signal.ts';
 
 /**
- * Makes the client forget a lease, or the lease of a lock: it no longer renews or revokes it. The lease stays in the cluster.
+ * Makes the client forget a lease, or the lease of a lock: it no longer renews or revokes it. The lease stays in the
+ * cluster.
  *
  * @internal
  */
@@ -64,8 +66,8 @@ export class LeaseHandle implements Lease {
   }
 
   /**
-   * Revokes the lease. Never throws, because that would hide an error of the `using` block. The engine keeps retrying, and the lease
-   * expires in any case.
+   * Revokes the lease. Never throws, because that would hide an error of the `using` block. The engine keeps retrying,
+   * and the lease expires in any case.
    */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.end({}).catch(() => undefined);

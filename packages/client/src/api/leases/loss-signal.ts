@@ -1,6 +1,6 @@
 /**
- * The abort signal of a lease or lock. A process that was paused runs its own code before its overdue timers, so reading the signal
- * checks the clock first.
+ * The abort signal of a lease or lock. A process that was paused runs its own code before its overdue timers, so
+ * reading the signal checks the clock first.
  */
 import type { KvorumError } from '@kvorum/common';
 import type { KeptLease } from '../../core/index.ts';
@@ -9,8 +9,8 @@ import { withoutListenerLimit } from '../calls/bridge.ts';
 import type { Calls } from '../calls/calls.ts';
 
 /**
- * `reasonFor` turns the end of the lease into the signal's reason. If it returns undefined, the signal never aborts. The signal also
- * aborts when the client begins to close, while the lease is still renewed.
+ * `reasonFor` turns the end of the lease into the signal's reason. If it returns undefined, the signal never aborts.
+ * The signal also aborts when the client begins to close, while the lease is still renewed.
  */
 export function lossSignal(
   calls: Calls,

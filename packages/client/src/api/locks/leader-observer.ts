@@ -1,8 +1,8 @@
 /**
  * The iterator of `election.observe`. It starts to follow the lock with the first `next`.
  *
- * State: the latest leader that was not yielded yet, the calls of `next` that wait, and the end. Invariants: at most one leader is
- * buffered; consecutive results differ; `return` takes effect at once, also while a `next` waits.
+ * State: the latest leader that was not yielded yet, the calls of `next` that wait, and the end. Invariants: at most
+ * one leader is buffered; consecutive results differ; `return` takes effect at once, also while a `next` waits.
  */
 import type { KvorumError } from '@kvorum/common';
 import type { Holder, LeaseEngine, Stop } from '../../core/index.ts';

@@ -1,4 +1,7 @@
-/** Implements `client.mutex`, `client.semaphore` and `client.election`. A lock object has no state: each acquisition is a claim. */
+/**
+ * Implements `client.mutex`, `client.semaphore` and `client.election`. A lock object has no state: each acquisition is
+ * a claim.
+ */
 import { defaultLimits, KvorumError, LOCK_PERMITS_MAX, LOCK_VALUE_BYTES_MAX } from '@kvorum/common';
 import { badArgument, badRequest, checkInteger, checkSignal, checkSize, valueBytes } from '../options/arguments.ts';
 import type { Bytes } from '../key-value.ts';

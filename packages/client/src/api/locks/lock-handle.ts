@@ -1,8 +1,8 @@
 /**
  * The `HeldLock` that a caller holds.
  *
- * State: the signal, created on first use, and what the release found. Invariant: the end of the lease is a loss unless `release`
- * caused it.
+ * State: the signal, created on first use, and what the release found. Invariant: the end of the lease is a loss unless
+ * `release` caused it.
  */
 import { KvorumError } from '@kvorum/common';
 import type { HeldClaim, KeptLease } from '../../core/index.ts';
@@ -80,8 +80,8 @@ export class LockHandle implements Leadership {
   }
 
   /**
-   * Releases the lock. Never throws, because that would hide an error of the `using` block. The engine keeps retrying, and the claim
-   * expires in any case.
+   * Releases the lock. Never throws, because that would hide an error of the `using` block. The engine keeps retrying,
+   * and the claim expires in any case.
    */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release().catch(() => undefined);

@@ -19,8 +19,8 @@ export function checkLabel(label: unknown): string {
 }
 
 /**
- * Returns the host name for a label. Never throws, so that a claim cannot fail here: a sandbox may deny the call, and Linux allows any
- * bytes in a host name.
+ * Returns the host name for a label. Never throws, so that a claim cannot fail here: a sandbox may deny the call, and
+ * Linux allows any bytes in a host name.
  */
 function hostName(): string {
   try {

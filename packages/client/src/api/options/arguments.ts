@@ -91,7 +91,10 @@ const arena = new Arena();
 /** The length up to which text is faster to copy in a loop than to encode with Buffer. */
 const SHORT_TEXT = 48;
 
-/** Converts a key or value to bytes. It copies an array, because the caller may change it while the operation is in flight. */
+/**
+ * Converts a key or value to bytes. It copies an array, because the caller may change it while the operation is in
+ * flight.
+ */
 function toBytes(value: unknown, what: string): Uint8Array {
   if (typeof value === 'string') {
     const ascii = value.length <= SHORT_TEXT ? asciiBytes(value) : undefined;
@@ -116,7 +119,10 @@ function asciiBytes(text: string): Uint8Array | undefined {
   return bytes;
 }
 
-/** Returns a plain Uint8Array view of a Buffer. Buffers come from a pool; a separate allocation per key or value would dominate a call's cost. */
+/**
+ * Returns a plain Uint8Array view of a Buffer. Buffers come from a pool; a separate allocation per key or value would
+ * dominate a call's cost.
+ */
 function plain({ buffer, byteOffset, length }: Buffer): Uint8Array {
   return new Uint8Array(buffer, byteOffset, length);
 }
@@ -170,7 +176,9 @@ export interface Seed {
   readonly scheme: Scheme | undefined;
 }
 
-/** Parses "HOST:PORT", alone or after ws://, wss://, http:// or https://. A node serves them all on one port. @internal */
+/**
+ * Parses "HOST:PORT", alone or after ws://, wss://, http:// or https://. A node serves them all on one port. @internal
+ */
 export function parseSeed(text: string): Seed | undefined {
   const [, scheme, rest = text] = /^(wss?|https?):\/\/(.*?)\/?$/i.exec(text) ?? [];
   const address = parseAddress(rest);

@@ -1,9 +1,10 @@
 /**
- * Recognizes the unknown options that are unsafe to ignore: the call would write something other than what its caller asked for,
- * or go without a protection that the caller requested. Stateless.
+ * Recognizes the unknown options that are unsafe to ignore: the call would write something other than what its caller
+ * asked for, or go without a protection that the caller requested. Stateless.
  *
- * An option is risky only if its whole name is one that Kvorum or another store uses, its value asks for something, and the call
- * has no option of its own for the same purpose. Anything else may belong to the application, and programs of 0.3 pass such options.
+ * An option is risky only if its whole name is one that Kvorum or another store uses, its value asks for something, and
+ * the call has no option of its own for the same purpose. Anything else may belong to the application, and programs of
+ * 0.3 pass such options.
  */
 import { editDistance } from '@kvorum/common/internal';
 
@@ -142,7 +143,10 @@ const SPELLINGS = ['ttlms', 'keepttl', 'lease', 'guard', 'expectedversion', 'ide
 /** The words that are close to one of `SPELLINGS`, but are no typing errors. */
 const WORDS = /^(?:leases|leash|least|leave|guards)$/;
 
-/** Returns the one of `risks` that ignoring the option would run. `follows` tells which options the call has and honours. */
+/**
+ * Returns the one of `risks` that ignoring the option would run. `follows` tells which options the call has and
+ * honours.
+ */
 export function riskOf(
   name: string,
   value: unknown,

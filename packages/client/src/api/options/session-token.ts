@@ -1,7 +1,7 @@
 /**
- * Encodes and decodes session tokens, with which a client in any process can continue another client's session. A token is the base64url
- * of: the format byte 1; the cluster id (its length, then UTF-8); and for each group its number and the latest revision seen. Numbers are
- * LEB128.
+ * Encodes and decodes session tokens, with which a client in any process can continue another client's session. A token
+ * is the base64url of: the format byte 1; the cluster id (its length, then UTF-8); and for each group its number and
+ * the latest revision seen. Numbers are LEB128.
  */
 import { decodeAll, DecodeError, KvorumError, OtherFormat, PARTITIONS_MAX, Writer } from '@kvorum/common';
 import type { Seen } from '../../core/index.ts';

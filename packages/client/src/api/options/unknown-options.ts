@@ -1,7 +1,7 @@
 /**
- * Finds options that a call does not know. Types catch them in TypeScript only, and `count({ start, end })` would count every key.
- * Transactions, TTLs, buckets, watches, leases and locks refuse them. The other calls warn, because existing programs may pass them;
- * those that write or connect refuse the ones that risky-options.ts recognizes.
+ * Finds options that a call does not know. Types catch them in TypeScript only, and `count({ start, end })` would count
+ * every key. Transactions, TTLs, buckets, watches, leases and locks refuse them. The other calls warn, because existing
+ * programs may pass them; those that write or connect refuse the ones that risky-options.ts recognizes.
  */
 import type { KvorumError } from '@kvorum/common';
 import { badRequest, describe } from './arguments.ts';
@@ -11,7 +11,10 @@ import { isMisplaced, REMEDIES, riskOf, WRITE_RISKS } from './risky-options.ts';
 /** Options of the HTTP API and the command line. Some calls accept them, and no message lists them. */
 const internal = { idempotency: true, isFirstAttempt: true, currentBytesMax: true } as const;
 
-/** The option names that a call accepts, in the order in which error messages list them. A call does not compile if one of its options has no entry. */
+/**
+ * The option names that a call accepts, in the order in which error messages list them. A call does not compile if one
+ * of its options has no entry.
+ */
 type Names<Options> = NoInfer<{
   readonly [
     Name in Exclude<keyof Options, keyof typeof internal> as Options[Name] extends undefined ? never : Name
@@ -92,7 +95,10 @@ export function refuseRiskyOptions<Options>(
   }
 }
 
-/** Throws `bad-request` for an unknown name, and for options that are not an object. `extra` is the argument after the options. */
+/**
+ * Throws `bad-request` for an unknown name, and for options that are not an object. `extra` is the argument after the
+ * options.
+ */
 export function refuseUnknownOptions<Options>(
   method: string,
   options: Options | null | undefined,
@@ -154,8 +160,8 @@ function notOptions(method: string, given: unknown, names: object): KvorumError 
 }
 
 /**
- * Throws `bad-request` if the argument after the options is unsafe to ignore. Any other is ignored, because `map`, timers and event
- * emitters pass arguments that nobody meant for the call.
+ * Throws `bad-request` if the argument after the options is unsafe to ignore. Any other is ignored, because `map`,
+ * timers and event emitters pass arguments that nobody meant for the call.
  */
 export function refuseExtra(method: string, extra: unknown, options: unknown, risks = WRITE_RISKS): void {
   if (typeof extra !== 'object' || extra === null) return;

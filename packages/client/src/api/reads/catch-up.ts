@@ -1,7 +1,8 @@
 /**
  * Lets a running client continue another session, for a host that serves many sessions with one client. Stateless.
  *
- * Invariant: the client adopts only revisions that a member has confirmed, so a forged token cannot affect the other sessions.
+ * Invariant: the client adopts only revisions that a member has confirmed, so a forged token cannot affect the other
+ * sessions.
  */
 import type { GroupId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';

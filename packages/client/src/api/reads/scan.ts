@@ -1,6 +1,6 @@
 /**
- * Scans a range across all groups. Keys are placed by their hash, so every group holds part of every range. The groups' pages are merged in
- * key order as they arrive, and memory holds one page per group, however long the range is.
+ * Scans a range across all groups. Keys are placed by their hash, so every group holds part of every range. The groups'
+ * pages are merged in key order as they arrive, and memory holds one page per group, however long the range is.
  */
 import type { GroupId, KeyRange, Page, PageEntry, ScanDetail, ScanQuery } from '@kvorum/common';
 import { bytesToMapKey, PAGE_KEYS_MAX } from '@kvorum/common';

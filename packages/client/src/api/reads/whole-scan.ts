@@ -1,6 +1,6 @@
 /**
- * The scan of an export, which includes the hidden keys that belong to the user's data: the attachments of each value, and with the
- * empty prefix the named spaces.
+ * The scan of an export, which includes the hidden keys that belong to the user's data: the attachments of each value,
+ * and with the empty prefix the named spaces.
  *
  * Invariants: the attachments of one value are those of one instant; no key is returned twice.
  */
@@ -23,7 +23,9 @@ type Entries = AsyncGenerator<Scanned & Pick<WholeResult, 'isVoid'>, void, undef
 interface WholeScan {
   readonly context: ClientContext;
   readonly options: RangeOptions;
-  /** The attachment ids that were already returned. Without a cluster snapshot, a scan can meet a renamed value twice. */
+  /**
+   * The attachment ids that were already returned. Without a cluster snapshot, a scan can meet a renamed value twice.
+   */
   readonly returnedIds: Set<string>;
 }
 
@@ -64,7 +66,8 @@ async function* withAttachments(whole: WholeScan, source: Source, entry: Scanned
     source.ask(group, { type: 'scan', key, end, reverse: false, detail: 'values', keysMax });
   const { entries, next, served } = await read(range, source.snapshot === undefined ? PAGE_KEYS_MAX : 1);
   const [owner] = (await read(keysWith(mapKeyToBytes(hiddenKinds.owner + id)), 1)).entries;
-  // Freeing begins with the first attachment, so its presence shows that none is missing. A copy of a link does not own the attachments.
+  // Freeing begins with the first attachment, so its presence shows that none is missing. A copy of a link does not own
+  // the attachments.
   const isWhole = entries[0]?.key.length === range.start.length;
   const isOwner = isWhole && owner?.value !== undefined && equalBytes(owner.value, entry.key);
   // A single page is consistent by itself. Anything more needs a cluster snapshot.
@@ -80,7 +83,9 @@ async function* withAttachments(whole: WholeScan, source: Source, entry: Scanned
   yield { ...owner, served };
 }
 
-/** Reads the attachments from a cluster snapshot. It reads the key again too, because the key may have dropped its link. */
+/**
+ * Reads the attachments from a cluster snapshot. It reads the key again too, because the key may have dropped its link.
+ */
 async function* inSnapshot(whole: WholeScan, key: Uint8Array): Entries {
   const pinned = await sourceOf(whole.context, { ...whole.options, snapshot: true });
   try {

@@ -1,8 +1,8 @@
 /**
  * The builder behind `client.atomic()`.
  *
- * State: the steps so far, the schema validations that are still running, and whether it was committed. Invariant: the steps are
- * sent at most once, and do not change after `commit`.
+ * State: the steps so far, the schema validations that are still running, and whether it was committed. Invariant: the
+ * steps are sent at most once, and do not change after `commit`.
  */
 import type { AtomicCommand, StepResult, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';

@@ -1,9 +1,9 @@
 /**
  * One run of a transaction's body: its reads and its buffered writes.
  *
- * State: the first read of each key, the pending reads, the writes in order, and the phase. Invariants: a key is fetched once, so
- * reads are repeatable; every value that the body has received is in `reads`; a run succeeds only with no read pending, and no write
- * since the body returned.
+ * State: the first read of each key, the pending reads, the writes in order, and the phase. Invariants: a key is
+ * fetched once, so reads are repeatable; every value that the body has received is in `reads`; a run succeeds only with
+ * no read pending, and no write since the body returned.
  */
 import type { TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { bytesToMapKey, encodeUtf8, failureText, KvorumError, parseCounter } from '@kvorum/common';
@@ -24,15 +24,17 @@ import { goesUnhandled } from './unhandled-rejection.ts';
 interface TransactionScope<Result> {
   readonly guard: TransactionCheck | undefined;
   readonly body: (tx: Transaction) => Result | Promise<Result>;
-  /** Rejects if `key` cannot be in one transaction with `firstKey`. The commit checks the keys that are only written. */
+  /**
+   * Rejects if `key` cannot be in one transaction with `firstKey`. The commit checks the keys that are only written.
+   */
   read(key: Uint8Array, firstKey: Uint8Array): Promise<KeyRead>;
   /** Resolves in a later turn of the event loop. */
   readonly nextTurn: () => Promise<void>;
 }
 
 /**
- * The phase of a run. `returned`: the body has returned, and its pending reads are awaited. The run then has `ended` and may commit,
- * or has `failed`. `thrown`: the body has thrown.
+ * The phase of a run. `returned`: the body has returned, and its pending reads are awaited. The run then has `ended`
+ * and may commit, or has `failed`. `thrown`: the body has thrown.
  */
 type Phase = 'running' | 'returned' | 'ended' | 'failed' | 'thrown';
 
@@ -125,8 +127,8 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   }
 
   /**
-   * Starts a read and records it as pending. After the body has returned, a failed read fails the transaction unless the application
-   * handles the failure.
+   * Starts a read and records it as pending. After the body has returned, a failed read fails the transaction unless
+   * the application handles the failure.
    */
   #track<Value>(read: () => Promise<Value>): Promise<Value> {
     if (this.#phase === 'ended') return Promise.reject(hasEnded());
@@ -159,7 +161,10 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     return value && withText({ value: new Uint8Array(value), version: writes.length > 0 ? 0 : (found?.version ?? 0) });
   }
 
-  /** Returns whether a write is accepted. A write after the body has returned fails the transaction, or throws if the transaction has already ended. */
+  /**
+   * Returns whether a write is accepted. A write after the body has returned fails the transaction, or throws if the
+   * transaction has already ended.
+   */
   #admitsWrite(): boolean {
     if (this.#phase === 'ended') throw hasEnded();
     if (this.#phase === 'returned') this.#lateFailure ??= { error: unawaited('wrote') };

@@ -1,5 +1,6 @@
 /**
- * Implements `client.transaction()`: checks the arguments, and runs core/procedures/transaction.ts with the client's requests.
+ * Implements `client.transaction()`: checks the arguments, and runs core/procedures/transaction.ts with the client's
+ * requests.
  */
 import { bytesToMapKey, crossPartition, KvorumError, sharePartition } from '@kvorum/common';
 import { hasDistributed } from '../../core/data-path/admission.ts';
@@ -26,12 +27,17 @@ import { reserve } from './reserve.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
 
 const DEFAULT_ATTEMPTS = 100;
-/** How long a transaction stays first in the client's key queue without progress, in case its body hangs or waits for another transaction. */
+/**
+ * How long a transaction stays first in the client's key queue without progress, in case its body hangs or waits for
+ * another transaction.
+ */
 const POSITION_MS_MAX = 1000;
 /** How many of the client's later transactions reserve, once a queued one has had a conflict. */
 const RESERVING_TRANSACTIONS = 32;
 
-/** An internal option: called when the cluster answers a request for a reservation, which `onServed` does not report. */
+/**
+ * An internal option: called when the cluster answers a request for a reservation, which `onServed` does not report.
+ */
 export const ON_PROGRESS = Symbol('onProgress');
 
 export async function runTransaction<Result>(

@@ -1,8 +1,8 @@
 /**
  * Tells whether the application handles a rejection, which Node.js reveals only through the event `unhandledRejection`.
  *
- * State: the errors that are being watched, and the application's listeners. Invariant: while there are such errors, one listener
- * stands in for those of the application, and forwards every other rejection.
+ * State: the errors that are being watched, and the application's listeners. Invariant: while there are such errors,
+ * one listener stands in for those of the application, and forwards every other rejection.
  */
 const EVENT = 'unhandledRejection';
 
@@ -17,7 +17,10 @@ function onUnhandled(reason: unknown, promise: Promise<unknown>): void {
   else for (const listener of others) listener(reason, promise);
 }
 
-/** Calls `reject`, which rejects a promise with `error`. If no handler catches it, resolves to true and lets the process live. */
+/**
+ * Calls `reject`, which rejects a promise with `error`. If no handler catches it, resolves to true and lets the process
+ * live.
+ */
 export async function goesUnhandled(
   error: unknown,
   reject: () => void,

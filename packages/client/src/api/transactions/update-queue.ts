@@ -1,8 +1,8 @@
 /**
  * Runs a client's updates of one key in call order, so that they do not conflict with each other.
  *
- * The queue only saves retries: each update is still a transaction. It is therefore safe to start the next update while a slow callback
- * is pending, which resolves callbacks that hang or that wait for another update.
+ * The queue only saves retries: each update is still a transaction. It is therefore safe to start the next update while
+ * a slow callback is pending, which resolves callbacks that hang or that wait for another update.
  *
  * State: the queue of each key that is being updated. Invariant: every wait is bounded.
  */
@@ -76,7 +76,10 @@ export class UpdateQueue {
     }
   }
 
-  /** Without a deadline, an update waits while the line makes progress. An outage fails all waiters together, not one per timeout. */
+  /**
+   * Without a deadline, an update waits while the line makes progress. An outage fails all waiters together, not one
+   * per timeout.
+   */
   #wait(update: Update): Promise<void> {
     const context = this.#context;
     const { clock } = context;

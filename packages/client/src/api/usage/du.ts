@@ -1,5 +1,6 @@
 /**
- * Implements `du`. Each group sums its keys by segment, in the order of the names, and this merges the pages as they arrive.
+ * Implements `du`. Each group sums its keys by segment, in the order of the names, and this merges the pages as they
+ * arrive.
  *
  * Invariant: memory holds two pages per group and the largest entries, however many segments there are.
  */
@@ -96,7 +97,10 @@ class UsageReader {
     this.#options = options;
   }
 
-  /** Returns the prefixes to count: `prefix` itself, or else those of the token that begin with it. None of them begins with another. */
+  /**
+   * Returns the prefixes to count: `prefix` itself, or else those of the token that begin with it. None of them begins
+   * with another.
+   */
   async readablePrefixes(prefix: Uint8Array): Promise<string[]> {
     const asked = bytesToMapKey(prefix);
     const { allowed } = await this.#ask(1, keysWith(prefix), ONE_ROW);

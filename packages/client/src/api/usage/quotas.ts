@@ -1,4 +1,7 @@
-/** Implements `cluster.quotas` and `cluster.setQuota`. The layout holds the limits, and each group knows its own use. Stateless. */
+/**
+ * Implements `cluster.quotas` and `cluster.setQuota`. The layout holds the limits, and each group knows its own use.
+ * Stateless.
+ */
 import type { Layout } from '@kvorum/common';
 import { KvorumError, NO_KEY } from '@kvorum/common';
 import type { GroupUse, Quota } from '@kvorum/common/internal';
@@ -53,7 +56,10 @@ export function quotaAdministration(
   };
 }
 
-/** Changes nothing, and rejects if the cluster cannot take a backup's quotas. Returns the step that installs them, or warns unless the sender is an admin. */
+/**
+ * Changes nothing, and rejects if the cluster cannot take a backup's quotas. Returns the step that installs them, or
+ * warns unless the sender is an admin.
+ */
 export async function prepareQuotaRestore(
   context: ClientContext,
   cluster: ClusterContext,
@@ -75,7 +81,10 @@ export async function prepareQuotaRestore(
   }
 }
 
-/** Returns the layout with the current quotas. The cached one may lack the latest change, so this asks a majority of the nodes. */
+/**
+ * Returns the layout with the current quotas. The cached one may lack the latest change, so this asks a majority of the
+ * nodes.
+ */
 export async function layoutWithQuotas(context: ClientContext, options: ClusterOptions): Promise<Layout> {
   return refreshLayout(context, context.core.layout ?? (await context.ready(options)), options);
 }
@@ -92,7 +101,10 @@ function checkLimits(limits: QuotaLimits<number | string>): QuotaLimits {
 /** A group's use of the quotas; undefined if it does not answer. */
 type Answer = readonly GroupUse[] | undefined;
 
-/** Waits until every leader has the layout and has counted these quotas, or a group does not answer. Returns the stored use. */
+/**
+ * Waits until every leader has the layout and has counted these quotas, or a group does not answer. Returns the stored
+ * use.
+ */
 async function awaitCounts(
   context: ClientContext,
   layout: Layout,

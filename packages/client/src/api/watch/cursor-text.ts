@@ -1,8 +1,8 @@
 /**
  * A watch's cursor as text. Users store it, so the format is permanent: base64url of
  *
- *     u8 format (1), text cluster id, u32 CRC-32 of the watched key or prefix, bool is loading,
- *     list of { uint group, uint revision + 1 (0: unknown), uint skip, bool has load, [uint base, uint until, bool has next, [bytes next]] },
+ *     u8 format (1), text cluster id, u32 CRC-32 of the watched key or prefix, bool is loading, list of { uint group,
+ *     uint revision + 1 (0: unknown), uint skip, bool has load, [uint base, uint until, bool has next, [bytes next]] },
  *     u32 CRC-32 of all that
  *
  * Later formats keep the first byte and the final checksum.
@@ -32,7 +32,10 @@ export function formatCursor({ clusterId, isLoading, groups }: Cursor, keys: Key
   return Buffer.from(writer.u32(crc32(writer.written)).finish()).toString('base64url');
 }
 
-/** Throws `bad-cursor` unless the text is an intact cursor of these keys. Ignores the white space that a file or a shell adds. */
+/**
+ * Throws `bad-cursor` unless the text is an intact cursor of these keys. Ignores the white space that a file or a shell
+ * adds.
+ */
 export function parseCursor(text: unknown, keys: KeySelection): Cursor {
   const body = checkedBody(typeof text === 'string' ? text.trim() : text);
   if (body[0] !== FORMAT) throw badCursor(`has format ${body[0]}, which needs a newer client`);

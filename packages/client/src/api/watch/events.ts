@@ -1,8 +1,9 @@
 /**
  * Turns the engine's items into the events that users see.
  *
- * The cost per event bounds the throughput of a watch, so an event of a key only wraps its item: copies, text and the cursor are made
- * on access, by getters of the prototype. A single event also gets them as its own properties, which takes longer than all the rest.
+ * The cost per event bounds the throughput of a watch, so an event of a key only wraps its item: copies, text and the
+ * cursor are made on access, by getters of the prototype. A single event also gets them as its own properties, which
+ * takes longer than all the rest.
  */
 import { inspect } from 'node:util';
 import type { Change, GroupId, Version } from '@kvorum/common';
@@ -31,8 +32,8 @@ export function eventOf(item: WatchItem, format: FormatTrail, isShared = false):
 const commonEvents = new WeakMap<readonly Change[], WatchEvent[]>();
 
 /**
- * The watches of a subscription share the events of their batches. A waiting loop retains its last batch, so events of their own
- * would outlive the young generation, and the garbage collector would take most of the time.
+ * The watches of a subscription share the events of their batches. A waiting loop retains its last batch, so events of
+ * their own would outlive the young generation, and the garbage collector would take most of the time.
  */
 export function batchEventOf(item: WatchItem, format: FormatTrail): WatchEvent {
   const list = item.type === 'change' ? item.commonList : undefined;

@@ -1,5 +1,6 @@
 /**
- * The change listeners of a mirror. As with an EventTarget, a listener's exception is reported as uncaught, and the others still run.
+ * The change listeners of a mirror. As with an EventTarget, a listener's exception is reported as uncaught, and the
+ * others still run.
  */
 import { badArgument } from '../options/arguments.ts';
 

@@ -1,8 +1,8 @@
 /**
  * The contents of a mirror, as a function of the events of a watch that starts with the state.
  *
- * State: the visible entries; the entries of a load in progress; the events of an incomplete transaction. Invariant: the visible entries
- * change only at `synced` and at the last event of a transaction in one partition.
+ * State: the visible entries; the entries of a load in progress; the events of an incomplete transaction. Invariant:
+ * the visible entries change only at `synced` and at the last event of a transaction in one partition.
  */
 import { bytesToMapKey } from '@kvorum/common';
 import { entryOf } from './mirror-entry.ts';

@@ -50,7 +50,9 @@ async function load({ clock, core }: ClientContext, watch: Watch, timeoutMs: num
 
 export class OpenMirror implements Mirror {
   readonly closed: Promise<KvorumError | undefined>;
-  /** Receives each transaction or reload whole. The listeners may get a large one over several turns of the event loop. */
+  /**
+   * Receives each transaction or reload whole. The listeners may get a large one over several turns of the event loop.
+   */
   onApplied: ((changes: readonly MirrorChange[]) => void) | undefined;
   readonly #watch: Watch;
   readonly #keys: MirroredKeys;

@@ -1,9 +1,9 @@
 /**
  * The async iterator over a watcher of the core.
  *
- * State: the calls of `next` that wait, and how the watch has ended. Invariants: an error is thrown once, after the events that preceded
- * it; an abort discards the buffered events; an ended watch holds no listener, hook, timer or stream; an event leaves the buffer only in
- * the time slice in which it is returned.
+ * State: the calls of `next` that wait, and how the watch has ended. Invariants: an error is thrown once, after the
+ * events that preceded it; an abort discards the buffered events; an ended watch holds no listener, hook, timer or
+ * stream; an event leaves the buffer only in the time slice in which it is returned.
  */
 import { KvorumError } from '@kvorum/common';
 import type { KeySelection, Watcher, WatchItem } from '../../core/index.ts';

@@ -1,5 +1,6 @@
 /**
- * The ways to end a watch: leaving a loop over its events or batches, or the scope of `await using`. Each closes the watch.
+ * The ways to end a watch: leaving a loop over its events or batches, or the scope of `await using`. Each closes the
+ * watch.
  */
 export abstract class WatchIterator {
   abstract close(): Promise<void>;

@@ -1,7 +1,8 @@
 /**
  * Sends `atomic` commands. Every transaction, and every write with a TTL, lease or guard, goes through `commit`.
  *
- * Invariant: a command that names a lease is sent only after the lease was prepared for the group of each key that gets it.
+ * Invariant: a command that names a lease is sent only after the lease was prepared for the group of each key that gets
+ * it.
  */
 import type {
   AtomicCommand,
@@ -25,7 +26,10 @@ import { guardOf } from './write-options.ts';
 
 export type Verdict = Committed | Rejected;
 
-/** The guard of `options` becomes the last check. Throws at once if the guard is invalid, or if there is nothing to commit. */
+/**
+ * The guard of `options` becomes the last check. Throws at once if the guard is invalid, or if there is nothing to
+ * commit.
+ */
 export function atomicCommand(
   ownChecks: readonly TransactionCheck[],
   operations: readonly TransactionOperation[],
@@ -75,7 +79,10 @@ function prepareAndSend<Result>(
   );
 }
 
-/** Builds a command for the same home group that can only replay a stored result or fail with `lease-expired`, because its lease was never granted. */
+/**
+ * Builds a command for the same home group that can only replay a stored result or fail with `lease-expired`, because
+ * its lease was never granted.
+ */
 function failingAsExpired({ random }: ClientContext, command: AtomicCommand): AtomicCommand {
   const key = homeKey(command);
   const expiry = { type: 'lease', lease: drawLeaseId(random, 1) } as const;

@@ -1,8 +1,8 @@
 /**
  * Deletes the keys under a prefix, batch by batch, in a few groups at a time.
  *
- * Each batch is first measured by a scan. A scan can pause in a long run of tombstones and `delete-range` cannot, so the scan bounds
- * the server's work; it also keeps groups without such keys out of the log.
+ * Each batch is first measured by a scan. A scan can pause in a long run of tombstones and `delete-range` cannot, so
+ * the scan bounds the server's work; it also keeps groups without such keys out of the log.
  *
  * Invariant: when the call settles, no batch is in flight, so the count that it reports is final.
  */

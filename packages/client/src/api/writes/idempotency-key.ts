@@ -1,7 +1,8 @@
 /**
  * The idempotency keys of the library and the command line. Stateless.
  *
- * A key begins with the time of its creation, so any process can tell whether the cluster still has the result of its first use.
+ * A key begins with the time of its creation, so any process can tell whether the cluster still has the result of its
+ * first use.
  * Invariant: the digests depend on the key and the request alone, and are the same in every release.
  */
 import { createHash, randomBytes } from 'node:crypto';
@@ -18,15 +19,18 @@ import { backgroundClock } from '../../adapters/system-clock.ts';
 import { badArgument, badRequest } from '../options/arguments.ts';
 import type { IdempotencyOptions } from '../key-value.ts';
 
-/** How long a key is valid: half the retention. The other half covers a retry that the network delays, and clocks that disagree. */
+/**
+ * How long a key is valid: half the retention. The other half covers a retry that the network delays, and clocks that
+ * disagree.
+ */
 const LIFETIME_MS = IDEMPOTENCY_RETENTION_MS / 2;
 /** How far in the future a key's time may be. A later key would outlive its result. */
 const CLOCK_SKEW_MS_MAX = 60_000;
 const KEY = /^(\d{10})-[!-~]{1,200}$/;
 
 /**
- * Returns a new key for the option `idempotencyKey`. Create it just before the first attempt of a write, and pass it to every
- * repeat of that write. It expires after five minutes.
+ * Returns a new key for the option `idempotencyKey`. Create it just before the first attempt of a write, and pass it to
+ * every repeat of that write. It expires after five minutes.
  */
 export function createIdempotencyKey(): string {
   return `${Math.floor(backgroundClock.wallMs() / 1000)}-${randomBytes(12).toString('hex')}`;
@@ -55,8 +59,8 @@ export function hasIdempotencyKeys(layout: Layout): boolean {
 }
 
 /**
- * Returns the digests of a write's idempotency key and request, if it has a key. `request` is the command, or the arguments of a call
- * whose command depends on what it has read.
+ * Returns the digests of a write's idempotency key and request, if it has a key. `request` is the command, or the
+ * arguments of a call whose command depends on what it has read.
  */
 export function idempotencyOf(
   { idempotency, idempotencyKey, isFirstAttempt }: IdempotencyOptions,

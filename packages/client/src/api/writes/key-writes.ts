@@ -1,6 +1,6 @@
 /**
- * Writes of a single key, and the read of its TTL. A write with an expiry or a guard is sent as a transaction of one operation.
- * Any other write is a basic command, which every server and every protocol understands.
+ * Writes of a single key, and the read of its TTL. A write with an expiry or a guard is sent as a transaction of one
+ * operation. Any other write is a basic command, which every server and every protocol understands.
  */
 import type { BasicCommand, StepResult, TransactionOperation } from '@kvorum/common';
 import { formatLeaseId, KEEP_EXPIRY, NO_EXPIRY, withIdempotency } from '@kvorum/common';
@@ -33,8 +33,8 @@ const WRITES = {
 } satisfies Record<string, { names: object; risks: readonly Risk[] }>;
 
 /**
- * Returns the options that the write honours. Up to 0.3, `idempotencyKey` could only be the application's own, so one in another form
- * counts as an unknown option.
+ * Returns the options that the write honours. Up to 0.3, `idempotencyKey` could only be the application's own, so one
+ * in another form counts as an unknown option.
  */
 export function checkWriteOptions(method: keyof typeof WRITES, options: WriteOptions, extra: unknown): WriteOptions {
   const { names, risks } = WRITES[method];

@@ -1,6 +1,6 @@
 /**
- * The checks that an operation passes before it is sent. An operation that cannot be encoded, or that no server would accept,
- * fails alone instead of disturbing its batch.
+ * The checks that an operation passes before it is sent. An operation that cannot be encoded, or that no server would
+ * accept, fails alone instead of disturbing its batch.
  */
 import type { Layout, Problem } from '@kvorum/common';
 import { defaultLimits, hasLeader, operationProblem, operationTypes, tagProblem, unwrapped } from '@kvorum/common';
@@ -33,7 +33,10 @@ export function routed(operation: Operation, layout: Layout): Operation {
   return operation.type === 'idempotent' ? { ...operation, key: distributed.key, command: distributed } : distributed;
 }
 
-/** The key whose group decides the transaction. The version of the commit is then that of the first key that gets a value. */
+/**
+ * The key whose group decides the transaction. The version of the commit is then that of the first key that gets a
+ * value.
+ */
 export function homeKey({ key, operations }: Steps): Uint8Array {
   const written =
     operations.find(({ type }) => type === 'put' || type === 'add') ?? operations.find(({ type }) => type !== 'get');

@@ -1,13 +1,15 @@
 /**
- * Stage 1 of the data path: batching. The commands of one turn become one block per group, and so do its gets. The turn ends with one frame per node.
+ * Stage 1 of the data path: batching. The commands of one turn become one block per group, and so do its gets. The turn
+ * ends with one frame per node.
  *
- * Callers that write again as soon as they get a reply would drift out of step: each node's reply triggers writes to all nodes, so frames
- * and commits would keep shrinking. Their commands therefore linger for the replies that are still in flight, and leave together with the
- * commands that those trigger. Only a reply starts this delay. Gets and large batches never linger, and few callers linger only while the
- * servers are congested.
+ * Callers that write again as soon as they get a reply would drift out of step: each node's reply triggers writes to
+ * all nodes, so frames and commits would keep shrinking. Their commands therefore linger for the replies that are still
+ * in flight, and leave together with the commands that those trigger. Only a reply starts this delay. Gets and large
+ * batches never linger, and few callers linger only while the servers are congested.
  *
- * State: the unsent blocks, and the number of awaited ones. Invariants: a group's blocks are sent in the order of their commands; no block
- * lingers longer than the preceding reply took; a block that outlasts one delay is not awaited again.
+ * State: the unsent blocks, and the number of awaited ones. Invariants: a group's blocks are sent in the order of their
+ * commands; no block lingers longer than the preceding reply took; a block that outlasts one delay is not awaited
+ * again.
  */
 import type { CancelTimer, Clock } from '@kvorum/common';
 import type { Destination } from './blocks.ts';
@@ -71,7 +73,9 @@ export class Batcher {
     this.#awaitEndOfTurn();
   }
 
-  /** Calls `flush` after this turn's blocks have become requests, so that they share a frame with all other requests. */
+  /**
+   * Calls `flush` after this turn's blocks have become requests, so that they share a frame with all other requests.
+   */
   atEndOfTurn(flush: () => void): void {
     this.#awaitEndOfTurn().push(flush);
   }
@@ -128,7 +132,10 @@ export class Batcher {
     for (const flush of flushes) flush();
   }
 
-  /** Begins or continues the batching delay, and returns whether the commands wait. `tookMs` is the latency of this turn's last answer. */
+  /**
+   * Begins or continues the batching delay, and returns whether the commands wait. `tookMs` is the latency of this
+   * turn's last answer.
+   */
   #linger(tookMs: number, isCongested: boolean): boolean {
     const { lingerBytesMax, lingerBytesPerBlock, lingerCallersMin } = this.#timings;
     const { all, calls, weight } = this.#commands;

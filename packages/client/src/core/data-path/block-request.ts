@@ -14,8 +14,8 @@ export function queryOf(calls: readonly Call[]): Query | GetBlock {
 }
 
 /**
- * One attempt to send a block of commands. It is encoded only when it is sent, which may be after connecting, so a call that is cancelled
- * before then is left out.
+ * One attempt to send a block of commands. It is encoded only when it is sent, which may be after connecting, so a call
+ * that is cancelled before then is left out.
  */
 export class BlockRequest implements ExecuteRequest {
   readonly type = 'execute';

@@ -1,4 +1,7 @@
-/** Collects the calls of a turn into the blocks in which they will be sent. Invariant: a group's blocks are in the order of their calls. */
+/**
+ * Collects the calls of a turn into the blocks in which they will be sent. Invariant: a group's blocks are in the order
+ * of their calls.
+ */
 import type { GroupId } from '@kvorum/common';
 import { COMMAND_BYTES_PER_REQUEST_MAX, COMMANDS_PER_REQUEST_MAX, unwrapped } from '@kvorum/common';
 import type { Freshness } from '../levels.ts';

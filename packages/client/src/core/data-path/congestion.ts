@@ -1,6 +1,6 @@
 /**
- * Tells from the latency of writes whether they wait in a server's queues, as TCP Vegas does for packets (Brakmo and Peterson, 1995).
- * A distant server or a slow disk makes all of that server's writes slow, and does not count.
+ * Tells from the latency of writes whether they wait in a server's queues, as TCP Vegas does for packets (Brakmo and
+ * Peterson, 1995). A distant server or a slow disk makes all of that server's writes slow, and does not count.
  *
  * State: an estimate of each link's minimum latency. It drifts towards recent samples, so that an outlier is forgotten.
  */

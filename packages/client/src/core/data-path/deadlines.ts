@@ -1,9 +1,11 @@
 /**
- * Enforces every time limit of a task with one periodic sweep, instead of a timer per task: the limit on queueing, the deadline, the
- * fallback to a weaker read, the attempt timeout and the hedging delay. The sweep also detects unresponsive nodes and refused credentials.
+ * Enforces every time limit of a task with one periodic sweep, instead of a timer per task: the limit on queueing, the
+ * deadline, the fallback to a weaker read, the attempt timeout and the hedging delay. The sweep also detects
+ * unresponsive nodes and refused credentials.
  *
- * State: the time of the next sweep. Invariants: at most one sweep is scheduled, and one always is while a task is in flight; sweeps are
- * rare while every task is too young for any limit, since a client with few calls in flight would sweep as often as it calls.
+ * State: the time of the next sweep. Invariants: at most one sweep is scheduled, and one always is while a task is in
+ * flight; sweeps are rare while every task is too young for any limit, since a client with few calls in flight would
+ * sweep as often as it calls.
  */
 import type { CancelTimer } from '@kvorum/common';
 import type { Channels } from '../routing/channels.ts';
@@ -24,7 +26,9 @@ const KEY_WRITES = new Set(['put', 'add', 'delete', 'atomic', 'distributed', 'en
 export type WriteFilter = (keys: readonly Uint8Array[], ageMs: number) => boolean;
 
 export class Deadlines {
-  /** The age up to which a write that may have been applied outlasts its deadline. Its session deduplicates the retries. */
+  /**
+   * The age up to which a write that may have been applied outlasts its deadline. Its session deduplicates the retries.
+   */
   outcomeWaitMs = 0;
   readonly #ports: ClientPorts;
   readonly #routes: Routes;
@@ -60,8 +64,8 @@ export class Deadlines {
   }
 
   /**
-   * Returns the earliest time at which a limit of the task can be reached. A read that any member may serve can be hedged at once. A node
-   * that was already silent, and refused credentials, are also not noticed before this time.
+   * Returns the earliest time at which a limit of the task can be reached. A read that any member may serve can be
+   * hedged at once. A node that was already silent, and refused credentials, are also not noticed before this time.
    */
   #firstLimitMs({ startMs, deadlineMs, freshness }: Task): number {
     const { overdueMsMin, attemptTimeoutMs } = this.#ports.timings;

@@ -1,8 +1,9 @@
 /**
- * Hedged reads: a read that any member may serve is also sent to a second member if the first is slower than usual, and the first reply
- * wins (Dean and Barroso, "The Tail at Scale", CACM 2013).
+ * Hedged reads: a read that any member may serve is also sent to a second member if the first is slower than usual, and
+ * the first reply wins (Dean and Barroso, "The Tail at Scale", CACM 2013).
  *
- * State: a token bucket of hedges. Each read adds a fraction of a token, so in the long run only a small share of reads is hedged.
+ * State: a token bucket of hedges. Each read adds a fraction of a token, so in the long run only a small share of reads
+ * is hedged.
  */
 import type { GroupRequest, NodeId } from '@kvorum/common';
 import { isReadReply } from '@kvorum/common';

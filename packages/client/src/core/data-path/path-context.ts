@@ -15,7 +15,10 @@ export interface PathContext {
   readonly host: RetriesHost;
 }
 
-/** Codes with which a node rejects a whole batch because of a single operation. The batch is then split, so that only that one fails. */
+/**
+ * Codes with which a node rejects a whole batch because of a single operation. The batch is then split, so that only
+ * that one fails.
+ */
 export const PER_OPERATION_CODES: ReadonlySet<string> = new Set([
   'bad-request',
   'cross-partition',

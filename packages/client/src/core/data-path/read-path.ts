@@ -1,6 +1,6 @@
 /**
- * Sends reads and handles their replies. A linearizable read goes to the group's leader; a read with a freshness requirement goes to
- * any member, and may be hedged.
+ * Sends reads and handles their replies. A linearizable read goes to the group's leader; a read with a freshness
+ * requirement goes to any member, and may be hedged.
  *
  * State: when each node last served a page; a read's progress is in its task. Invariants: a reply older than the task's
  * `minRevision` is never returned; a result's revision is recorded before its caller runs.

@@ -1,7 +1,9 @@
 /**
- * Decides what follows a failed attempt: a retry at another node or after a pause, a fallback to a weaker read, or an error.
+ * Decides what follows a failed attempt: a retry at another node or after a pause, a fallback to a weaker read, or an
+ * error.
  *
- * State: the tasks that share a back-off timer. Invariant: `maybeApplied` is set on a task that may have reached a node which did not refuse it.
+ * State: the tasks that share a back-off timer. Invariant: `maybeApplied` is set on a task that may have reached a node
+ * which did not refuse it.
  */
 import type { NodeId, Problem } from '@kvorum/common';
 import { formatAddress, isQuery, KvorumError } from '@kvorum/common';
@@ -21,8 +23,8 @@ export type Refused = Problem & { readonly leader?: NodeId; readonly retryAfterM
 export interface RetriesHost {
   attempt(task: Task): void;
   /**
-   * Returns true once the session token is verified, so that its revision may advance other groups. Otherwise the task has failed, or
-   * is attempted again after the verification.
+   * Returns true once the session token is verified, so that its revision may advance other groups. Otherwise the task
+   * has failed, or is attempted again after the verification.
    */
   requireVerifiedToken(task: Task): boolean;
 }
@@ -67,7 +69,8 @@ export class Retries {
     switch (refused.code) {
       case 'not-leader':
         if (task.freshness !== undefined) {
-          // The member cannot reach a leader to confirm its freshness, or has left the group. Another member may serve the read.
+          // The member cannot reach a leader to confirm its freshness, or has left the group. Another member may serve
+          // the read.
           channel.reader = 0;
           this.#routes.refresh();
           this.retry(task, channel, refused.message);
@@ -104,12 +107,14 @@ export class Retries {
         return;
       case 'behind':
         if (task.freshness?.fallback === 'refuse') {
-          // Verify the session token first: no member will ever catch up with a token from another cluster, so `behind` would mislead.
+          // Verify the session token first: no member will ever catch up with a token from another cluster, so `behind`
+          // would mislead.
           if (this.#host.requireVerifiedToken(task)) this.#tasks.fail(task, 'behind', refused.message);
           return;
         }
         mark('read-fell-back');
-        // This also suits a sequential read: the group had advanced to the client's revision before the member could report `behind`.
+        // This also suits a sequential read: the group had advanced to the client's revision before the member could
+        // report `behind`.
         this.#askLeader(task, channel);
         return;
       case 'busy':
@@ -122,8 +127,9 @@ export class Retries {
   }
 
   /**
-   * Whether a write that has waited for a lock, or for the votes of other groups, is too close to its deadline for another attempt. That
-   * attempt could be in flight at the deadline and leave the outcome unknown. Without it, the deadline reports that nothing was applied.
+   * Whether a write that has waited for a lock, or for the votes of other groups, is too close to its deadline for
+   * another attempt. That attempt could be in flight at the deadline and leave the outcome unknown. Without it, the
+   * deadline reports that nothing was applied.
    */
   #isLastRefusal(task: Task, { code }: Refused): boolean {
     if (task.maybeApplied || isQuery(operationOf(task))) return false;
@@ -149,7 +155,10 @@ export class Retries {
     this.retry(task, channel, `${formatAddress(link.address)}: request timed out`);
   }
 
-  /** Retries without a pause, but only a few times in a row: leader hints can form a cycle, and clients can keep evicting each other's sessions. */
+  /**
+   * Retries without a pause, but only a few times in a row: leader hints can form a cycle, and clients can keep
+   * evicting each other's sessions.
+   */
   #retryAtOnce(task: Task, channel: GroupChannel, trouble: string): void {
     if (task.atOnce >= this.#ports.timings.attemptsAtOnceMax) {
       this.retry(task, channel, trouble);
@@ -160,8 +169,8 @@ export class Retries {
   }
 
   /**
-   * Retries after a jittered exponential back-off, unless the deadline comes first. By default, the tasks of a group share one timer,
-   * because separate retries would cause a storm of frames while the group has no leader.
+   * Retries after a jittered exponential back-off, unless the deadline comes first. By default, the tasks of a group
+   * share one timer, because separate retries would cause a storm of frames while the group has no leader.
    */
   retry(task: Task, channel: GroupChannel, trouble: string, how: 'together' | 'alone' = 'together', hintMs = 0): void {
     if (this.#ports.clock.monotonicMs() >= task.settlesFromMs) {
@@ -200,7 +209,10 @@ export class Retries {
     });
   }
 
-  /** Falls back to an eventual read, and sends it to all members, because some may be unreachable without the client knowing it yet. */
+  /**
+   * Falls back to an eventual read, and sends it to all members, because some may be unreachable without the client
+   * knowing it yet.
+   */
   takeWeaker(task: Task): void {
     task.attempt?.cancel();
     task.weakerAtMs = Infinity;
@@ -210,7 +222,9 @@ export class Retries {
     if (task.hedge !== undefined) this.#hedges.askAllOthers(task, task.hedge);
   }
 
-  /** Falls back to the leader, which has the latest state. The client may reach it even if the lagging member cannot. */
+  /**
+   * Falls back to the leader, which has the latest state. The client may reach it even if the lagging member cannot.
+   */
   #askLeader(task: Task, channel: GroupChannel): void {
     channel.reader = 0;
     task.freshness = undefined;

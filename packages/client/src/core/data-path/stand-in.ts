@@ -1,8 +1,11 @@
 /**
- * The command that takes the sequence number of a write that a quota has refused. It writes nothing, and settles two questions. Stateless.
+ * The command that takes the sequence number of a write that a quota has refused. It writes nothing, and settles two
+ * questions. Stateless.
  *
- * 1. An earlier attempt may still be in flight, and find room later. The group executes only the first of the two, and answers with its result.
- * 2. A write whose condition fails needs no room. The leader knows that in advance only of a version above 0, so the stand-in has the checks.
+ * 1. An earlier attempt may still be in flight, and find room later. The group executes only the first of the two, and
+ *    answers with its result.
+ * 2. A write whose condition fails needs no room. The leader knows that in advance only of a version above 0, so the
+ *    stand-in has the checks.
  */
 import type { CommandResult, TransactionCheck } from '@kvorum/common';
 import type { Operation } from '../state/task.ts';
@@ -27,8 +30,8 @@ export function resultFor(write: Operation, answer: CommandResult): CommandResul
 }
 
 /**
- * Returns a write's conditions as checks. A write with an idempotency key counts as having none, because a stand-in cannot store its
- * result under that key.
+ * Returns a write's conditions as checks. A write with an idempotency key counts as having none, because a stand-in
+ * cannot store its result under that key.
  */
 export function checksOf(write: Operation): readonly TransactionCheck[] {
   const { key } = write;

@@ -1,7 +1,8 @@
 /**
  * Manages the life cycle of a client's tasks.
  *
- * State: the unfinished tasks. Invariants: a call ends once; a task ends with its last call, and then holds no request, sequence number or space in a window.
+ * State: the unfinished tasks. Invariants: a call ends once; a task ends with its last call, and then holds no request,
+ * sequence number or space in a window.
  */
 import type { GroupId, NodeId, ReplyBody } from '@kvorum/common';
 import { isQuery, KvorumError, nodeName, NumberMap } from '@kvorum/common';
@@ -188,8 +189,8 @@ export class Tasks {
   }
 
   /**
-   * Forgets earlier trouble when a layout arrives, so that it does not explain a later timeout. A task that waits for more, such as a
-   * session, keeps its reason.
+   * Forgets earlier trouble when a layout arrives, so that it does not explain a later timeout. A task that waits for
+   * more, such as a session, keeps its reason.
    */
   clearTrouble(): void {
     if (this.#lastError === NO_ANSWER) return;
@@ -199,7 +200,10 @@ export class Tasks {
   }
 }
 
-/** Creates an error without a stack. The core's stack would tell a caller nothing, and capturing it takes longer than an operation. */
+/**
+ * Creates an error without a stack. The core's stack would tell a caller nothing, and capturing it takes longer than an
+ * operation.
+ */
 export function failure(
   code: KvorumError['code'],
   message: string,

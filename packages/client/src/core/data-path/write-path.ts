@@ -1,9 +1,10 @@
 /**
- * Sends batches of commands to the group's leader and handles their results. The group deduplicates retries by session and sequence.
+ * Sends batches of commands to the group's leader and handles their results. The group deduplicates retries by session
+ * and sequence.
  *
- * State: the sessions being opened; a batch's progress is in its task. Invariant: a command that may have been executed is resent only
- * with the same session and sequence. If that session has expired, the command fails with an unknown outcome. No attempt starts
- * after the command's idempotency key has expired.
+ * State: the sessions being opened; a batch's progress is in its task. Invariant: a command that may have been executed
+ * is resent only with the same session and sequence. If that session has expired, the command fails with an unknown
+ * outcome. No attempt starts after the command's idempotency key has expired.
  */
 import type { Clock, CommandResult, GroupReply, NodeId, Problem, Served } from '@kvorum/common';
 import { failureText, nodeName, operationTypes } from '@kvorum/common';
@@ -66,8 +67,8 @@ export class WritePath {
   }
 
   /**
-   * Fails the calls whose idempotency keys have expired. It uses the wall clock, because the monotonic one may stop while the machine is
-   * suspended.
+   * Fails the calls whose idempotency keys have expired. It uses the wall clock, because the monotonic one may stop
+   * while the machine is suspended.
    */
   #failExpiredKeys({ calls }: Task): void {
     for (const call of calls) {
@@ -77,7 +78,10 @@ export class WritePath {
     }
   }
 
-  /** Numbers the task's commands in the open session and returns its id. Undefined if the task now waits for a session, or has failed. */
+  /**
+   * Numbers the task's commands in the open session and returns its id. Undefined if the task now waits for a session,
+   * or has failed.
+   */
   #bindSession(task: Task, channel: GroupChannel): number | undefined {
     if (task.place === undefined && this.#mayHaveExpired(channel)) {
       // Commands in flight need the session for their retries.
@@ -116,7 +120,8 @@ export class WritePath {
   }
 
   #onAnswer(task: Task, { calls }: BlockRequest, channel: GroupChannel, node: NodeId, answer: Answer): void {
-    // Deliver results before clearing the attempt: a callback may cancel a later command, which must still count as sent.
+    // Deliver results before clearing the attempt: a callback may cancel a later command, which must still count as
+    // sent.
     const hasResults = answer.type === 'reply' && answer.body.type === 'results';
     // Two-phase commit takes longer than a write without any congestion.
     if (hasResults && task.attempts === 1 && task.block !== undefined && !travelsAlone(calls[0] as Call))

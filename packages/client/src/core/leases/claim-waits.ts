@@ -1,6 +1,6 @@
 /**
- * Waits for the change of a claim. The first waiters of a client each watch their own claim. Further ones use the lease feed, so the
- * number of watches does not grow with the number of waiters.
+ * Waits for the change of a claim. The first waiters of a client each watch their own claim. Further ones use the lease
+ * feed, so the number of watches does not grow with the number of waiters.
  *
  * State: the number of waiters with a watch of their own.
  */

@@ -1,8 +1,8 @@
 /**
  * A lease or claim that is being created and that no caller holds yet.
  *
- * State: the lease that may exist in the cluster. Invariant: from before its command is sent until `withdraw`, it is recorded here,
- * unless the command is known to have created nothing, or another request may hold the lease.
+ * State: the lease that may exist in the cluster. Invariant: from before its command is sent until `withdraw`, it is
+ * recorded here, unless the command is known to have created nothing, or another request may hold the lease.
  */
 import type { LeaseId } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';

@@ -1,9 +1,9 @@
 /**
- * The procedures that grant a lease or acquire a lock for an idempotency key. Stateless. Requests with one key may run at several
- * clients at once, and all of them get the lease of the first that succeeds.
+ * The procedures that grant a lease or acquire a lock for an idempotency key. Stateless. Requests with one key may run
+ * at several clients at once, and all of them get the lease of the first that succeeds.
  *
- * Invariants: a lease that the group may have stored for the key is never revoked, because another request may have returned it; a
- * returned lease is not renewed, and that of a repeated request may have ended.
+ * Invariants: a lease that the group may have stored for the key is never revoked, because another request may have
+ * returned it; a returned lease is not renewed, and that of a repeated request may have ended.
  */
 import type { GroupId, Idempotency } from '@kvorum/common';
 import { drawLeaseId, groupOfKey, KvorumError, NO_KEY, withIdempotency } from '@kvorum/common';
@@ -16,7 +16,10 @@ import { retry } from '../steps/retry.ts';
 import type { Action, Steps } from '../steps/steps.ts';
 import { perform } from '../steps/steps.ts';
 
-/** A waiter repeats its command this often. That renews its claim, and tells it if another request with its key has the lock. */
+/**
+ * A waiter repeats its command this often. That renews its claim, and tells it if another request with its key has the
+ * lock.
+ */
 const REPEAT_MS_MAX = 1000;
 const REPEATS_PER_TTL_MIN = 3;
 
@@ -34,8 +37,8 @@ export function* grantIdempotently(
 }
 
 /**
- * The group stores the result of the first command that finds its claim holding the lock. The outcome of an error is `unknown` if that
- * may have happened, and otherwise the claim is withdrawn.
+ * The group stores the result of the first command that finds its claim holding the lock. The outcome of an error is
+ * `unknown` if that may have happened, and otherwise the claim is withdrawn.
  */
 export function* claimIdempotently(context: ClaimContext, spec: ClaimSpec): Steps<HeldClaim | undefined> {
   const { requests, keeper, draft } = context;

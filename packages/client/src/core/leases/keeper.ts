@@ -1,9 +1,10 @@
 /**
- * Tracks the leases that a client holds, and renews them three times per TTL. The renewal times of a TTL lie on one grid, so that
- * all leases of that TTL share their commands.
+ * Tracks the leases that a client holds, and renews them three times per TTL. The renewal times of a TTL lie on one
+ * grid, so that all leases of that TTL share their commands.
  *
- * State: the held leases by id. Invariants: a lease is here until it ends; it has at most one background renewal in flight. A lease
- * that ends because its time has passed is not revoked: the rest of its TTL is the holder's time to stop working.
+ * State: the held leases by id. Invariants: a lease is here until it ends; it has at most one background renewal in
+ * flight. A lease that ends because its time has passed is not revoked: the rest of its TTL is the holder's time to
+ * stop working.
  */
 import type { CancelTimer, GroupId, LeaseId, Version } from '@kvorum/common';
 import { formatLeaseId, homeOfLease, KvorumError } from '@kvorum/common';
@@ -18,7 +19,10 @@ import type { Steps } from '../steps/steps.ts';
 
 const RENEWALS_PER_TTL = 3;
 const RETRIES_PER_TTL = 30;
-/** How long the core retries a background renewal. The keeper then starts a new one, whose later send time extends the lease further. */
+/**
+ * How long the core retries a background renewal. The keeper then starts a new one, whose later send time extends the
+ * lease further.
+ */
 const RENEWAL_TIMEOUT_MS = 3000;
 /** A grid point within this share of an interval is skipped. Otherwise a timer that fires early would renew twice. */
 const GRID_SLACK = 0.1;
@@ -52,8 +56,8 @@ export class Keeper {
   }
 
   /**
-   * Returns the held lease for a grant or renewal that was sent at `sentMs`. If that is overdue for renewal, as after an election,
-   * it renews first. Throws `lease-expired` if the lease has ended.
+   * Returns the held lease for a grant or renewal that was sent at `sentMs`. If that is overdue for renewal, as after
+   * an election, it renews first. Throws `lease-expired` if the lease has ended.
    */
   *hold(id: LeaseId, ttlMs: number, sentMs: number, tenure: Tenure): Steps<KeptLease> {
     if (this.#requests.nowMs() - sentMs > ttlMs / RENEWALS_PER_TTL) sentMs = yield* this.renew(id);
@@ -68,7 +72,10 @@ export class Keeper {
     return (this.#feeds[group] ??= new LeaseFeed(this.#requests, group));
   }
 
-  /** Ends the lease as soon as its home reports the end. The revision `grantedAt` created it, and it still existed at `from`. */
+  /**
+   * Ends the lease as soon as its home reports the end. The revision `grantedAt` created it, and it still existed at
+   * `from`.
+   */
   watch(lease: KeptLease, grantedAt: Version, from = grantedAt): KeptLease {
     if (!lease.isHeld) return lease;
     const stop = this.feedOf(homeOfLease(lease.id)).follow(grantedAt, from, {

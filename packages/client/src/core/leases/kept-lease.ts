@@ -1,8 +1,8 @@
 /**
  * What the holder of a lease knows: until when the lease cannot expire, or why it has ended.
  *
- * Invariants: `heldUntilMs` derives from the time at which an acknowledged grant or renewal was sent; once that time has passed the
- * lease has ended, whether or not the timer has fired; a lease ends once and is never revived.
+ * Invariants: `heldUntilMs` derives from the time at which an acknowledged grant or renewal was sent; once that time
+ * has passed the lease has ended, whether or not the timer has fired; a lease ends once and is never revived.
  */
 import type { CancelTimer, Clock, GroupId, LeaseId, Version } from '@kvorum/common';
 import { formatLeaseId, KvorumError } from '@kvorum/common';
@@ -34,7 +34,10 @@ export class KeptLease {
     this.#cancelTimer = setDeadline(clock, leftMs, () => this.end(this.#lapsed()));
   }
 
-  /** The time until which the lease cannot expire, on the monotonic clock. Once the lease has ended, it is no later than that end. */
+  /**
+   * The time until which the lease cannot expire, on the monotonic clock. Once the lease has ended, it is no later than
+   * that end.
+   */
   get heldUntilMs(): number {
     return this.#heldUntilMs;
   }
@@ -49,7 +52,9 @@ export class KeptLease {
     return this.endReason === undefined;
   }
 
-  /** Calls `listener` when the lease ends, unless it has ended already. Returns a function that removes the listener. */
+  /**
+   * Calls `listener` when the lease ends, unless it has ended already. Returns a function that removes the listener.
+   */
   onEnd(listener: (reason: KvorumError) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

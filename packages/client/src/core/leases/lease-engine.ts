@@ -1,9 +1,9 @@
 /**
- * The leases and locks of one client, as actions; it runs unchanged in production and in simulation. The procedures are in
- * lease-protocol.ts and lock-protocol.ts, renewal is in keeper.ts.
+ * The leases and locks of one client, as actions; it runs unchanged in production and in simulation. The procedures are
+ * in lease-protocol.ts and lock-protocol.ts, renewal is in keeper.ts.
  *
- * State: the running procedures, and whether the engine is closed. Invariants: a grant or claim that fails is withdrawn; after
- * `close` no procedure starts. Each returned action may be started once.
+ * State: the running procedures, and whether the engine is closed. Invariants: a grant or claim that fails is
+ * withdrawn; after `close` no procedure starts. Each returned action may be started once.
  */
 import type { GroupId, Idempotency, LeaseId, LockStateAnswer } from '@kvorum/common';
 import { drawLeaseId, homeOfLease, KvorumError, NO_KEY } from '@kvorum/common';
@@ -83,7 +83,10 @@ export class LeaseEngine {
     return this.#action(this.#attach(id, group));
   }
 
-  /** Revokes a lease, or releases a claim. The result says whether it existed. Retries continue after a transient failure. */
+  /**
+   * Revokes a lease, or releases a claim. The result says whether it existed. Retries continue after a transient
+   * failure.
+   */
   revoke(id: LeaseId, timeoutMs: number, done: Callback<boolean>): void {
     if (this.#closed !== undefined) return done(this.#closed);
     const lease = this.#keeper.find(id) ?? { id, groups: new Set() };
@@ -114,7 +117,10 @@ export class LeaseEngine {
     return this.procedure(readHolders, this.#revoker, name);
   }
 
-  /** Reports the lock's first holder now and after each change. `onEnd` receives the reason of a stop, or a permanent error. */
+  /**
+   * Reports the lock's first holder now and after each change. `onEnd` receives the reason of a stop, or a permanent
+   * error.
+   */
   observe(name: Uint8Array, onHolder: (holder: Holder | undefined) => void, onEnd: (error: KvorumError) => void): Stop {
     return this.procedure(observeLock, this.#revoker, name, onHolder)(Infinity, onEnd);
   }

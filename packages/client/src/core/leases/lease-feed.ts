@@ -1,9 +1,11 @@
 /**
- * Follows the lease feed of one group (see `WatchTarget`), which tells a holder that its lease has ended and a waiter that it has its
- * lock. A few leases get a subscription each, so the client hears nothing of other leases. Many share one subscription to the whole feed.
+ * Follows the lease feed of one group (see `WatchTarget`), which tells a holder that its lease has ended and a waiter
+ * that it has its lock. A few leases get a subscription each, so the client hears nothing of other leases. Many share
+ * one subscription to the whole feed.
  *
- * State: the followed leases by token, and the subscriptions. Invariants: a listener gets every change above its `from`, or `onMissed`,
- * unless the feed is unavailable; no listener is called before `follow` has returned; without leases there is no subscription or timer.
+ * State: the followed leases by token, and the subscriptions. Invariants: a listener gets every change above its
+ * `from`, or `onMissed`, unless the feed is unavailable; no listener is called before `follow` has returned; without
+ * leases there is no subscription or timer.
  */
 import type { CancelTimer, Change, GroupId, Version } from '@kvorum/common';
 import { NO_KEY } from '@kvorum/common';
@@ -52,7 +54,10 @@ export class LeaseFeed {
     this.#group = group;
   }
 
-  /** Follows the lease that the revision `token` created. A lease has one listener at a time. Returns a function that stops it. */
+  /**
+   * Follows the lease that the revision `token` created. A lease has one listener at a time. Returns a function that
+   * stops it.
+   */
   follow(token: Version, from: Version, listener: FeedListener): () => void {
     if (this.#followed.has(token)) return () => undefined;
     const followed: Followed = { listener, from, own: undefined };

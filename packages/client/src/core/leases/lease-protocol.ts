@@ -64,8 +64,8 @@ export function* ensurePart(requests: Requests, lease: LeaseId, group: GroupId):
     ({ grantedAt } = yield* perform(grant(requests, group, home)));
     home = yield* perform(link(requests, lease, { group, grantedAt }));
   }
-  // A renewal just before the link has missed the part, which must live as long as that renewal promised. This also applies to a
-  // listed part, because the client that linked it may not have come this far.
+  // A renewal just before the link has missed the part, which must live as long as that renewal promised. This also
+  // applies to a listed part, because the client that linked it may not have come this far.
   const raised = yield* perform(grant(requests, group, home));
   return raised.grantedAt === grantedAt;
 }
@@ -80,7 +80,8 @@ export function* renewLease(renewPart: RenewPart, lease: LeaseId, groups: Set<Gr
 }
 
 /**
- * Returns whether the home part existed. Adds the groups that it listed to `groups`, because a retry no longer finds them there.
+ * Returns whether the home part existed. Adds the groups that it listed to `groups`, because a retry no longer finds
+ * them there.
  */
 export function* revokeLease(
   requests: Requests,

@@ -18,7 +18,10 @@ export interface ListedLocks {
   readonly hasMore: boolean;
 }
 
-/** Merges one page of each group. The result ends where the first of those pages does, because later names may be missing. */
+/**
+ * Merges one page of each group. The result ends where the first of those pages does, because later names may be
+ * missing.
+ */
 export function* listLocks(requests: Requests, { start, end }: KeyRange, locksMax: number): Steps<ListedLocks> {
   const query = { type: 'lock-list', key: start, end, locksMax } as const;
   const groups = dataGroups(yield* requests.layout());
@@ -40,8 +43,8 @@ export function* describeLock(requests: Requests, name: Uint8Array): Steps<Liste
 }
 
 /**
- * Ends a claim's lease as its owner, or else as an admin. Even for a claim of this client, that is a loss and not a release.
- * Returns whether the claim still existed.
+ * Ends a claim's lease as its owner, or else as an admin. Even for a claim of this client, that is a loss and not a
+ * release. Returns whether the claim still existed.
  */
 export function* breakClaim(requests: Requests, lease: LeaseId): Steps<boolean> {
   for (const type of ['lease-revoke', 'lease-break'] as const) {

@@ -3,8 +3,8 @@
  *
  * Invariants:
  * 1. A claim is returned only while it holds the lock and its lease is held.
- * 2. A waiter follows the changes of its own claim, so a handover takes one commit and one pushed change. It reads the lock's state
- *    only if changes were lost, its stream is stale or its lease has lapsed.
+ * 2. A waiter follows the changes of its own claim, so a handover takes one commit and one pushed change. It reads the
+ *    lock's state only if changes were lost, its stream is stale or its lease has lapsed.
  * 3. A waiter keeps its place for as long as its claim exists, and otherwise joins the end of the queue.
  * 4. A client does not read a holder that it has released itself, even if the release is still being retried.
  */
@@ -52,7 +52,10 @@ export interface ClaimContext {
 }
 
 const PAUSES = { pauseMsMin: 25, pauseMsMax: 100 };
-/** A procedure that waits without a limit starts over after these errors. The core retries the other transient ones itself. */
+/**
+ * A procedure that waits without a limit starts over after these errors. The core retries the other transient ones
+ * itself.
+ */
 const TRANSIENT_CODES: ReadonlySet<KvorumError['code']> = new Set(['lease-expired', 'busy', 'outcome-unknown']);
 export const LOCK_RETRIES = { ...PAUSES, mayRetry: ({ code }) => TRANSIENT_CODES.has(code) } satisfies RetryPolicy;
 /** A claim with less than this share of its TTL left is renewed before it is returned. */

@@ -2,8 +2,8 @@
  * Joins the renewals of one turn into one command per group and 1,000 leases, or fewer if their parts may not fit
  * into one reply.
  *
- * State: the renewals that wait for the end of the turn. Invariants: each renewal completes once, by its own timeout; a group that
- * does not answer delays only its own renewals.
+ * State: the renewals that wait for the end of the turn. Invariants: each renewal completes once, by its own timeout; a
+ * group that does not answer delays only its own renewals.
  */
 import type { CancelTimer, GroupId, LeaseId, RenewedLease } from '@kvorum/common';
 import { KvorumError, LEASES_PER_COMMAND_MAX, NO_KEY } from '@kvorum/common';

@@ -1,8 +1,8 @@
 /**
  * Revokes leases, and keeps trying in the background so that no abandoned claim blocks a lock longer than it must.
  *
- * State: the revocations in progress. Invariant: each ends by success, a permanent error or `close`. The TTL is no reason to stop
- * trying, because an outage does not count against a lease.
+ * State: the revocations in progress. Invariant: each ends by success, a permanent error or `close`. The TTL is no
+ * reason to stop trying, because an outage does not count against a lease.
  */
 import type { GroupId, LeaseId, Version } from '@kvorum/common';
 import { homeOfLease, KvorumError } from '@kvorum/common';
@@ -16,7 +16,10 @@ import { withOutcome } from '../steps/errors.ts';
 
 /** The pauses stay short, because others may be waiting for the lock. */
 const OUTAGES = { pauseMsMin: 125, pauseMsMax: 330, mayRetry: ({ retryable }) => retryable } satisfies RetryPolicy;
-/** A refused token may be accepted again, for instance once a node's token table is fresh after an outage. A revoked one never is. */
+/**
+ * A refused token may be accepted again, for instance once a node's token table is fresh after an outage. A revoked one
+ * never is.
+ */
 const DENIALS = {
   pauseMsMin: 125,
   pauseMsMax: 2000,

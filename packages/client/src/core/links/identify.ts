@@ -1,6 +1,7 @@
 /**
- * Establishes which node is at the other end of a connection before the connection is used. A current server says so in the handshake.
- * A server of release b16603c does not, and a proxy may drop the headers; then the node is asked for its status.
+ * Establishes which node is at the other end of a connection before the connection is used. A current server says so in
+ * the handshake. A server of release b16603c does not, and a proxy may drop the headers; then the node is asked for its
+ * status.
  */
 import type { Connection, ConnectionHandlers, NodeIdentity } from '@kvorum/common';
 import { decodeIdentityReply, encodeIdentityRequest, nodeName } from '@kvorum/common';
@@ -34,7 +35,10 @@ export function dialAndIdentify(
   return connection;
 }
 
-/** Describes the node that answered instead of the expected one. Returns undefined if they match, or if either is unknown. */
+/**
+ * Describes the node that answered instead of the expected one. Returns undefined if they match, or if either is
+ * unknown.
+ */
 export function mismatchOf(found: NodeIdentity | undefined, expected: NodeIdentity | undefined): string | undefined {
   if (found === undefined || expected === undefined) return undefined;
   if (found.clusterId === expected.clusterId && found.node === expected.node) return undefined;

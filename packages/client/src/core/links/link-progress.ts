@@ -1,9 +1,9 @@
 /**
- * Tells a slow connection from a node that does not answer. A request on a connection that is still working through earlier bytes
- * is not lost, and sending it again would only lengthen the queue.
+ * Tells a slow connection from a node that does not answer. A request on a connection that is still working through
+ * earlier bytes is not lost, and sending it again would only lengthen the queue.
  *
- * State: the frame in transit, the latest reply, and one timed request. Invariant: frames that cross the link quickly leave no trace, so traffic on a fast
- * link never delays the retry of a request that a later one has overtaken.
+ * State: the frame in transit, the latest reply, and one timed request. Invariant: frames that cross the link quickly
+ * leave no trace, so traffic on a fast link never delays the retry of a request that a later one has overtaken.
  */
 
 /** A frame that takes longer from its first part to its end shows a slow link. */
@@ -15,7 +15,9 @@ export class LinkProgress {
   #slowMs = -Infinity;
   #highestAnswered = 0;
   #answeredMs = -Infinity;
-  /** A request that has been neither answered nor overtaken, or 0, and the shortest time that this has lasted for any. */
+  /**
+   * A request that has been neither answered nor overtaken, or 0, and the shortest time that this has lasted for any.
+   */
   #timedId = 0;
   #timedSinceMs = 0;
   #shortestMs = Infinity;
@@ -26,7 +28,10 @@ export class LinkProgress {
     this.#timedSinceMs = nowMs;
   }
 
-  /** How long requests have queued on the connection, beyond twice its round trip. It grows even while earlier replies trickle in. */
+  /**
+   * How long requests have queued on the connection, beyond twice its round trip. It grows even while earlier replies
+   * trickle in.
+   */
   lagMs(nowMs: number): number {
     return this.#timedId === 0 ? 0 : Math.max(0, nowMs - this.#timedSinceMs - 2 * this.#shortestMs);
   }
@@ -51,7 +56,10 @@ export class LinkProgress {
     this.#timedId = 0;
   }
 
-  /** Returns the last time at which a slow frame made progress or, while no request from `id` on has been answered, an earlier request was answered. */
+  /**
+   * Returns the last time at which a slow frame made progress or, while no request from `id` on has been answered, an
+   * earlier request was answered.
+   */
   advancedMs(id = 0): number {
     const queueMs = this.#highestAnswered < id ? this.#answeredMs : -Infinity;
     return Math.max(this.#partial?.lastMs ?? -Infinity, this.#slowMs, queueMs);

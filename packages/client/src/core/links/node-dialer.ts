@@ -1,8 +1,9 @@
 /**
  * Connects to the node that the layout names at an address, and to no other.
  *
- * The advertised address is dialled first. If it fails, is slow or leads to another node, one of the servers that the client was given
- * relays the connection. That makes one reachable port enough: a port-forward, a tunnel or a load balancer.
+ * The advertised address is dialled first. If it fails, is slow or leads to another node, one of the servers that the
+ * client was given relays the connection. That makes one reachable port enough: a port-forward, a tunnel or a load
+ * balancer.
  *
  * Invariant: a connection to an address in the layout opens only after the expected node has identified itself.
  */

@@ -1,10 +1,12 @@
 /**
  * The client's connection to one node: opens on demand, sends the requests of a turn in one frame, matches replies.
  *
- * A dial that exceeds the connect timeout fails its requests, so that they try other nodes, but continues alongside later dials: the
- * node may be distant rather than dead. The first dial that opens becomes the connection, and the timeout adapts to it.
+ * A dial that exceeds the connect timeout fails its requests, so that they try other nodes, but continues alongside
+ * later dials: the node may be distant rather than dead. The first dial that opens becomes the connection, and the
+ * timeout adapts to it.
  *
- * Invariants: each request ends once, with its reply or as lost; a lost one may or may not have reached the node; at most one dial is overdue.
+ * Invariants: each request ends once, with its reply or as lost; a lost one may or may not have reached the node; at
+ * most one dial is overdue.
  */
 import type {
   Address,
@@ -35,7 +37,9 @@ import {
 } from '@kvorum/common';
 import { featureAfterProtocol11 } from '@kvorum/common/internal';
 
-/** How a request ended. `sent` is false if it certainly was never sent. `successor` is the group's new leader, if known. */
+/**
+ * How a request ended. `sent` is false if it certainly was never sent. `successor` is the group's new leader, if known.
+ */
 export type Answer =
   | { readonly type: 'reply'; readonly body: ReplyBody }
   | { readonly type: 'lost'; readonly sent: boolean; readonly reason: string; readonly successor?: NodeId };
@@ -171,12 +175,17 @@ export class NodeLink {
     return this.#failedDial;
   }
 
-  /** How long the node has sent nothing although a response is due. Requests that have since been cancelled count too. */
+  /**
+   * How long the node has sent nothing although a response is due. Requests that have since been cancelled count too.
+   */
   get silentForMs(): number {
     return this.#unansweredSinceMs === undefined ? 0 : this.#clock.monotonicMs() - this.#unansweredSinceMs;
   }
 
-  /** Whether the node has been silent for longer than its replies usually take, and long enough for a new leader to be elected. */
+  /**
+   * Whether the node has been silent for longer than its replies usually take, and long enough for a new leader to be
+   * elected.
+   */
   get isOverdue(): boolean {
     return this.silentForMs > this.#overdueMs;
   }
@@ -214,7 +223,9 @@ export class NodeLink {
     return this.#connectMs || (this.#host.nearestConnectMs?.() ?? 0);
   }
 
-  /** When the connection last advanced through data that may be ahead of the request or its reply. See link-progress.ts. */
+  /**
+   * When the connection last advanced through data that may be ahead of the request or its reply. See link-progress.ts.
+   */
   advancedMs(request?: PendingRequest): number {
     return this.#progress.advancedMs(request?.id);
   }
@@ -225,8 +236,8 @@ export class NodeLink {
   }
 
   /**
-   * Called when this node is silent and `successor` leads the group. Fails the requests that wait for it as that group's leader, and marks
-   * it as unreachable until it sends a frame.
+   * Called when this node is silent and `successor` leads the group. Fails the requests that wait for it as that
+   * group's leader, and marks it as unreachable until it sends a frame.
    */
   giveUpGroup(group: GroupId, successor: NodeId): void {
     const reason = `${formatAddress(this.address)}: timed out; ${nodeName(successor)} now leads group ${group}`;
@@ -267,7 +278,10 @@ export class NodeLink {
     return outstanding;
   }
 
-  /** Opens a stream of replies. The node pushes at most `credit` bytes until more are granted. `done` gets the last reply, or `lost` if the connection ends. */
+  /**
+   * Opens a stream of replies. The node pushes at most `credit` bytes until more are granted. `done` gets the last
+   * reply, or `lost` if the connection ends.
+   */
   openStream(body: RequestBody, credit: number, onPushed: OnPushed, done: (answer: Answer) => void): ReplyStream {
     const outstanding = this.#ask(body, done, { credit, onPushed });
     const { id } = outstanding;
@@ -295,7 +309,10 @@ export class NodeLink {
     if (this.#open) this.#fail('timed out');
   }
 
-  /** Dials an unreachable node to see whether it is back, without risking a request. Probes are rate-limited unless `urgent`. */
+  /**
+   * Dials an unreachable node to see whether it is back, without risking a request. Probes are rate-limited unless
+   * `urgent`.
+   */
   probe(urgent = false): void {
     if (this.#trouble === undefined || this.#connection !== undefined) return;
     if (urgent || this.#clock.monotonicMs() >= this.#probeMs) this.#connect();
@@ -431,7 +448,10 @@ export class NodeLink {
     return undefined;
   }
 
-  /** Records a latency sample. An abandoned request is ignored, because it only measures how long the node was paused. Outliers are capped. */
+  /**
+   * Records a latency sample. An abandoned request is ignored, because it only measures how long the node was paused.
+   * Outliers are capped.
+   */
   #measure(askedMs: number, isAwaited: boolean): void {
     if (isAwaited) this.#usual.note(Math.min(this.#clock.monotonicMs() - askedMs, 2 * this.#overdueMs));
     this.#measured = undefined;
@@ -495,7 +515,8 @@ export class NodeLink {
       }
       outstanding.sent = true;
       requests.push(stream === undefined ? { id, body } : { id, body, credit: stream.credit });
-      // `credit` and `cancel` have no reply, and a stream may be quiet for long, so none of them starts the silence timer.
+      // `credit` and `cancel` have no reply, and a stream may be quiet for long, so none of them starts the silence
+      // timer.
       if (body.type === 'credit' || body.type === 'cancel') this.#outstanding.delete(id);
       else if (stream === undefined) {
         this.#unansweredSinceMs ??= nowMs;

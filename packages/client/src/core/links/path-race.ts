@@ -1,6 +1,7 @@
 /**
- * A connection over the first of two paths that reaches the right node. The direct path has a head start; the relayed one is tried when
- * that has passed or the direct path has failed. The connection fails with the reason of the direct path once all attempts have failed.
+ * A connection over the first of two paths that reaches the right node. The direct path has a head start; the relayed
+ * one is tried when that has passed or the direct path has failed. The connection fails with the reason of the direct
+ * path once all attempts have failed.
  */
 import type { CancelTimer, Clock, Connection, ConnectionHandlers, ErrorCode, NodeIdentity } from '@kvorum/common';
 
@@ -120,7 +121,8 @@ export class PathRace implements Connection {
   #onFailed(path: PathName, reason: string, code: ErrorCode | undefined): void {
     if (this.#chosen !== undefined) return;
     if (path === 'direct') this.#directFailure = { reason, code };
-    // A working relay has found the node down, or the credentials were refused. A relay forwards the same credentials, so more attempts cannot help.
+    // A working relay has found the node down, or the credentials were refused. A relay forwards the same credentials,
+    // so more attempts cannot help.
     if (code === 'unauthenticated' || (path === 'relayed' && code === 'unavailable')) this.#relayAttemptsLeft = 0;
     this.#tryRelay();
     if (this.#dialling.size === 0 && this.#directFailure !== undefined)

@@ -2,8 +2,8 @@
  * Decides whether a backup waits for a snapshot that it cannot read, or starts over with the nodes that work.
  *
  * It waits for as long as it had read before the outage, since starting over would cost that much. While the client
- * reaches no node, starting over cannot help, so that time does not count. Stalls in close succession are one outage, so
- * a backup also leaves a node that answers only now and then.
+ * reaches no node, starting over cannot help, so that time does not count. Stalls in close succession are one outage,
+ * so a backup also leaves a node that answers only now and then.
  *
  * State: the start and the last stall of the latest outage.
  */

@@ -1,7 +1,8 @@
 /**
  * The policy for contended keys, which `client.transaction()` and the Redis gateway share. Stateless.
  *
- * 1. A reader retries, because that delays nobody. Only after every fourth conflict in a row does it hold back the writers.
+ * 1. A reader retries, because that delays nobody. Only after every fourth conflict in a row does it hold back the
+ *    writers.
  * 2. A writer queues if its rivals use the same queue, because that is cheaper than a reservation.
  * 3. Any other writer reserves its keys, so that its next attempt commits.
  */

@@ -1,7 +1,8 @@
 /**
  * Divides a transaction into parts, and commits them together. docs/internals/large-transactions.md has the rules.
  *
- * State: the parts. Invariants: the keys of a group keep their order; only the failure of `end-parts` can leave the outcome unknown.
+ * State: the parts. Invariants: the keys of a group keep their order; only the failure of `end-parts` can leave the
+ * outcome unknown.
  */
 import type { CommandResult, FailedCheck, GroupId, Layout, TransactionOperation, Version } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
@@ -161,8 +162,8 @@ class LargeAttempt {
   }
 
   /**
-   * Prepares one part. A part whose stored values are too much to read at once returns to the queue in halves, and a rejected one
-   * without its changed keys.
+   * Prepares one part. A part whose stored values are too much to read at once returns to the queue in halves, and a
+   * rejected one without its changed keys.
    */
   *#prepare(number: number, part: Part): Steps<CommandResult | undefined> {
     let result;

@@ -11,7 +11,10 @@ import { performAll } from '../steps/steps.ts';
 
 export type PinnedRead = KeyRead & Pick<PageEntry, 'expiresInMs' | 'lease'>;
 
-/** Returns the `ReadHost` of a client's core. With `pinsLifetimes`, the reads from a cluster snapshot also have their TTLs and leases. */
+/**
+ * Returns the `ReadHost` of a client's core. With `pinsLifetimes`, the reads from a cluster snapshot also have their
+ * TTLs and leases.
+ */
 export function readHost(core: ClientCore, pinsLifetimes = false): ReadHost {
   function* ask(type: 'get' | 'removals', keys: readonly Uint8Array[]) {
     const answers = yield* performAll(keys.map((key) => submitting(core, { type, key }, {})));

@@ -69,7 +69,10 @@ export class Requests {
     return run(steps, this.nowMs, timeoutMs, done);
   }
 
-  /** Submits an operation whose reply has the given type, or one of them. `group` addresses an operation that has no key. */
+  /**
+   * Submits an operation whose reply has the given type, or one of them. `group` addresses an operation that has no
+   * key.
+   */
   send<Type extends Reply['type']>(
     operation: Operation,
     type: Type | readonly Type[],
@@ -95,8 +98,8 @@ export class Requests {
   }
 
   /**
-   * Passes pushed changes to `consume` until it returns true. The result is false if changes were lost or may be overdue, or after
-   * `waitMs`.
+   * Passes pushed changes to `consume` until it returns true. The result is false if changes were lost or may be
+   * overdue, or after `waitMs`.
    */
   follow(
     target: WatchTarget,
@@ -132,7 +135,9 @@ export class Requests {
   }
 }
 
-/** Submits one operation. After a stop, the core decides the outcome, because it knows whether the operation was sent. */
+/**
+ * Submits one operation. After a stop, the core decides the outcome, because it knows whether the operation was sent.
+ */
 export function submitting(
   core: Pick<ClientCore, 'submit' | 'cancel'>,
   operation: Operation,
@@ -159,7 +164,10 @@ export function submitting(
   };
 }
 
-/** Asks one node, without retries. The answer is its reply, or the reason why there is none. Fails only if the client is closed. */
+/**
+ * Asks one node, without retries. The answer is its reply, or the reason why there is none. Fails only if the client is
+ * closed.
+ */
 export function asking(
   core: Pick<ClientCore, 'ask'>,
   address: Address,

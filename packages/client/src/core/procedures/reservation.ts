@@ -1,9 +1,10 @@
 /**
- * Reserves the keys of a transaction that has had a conflict, so that its next attempt has none. docs/internals/reservations.md
- * describes the rules.
+ * Reserves the keys of a transaction that has had a conflict, so that its next attempt has none.
+ * docs/internals/reservations.md describes the rules.
  *
- * State: the wanted keys, and the current attempt's booking of them in each group. Invariants: groups are reserved in ascending order,
- * so transactions do not wait for each other in a cycle; no failure of a reservation fails the transaction.
+ * State: the wanted keys, and the current attempt's booking of them in each group. Invariants: groups are reserved in
+ * ascending order, so transactions do not wait for each other in a cycle; no failure of a reservation fails the
+ * transaction.
  *
  * A wide transaction would lose its first groups before it reached the last. So whenever it has got the group that it
  * waited for, it asks all later ones at once. It does not renew those behind the next group that makes it wait.
@@ -54,7 +55,9 @@ export class Reservation {
     return this.#wanted.size > 0;
   }
 
-  /** Adds keys for the later attempts. The earlier ones stay, because an attempt may use other keys than the one before. */
+  /**
+   * Adds keys for the later attempts. The earlier ones stay, because an attempt may use other keys than the one before.
+   */
   want(reads: readonly Uint8Array[], writes: readonly Uint8Array[]): void {
     if (this.#wanted.size + reads.length + writes.length > RESERVED_KEYS_MAX) this.#wanted.clear();
     for (const key of reads) {
@@ -64,12 +67,18 @@ export class Reservation {
     for (const key of writes) this.#wanted.set(bytesToMapKey(key), { key, isWritten: true });
   }
 
-  /** Lets the next attempt reserve although earlier ones have outlasted their reservations. Its caller will `prolong` it. */
+  /**
+   * Lets the next attempt reserve although earlier ones have outlasted their reservations. Its caller will `prolong`
+   * it.
+   */
   insist(): void {
     if (hasLargeTransactions(this.#core.layout as Layout)) this.#skips = 0;
   }
 
-  /** Returns when the wanted keys are reserved, or cannot be. `release` must follow the attempt. Each reply calls `onAnswer`. */
+  /**
+   * Returns when the wanted keys are reserved, or cannot be. `release` must follow the attempt. Each reply calls
+   * `onAnswer`.
+   */
   *acquire(onAnswer?: () => void): Steps<void> {
     const { clock, random } = this.#ports;
     const { layout } = this.#core;
@@ -101,7 +110,10 @@ export class Reservation {
     return this.#id === undefined ? operation : { ...operation, reservation: this.#id };
   }
 
-  /** Marks a commit whose sender will reserve after a rejection. Across groups, it then yields to a holder instead of opening gaps. */
+  /**
+   * Marks a commit whose sender will reserve after a rejection. Across groups, it then yields to a holder instead of
+   * opening gaps.
+   */
   yielding(command: AtomicCommand): AtomicCommand {
     return supports(this.#core.layout, 'yielding') ? Object.assign(command, { yields: true }) : command;
   }
@@ -131,7 +143,10 @@ export class Reservation {
       );
   }
 
-  /** Adds up to `RESERVED_KEYS_MAX` keys to the acquired reservation, without waiting for their holders. `prolong` keeps them. */
+  /**
+   * Adds up to `RESERVED_KEYS_MAX` keys to the acquired reservation, without waiting for their holders. `prolong` keeps
+   * them.
+   */
   *widen(keys: readonly Uint8Array[]): Steps<void> {
     const layout = this.#core.layout as Layout;
     if (this.#id === undefined || !hasLargeTransactions(layout)) return;

@@ -1,6 +1,7 @@
 /**
  * The stream that keeps a cluster snapshot open at its coordinator. A resumable snapshot gets a new stream when its
- * connection is lost. If the coordinator is out of reach, the request goes to another node, which knows whether it has stopped.
+ * connection is lost. If the coordinator is out of reach, the request goes to another node, which knows whether it has
+ * stopped.
  *
  * Invariants: there is at most one stream; it is handed out only after the coordinator has accepted it; a snapshot that
  * has ended is never attached again.
@@ -11,7 +12,9 @@ import type { Answer } from '../links/node-link.ts';
 import type { SnapshotRequest, SnapshotStream, Streams } from '../routing/streams.ts';
 import type { Callback } from '../steps/steps.ts';
 
-/** What became of the latest stream: a node `answered` it, it was `lost`, or the client is `isolated` from all nodes. */
+/**
+ * What became of the latest stream: a node `answered` it, it was `lost`, or the client is `isolated` from all nodes.
+ */
 export type Contact = 'answered' | 'lost' | 'isolated';
 
 export class SnapshotAttachment {

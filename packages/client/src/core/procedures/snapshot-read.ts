@@ -3,10 +3,12 @@
  *
  * 1. Reads that one group served at one revision are consistent.
  * 2. Otherwise the keys are read again. If none has changed, they all had their values between the two rounds.
- * 3. A key that is absent twice may have existed in between, unless its group has removed no key that is newer than the first read.
- * 4. A round is also consistent if the keys that changed before or after it satisfy rule 1. So one busy group cannot starve a read.
- * 5. After a few rounds the keys are read from a cluster snapshot, which briefly pauses writers. Rounds that wait for locks are slow, so
- *    this also happens once they have used a quarter of the time.
+ * 3. A key that is absent twice may have existed in between, unless its group has removed no key that is newer than the
+ *    first read.
+ * 4. A round is also consistent if the keys that changed before or after it satisfy rule 1. So one busy group cannot
+ *    starve a read.
+ * 5. After a few rounds the keys are read from a cluster snapshot, which briefly pauses writers. Rounds that wait for
+ *    locks are slow, so this also happens once they have used a quarter of the time.
  */
 import type { GroupId, Served, Version, Versioned } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
@@ -31,7 +33,10 @@ export interface PinnedReader extends KeyReader {
 }
 
 export interface ReadHost extends KeyReader {
-  /** For the group of each key, a bound on the versions of the keys that it has removed. `Infinity` below cluster version 3. */
+  /**
+   * For the group of each key, a bound on the versions of the keys that it has removed. `Infinity` below cluster
+   * version 3.
+   */
   removals(keys: readonly Uint8Array[]): Steps<Version[]>;
   /** Opens a cluster snapshot. Returns undefined if the cluster cannot take one. */
   pin(): Steps<PinnedReader | undefined>;
@@ -69,7 +74,9 @@ export function isSnapshot(reads: readonly KeyRead[]): boolean {
   return reads.every(({ group, served }) => group === first?.group && served.revision === first.served.revision);
 }
 
-/** Rules 2 and 3. Says for each key whether it certainly stayed the same from its read in `before` to that in `after`. */
+/**
+ * Rules 2 and 3. Says for each key whether it certainly stayed the same from its read in `before` to that in `after`.
+ */
 export function* steadyBetween(
   host: ReadHost,
   before: readonly KeyRead[],
@@ -87,8 +94,8 @@ export function* steadyBetween(
 }
 
 /**
- * Whether the error means that a cluster snapshot has ended, as by a restart or a broken connection. A snapshot read then continues
- * without one.
+ * Whether the error means that a cluster snapshot has ended, as by a restart or a broken connection. A snapshot read
+ * then continues without one.
  */
 export function isLostSnapshot(error: unknown): boolean {
   return error instanceof KvorumError && error.code === 'snapshot-expired';

@@ -2,7 +2,8 @@
  * A consistent snapshot of the whole cluster. One node coordinates it and serves all its reads.
  * docs/internals/cluster-snapshots.md describes the protocol.
  *
- * Invariants: the snapshot's instant lies between the call of `openSnapshot` and its return; once it has ended, every read fails.
+ * Invariants: the snapshot's instant lies between the call of `openSnapshot` and its return; once it has ended, every
+ * read fails.
  */
 import type { GroupId, Layout, Page, Query, ScanQuery, Served, Versioned } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
@@ -21,7 +22,10 @@ import { connectionLost, errorOf, SnapshotAttachment } from './snapshot-attachme
 export interface ClusterSnapshot {
   /** The data groups. */
   readonly groups: readonly GroupId[];
-  /** Reads a page, whose entries include their remaining TTLs and leases. `served.revision` is the group's revision in the snapshot. */
+  /**
+   * Reads a page, whose entries include their remaining TTLs and leases. `served.revision` is the group's revision in
+   * the snapshot.
+   */
   page(group: GroupId, query: ScanQuery): Action<Page & { readonly served: Served }>;
   get(key: Uint8Array): Action<{ readonly found: Versioned | undefined; readonly served: Served }>;
   /** Keeps the snapshot from expiring as idle, as a read does. It is cheap to call often. */
@@ -52,7 +56,10 @@ const KEEP_ALIVE_MS = 500;
 /** Closing the connection may lose the snapshot, so a read waits out a brief pause of the coordinator. */
 const READ_GRACE_MS = 2000;
 
-/** Whether the error of `openSnapshot` says that this cluster cannot offer one instant, rather than that it is unavailable. */
+/**
+ * Whether the error of `openSnapshot` says that this cluster cannot offer one instant, rather than that it is
+ * unavailable.
+ */
 export function hasNoInstant(error: unknown): boolean {
   return error instanceof KvorumError && ['unsupported', 'unsupported-version', 'conflict'].includes(error.code);
 }
@@ -212,7 +219,10 @@ class OpenSnapshot implements ClusterSnapshot {
     }
   }
 
-  /** Whether the snapshot may become readable again. A silent node keeps its pins, although the coordinator calls them expired. */
+  /**
+   * Whether the snapshot may become readable again. A silent node keeps its pins, although the coordinator calls them
+   * expired.
+   */
   #isOutage({ code, message }: KvorumError): boolean {
     if (code === 'unavailable' || code === 'timeout') return true;
     return this.#options.isResumable === true && hasPhrase(message, 'silent-pin');

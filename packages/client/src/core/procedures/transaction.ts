@@ -1,11 +1,13 @@
 /**
- * The commit and retry logic of `client.transaction()`: optimistic concurrency control, with the policy of contention.ts. Stateless.
+ * The commit and retry logic of `client.transaction()`: optimistic concurrency control, with the policy of
+ * contention.ts. Stateless.
  *
  * Invariants:
  * 1. The body runs again only after an attempt that certainly wrote nothing, so at most one attempt commits.
  * 2. Writes commit only if every key that the body has read is unchanged.
  * 3. The result of a body that only reads, and the exception of any body, rest on values that existed at one moment.
- * 4. A body that only reads needs no right to write. After a few conflicts it reads from a cluster snapshot, so it finishes.
+ * 4. A body that only reads needs no right to write. After a few conflicts it reads from a cluster snapshot, so it
+ *    finishes.
  * 5. A body that writes reserves its keys after a conflict, so it finishes too.
  */
 import type { AtomicCommand, TransactionCheck, TransactionOperation } from '@kvorum/common';
@@ -111,7 +113,10 @@ function* runAndCommit<Result>(
   return isValid ? { result } : undefined;
 }
 
-/** Whether a conflict may have caused the body's exception. An outage cannot be such a result, but any other error may stem from inconsistent reads. */
+/**
+ * Whether a conflict may have caused the body's exception. An outage cannot be such a result, but any other error may
+ * stem from inconsistent reads.
+ */
 function* mayStemFromConflict(host: TransactionHost, reads: readonly KeyRead[], error: unknown): Steps<boolean> {
   if (error instanceof KvorumError && (error.retryable || error.outcome === 'unknown')) return false;
   try {
@@ -121,7 +126,10 @@ function* mayStemFromConflict(host: TransactionHost, reads: readonly KeyRead[], 
   }
 }
 
-/** Whether the values that were read all existed at one moment. Deciding that usually needs neither the log nor the right to write. */
+/**
+ * Whether the values that were read all existed at one moment. Deciding that usually needs neither the log nor the
+ * right to write.
+ */
 function* areConsistent(host: TransactionHost, reads: readonly KeyRead[]): Steps<boolean> {
   if (isSnapshot(reads)) return true;
   const again = yield* host.read(reads.map(keyOf));
@@ -131,7 +139,10 @@ function* areConsistent(host: TransactionHost, reads: readonly KeyRead[]): Steps
   return !host.hasSnapshots && (yield* commit(host, reads, []));
 }
 
-/** Commits an attempt. Returns false, and writes nothing, if a key that was read has changed, or the commit has yielded to a reservation. */
+/**
+ * Commits an attempt. Returns false, and writes nothing, if a key that was read has changed, or the commit has yielded
+ * to a reservation.
+ */
 function* commit(
   host: TransactionHost,
   reads: readonly KeyRead[],

@@ -1,8 +1,8 @@
 /**
  * The client's channels to the groups, and the revisions that it has observed through them.
  *
- * State: one channel per group, created on first use; the highest revision observed in any group. Invariant: observed revisions never
- * decrease, and start at those of the session token.
+ * State: one channel per group, created on first use; the highest revision observed in any group. Invariant: observed
+ * revisions never decrease, and start at those of the session token.
  */
 import type { GroupId, NodeId, Version } from '@kvorum/common';
 import { GroupChannel } from '../state/group-channel.ts';

@@ -1,12 +1,15 @@
 /**
- * Decides when the cluster as a whole refuses the client's credentials. One node's refusal is not enough, because its token table may
- * lag; a node that is down does not count.
+ * Decides when the cluster as a whole refuses the client's credentials. One node's refusal is not enough, because its
+ * token table may lag; a node that is down does not count.
  */
 import type { NodeLink } from '../links/node-link.ts';
 
 export interface Denial {
   readonly message: string;
-  /** Every refused connection was dialled at this time or later. A later operation may find a new token in the token file. */
+  /**
+   * Every refused connection was dialled at this time or later. A later operation may find a new token in the token
+   * file.
+   */
   readonly sinceMs: number;
 }
 

@@ -1,21 +1,23 @@
 /**
  * Routes around a connection that is open but stalls, as with packet loss between this client and one node.
  *
- * 1. A link has _stalled_ if a ping takes `SLOWER` times as long as a later request that another member forwards to the same node. A
- *    node that is slow itself delays both.
- * 2. The node then counts as unreachable, so that other members forward its requests. Those in flight are sent again only if the link is
- *    silent, because copies would compete with them for a slow network.
- * 3. That ends once it has answered `PROMPT_PINGS` pings in a row about as fast as it did through that member, or when that member fails.
+ * 1. A link has _stalled_ if a ping takes `SLOWER` times as long as a later request that another member forwards to the
+ *    same node. A node that is slow itself delays both.
+ * 2. The node then counts as unreachable, so that other members forward its requests. Those in flight are sent again
+ *    only if the link is silent, because copies would compete with them for a slow network.
+ * 3. That ends once it has answered `PROMPT_PINGS` pings in a row about as fast as it did through that member, or when
+ *    that member fails.
  *
- * State: the detours, and the one ping in flight on each link. Invariant: the member of the latest detour has none, so some node is left.
+ * State: the detours, and the one ping in flight on each link. Invariant: the member of the latest detour has none, so
+ * some node is left.
  */
 import type { Clock, NodeId } from '@kvorum/common';
 import type { NodeLink } from '../links/node-link.ts';
 import type { ClientTimings } from '../timings.ts';
 
 /**
- * The number of prompt pings that end a detour. A link that loses a third of its packets passes so many by chance once in thousands of
- * tries.
+ * The number of prompt pings that end a detour. A link that loses a third of its packets passes so many by chance once
+ * in thousands of tries.
  */
 const PROMPT_PINGS = 20;
 const SLOWER = 4;

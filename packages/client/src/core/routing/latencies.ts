@@ -1,16 +1,25 @@
-/** Tracks the read latency of each node, to choose the member for reads that need no leader, and the delay before a hedge. Old measurements expire. */
+/**
+ * Tracks the read latency of each node, to choose the member for reads that need no leader, and the delay before a
+ * hedge. Old measurements expire.
+ */
 import type { NodeId } from '@kvorum/common';
 import { SmoothedTime } from '@kvorum/common';
 import type { ClientTimings } from '../timings.ts';
 
 interface Latency {
-  /** An estimate of the minimum latency, which is the round-trip time. Reads for which the member first asks the leader hardly raise it. */
+  /**
+   * An estimate of the minimum latency, which is the round-trip time. Reads for which the member first asks the leader
+   * hardly raise it.
+   */
   shortestMs: number;
   readonly usual: SmoothedTime;
   notedMs: number;
 }
 
-/** The factor by which another member must be faster, beyond a margin of `SLOWER_MS_MIN`, for the client to switch to it. */
+/**
+ * The factor by which another member must be faster, beyond a margin of `SLOWER_MS_MIN`, for the client to switch to
+ * it.
+ */
 const SLOWER = 2;
 const SLOWER_MS_MIN = 1;
 
@@ -49,9 +58,9 @@ export class Latencies {
   }
 
   /**
-   * Keeps `reader` unless another of `members` is much faster. Otherwise returns the faster of two random members, so that clients do not
-   * all choose the same one (Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing", 2001). `draw(n)` returns a random
-   * integer below n.
+   * Keeps `reader` unless another of `members` is much faster. Otherwise returns the faster of two random members, so
+   * that clients do not all choose the same one (Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing",
+   * 2001). `draw(n)` returns a random integer below n.
    */
   choose(members: readonly NodeId[], reader: NodeId, draw: (below: number) => number): NodeId {
     const distanceOf = (node: NodeId): number => this.#byNode.get(node)?.shortestMs ?? 0;

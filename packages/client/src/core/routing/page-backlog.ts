@@ -1,6 +1,7 @@
 /**
  * The timeout of a page that waits behind the client's other pages, with or without a cluster snapshot. A node that has
- * no time for one page, but serves the others, is slow rather than unavailable. So the timeout counts from the last of those.
+ * no time for one page, but serves the others, is slow rather than unavailable. So the timeout counts from the last of
+ * those.
  *
  * State: when each node last returned a page.
  */

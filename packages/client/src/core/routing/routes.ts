@@ -1,8 +1,8 @@
 /**
  * Where requests go: the cached layout, one link per node, and the choice of a node for each group.
  *
- * Invariants: the layout's epoch only grows; at most one refresh and one request to a particular node are in flight for it; the link to
- * a node that leaves the layout is closed once it is idle.
+ * Invariants: the layout's epoch only grows; at most one refresh and one request to a particular node are in flight for
+ * it; the link to a node that leaves the layout is closed once it is idle.
  */
 import type { Address, Clock, Dialer, GroupId, Layout, NodeId, Random, ReplyBody, RequestBody } from '@kvorum/common';
 import { formatAddress, hasLeader, isSameAddress, KvorumError } from '@kvorum/common';
@@ -54,7 +54,9 @@ export function resendDelayMs({ random, timings }: ClientPorts, attempts: number
   return backoffMs(random, { pauseMsMin: timings.backoffMsMin, pauseMsMax: timings.backoffMsMax }, attempts, hintMs);
 }
 
-/** The state that selects the node for a request to a group: the known leader, or else the rotation among the members. */
+/**
+ * The state that selects the node for a request to a group: the known leader, or else the rotation among the members.
+ */
 export type Aim = Pick<GroupChannel, 'group' | 'leader' | 'rotation'>;
 
 type OnReply = (reply: ReplyBody | KvorumError) => void;
@@ -125,7 +127,10 @@ export class Routes {
     for (const link of [...this.#links.values(), ...this.#draining]) link.close();
   }
 
-  /** Asks one node directly. `done` gets its reply, or an error if none arrives in time. The error's outcome is unknown if the request was sent. */
+  /**
+   * Asks one node directly. `done` gets its reply, or an error if none arrives in time. The error's outcome is unknown
+   * if the request was sent.
+   */
   ask(address: Address, body: RequestBody, timeoutMs: number, done: OnReply): void {
     if (this.#closed) {
       done(new KvorumError('closed', 'the client is closed'));
@@ -156,7 +161,9 @@ export class Routes {
     return Math.max(...[...this.#links.values()].map((link) => link.advancedMs()));
   }
 
-  /** Asks whichever node answers at the address, over a separate connection that does not verify the node's identity. */
+  /**
+   * Asks whichever node answers at the address, over a separate connection that does not verify the node's identity.
+   */
   #askAnyNodeAt(address: Address, body: RequestBody, timeoutMs: number, done: OnReply): void {
     const link = new NodeLink(address, this.#ports, {
       atEndOfTurn: (flush) => this.#host.atEndOfTurn(flush),
@@ -187,7 +194,10 @@ export class Routes {
     return [...this.#nodeLinks].filter(([, link]) => link.isLate).map(([node, link]) => ({ node, link }));
   }
 
-  /** Closes the connections of nodes that have been silent for too long. All their requests are retried elsewhere, however recent they are. */
+  /**
+   * Closes the connections of nodes that have been silent for too long. All their requests are retried elsewhere,
+   * however recent they are.
+   */
   giveUpSilentNodes(): void {
     for (const link of [...this.#links.values(), ...this.#draining]) {
       if (link.silentForMs < link.patienceMs) continue;
@@ -215,7 +225,10 @@ export class Routes {
     return !this.#nodeUnreachable(node);
   }
 
-  /** The initial rotation: the preferred leader, or a random member under a leaderless protocol, so that clients spread out. */
+  /**
+   * The initial rotation: the preferred leader, or a random member under a leaderless protocol, so that clients spread
+   * out.
+   */
   firstRotation(group: GroupId): number {
     return this.isLed(group) ? 0 : this.#ports.random.nextUint32();
   }
@@ -227,8 +240,9 @@ export class Routes {
   }
 
   /**
-   * Chooses the leader if it is known and reachable; otherwise a member, which may forward the request; otherwise any node. If no node is
-   * reachable, it returns an error and probes them all, so that a request does not wait on one node while another comes back sooner.
+   * Chooses the leader if it is known and reachable; otherwise a member, which may forward the request; otherwise any
+   * node. If no node is reachable, it returns an error and probes them all, so that a request does not wait on one node
+   * while another comes back sooner.
    */
   target(aim: Aim): Target | KvorumError {
     if (this.#ports.clock.monotonicMs() - this.#layoutMs > this.#ports.timings.layoutAgeMsMax) this.refresh();
@@ -246,12 +260,16 @@ export class Routes {
       for (const id of candidates) this.#nodeLink(id).probe(true);
       return new KvorumError('unavailable', this.#nodeLink(candidates[0] ?? 0).trouble ?? 'no node is reachable');
     }
-    // If this client cannot reach some member, the chosen node may still reach it, so it is asked to forward the request.
+    // If this client cannot reach some member, the chosen node may still reach it, so it is asked to forward the
+    // request.
     const forward = others.includes(node) || members.some((id) => this.#nodeUnreachable(id));
     return { link: this.#nodeLink(node), node, forward };
   }
 
-  /** Chooses the member for reads that need no leader. It keeps the same one, or a local one, unless another is much faster. */
+  /**
+   * Chooses the member for reads that need no leader. It keeps the same one, or a local one, unless another is much
+   * faster.
+   */
   readerOf(channel: GroupChannel, nowMs: number): Target | KvorumError {
     const members = this.#layout?.groups[channel.group]?.members ?? [];
     const stays = members.includes(channel.reader) && !this.#nodeUnreachable(channel.reader);
@@ -318,8 +336,8 @@ export class Routes {
   }
 
   /**
-   * From a fixed local port, a node cannot be dialled while it is connected under another name, such as that of a seed. That
-   * connection is shared instead, but only while it is open: the next one to the seed may reach another node.
+   * From a fixed local port, a node cannot be dialled while it is connected under another name, such as that of a seed.
+   * That connection is shared instead, but only while it is open: the next one to the seed may reach another node.
    */
   #linkTo(address: Address): NodeLink {
     const own = this.#link(address);
@@ -396,7 +414,10 @@ export class Routes {
 
   // ---- layout ----
 
-  /** Asks the seeds and the known nodes in turn until one returns the layout. It stops after one pass, unless a caller waits for the first layout. */
+  /**
+   * Asks the seeds and the known nodes in turn until one returns the layout. It stops after one pass, unless a caller
+   * waits for the first layout.
+   */
   refresh(): void {
     if (this.#refreshing || this.#closed) return;
     this.#refreshing = true;
@@ -447,7 +468,10 @@ export class Routes {
     });
   }
 
-  /** Reports that another cluster has replaced this one. One reused address is not enough, because the other nodes may be restarting. */
+  /**
+   * Reports that another cluster has replaced this one. One reused address is not enough, because the other nodes may
+   * be restarting.
+   */
   #reportIfReplaced(addresses: readonly Address[]): void {
     if (this.#foreign === undefined) return;
     const { what, sinceMs, at } = this.#foreign;

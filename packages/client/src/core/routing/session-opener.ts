@@ -1,4 +1,7 @@
-/** Opens a client's sessions. It asks the group's leader, or the members in turn, and retries for as long as a command waits for the session. */
+/**
+ * Opens a client's sessions. It asks the group's leader, or the members in turn, and retries for as long as a command
+ * waits for the session.
+ */
 import type { GroupRequest } from '@kvorum/common';
 import { formatAddress, KvorumError } from '@kvorum/common';
 import type { GroupChannel } from '../state/group-channel.ts';

@@ -1,8 +1,9 @@
 /**
  * Opens credit-based reply streams. One kind is the export of a group, and the other keeps a cluster snapshot open.
  *
- * State: for each group, the link of its last unfinished export. Invariants: a stream reads from one member; after an export has failed,
- * the next one prefers another member; a completed export, and each read of a cluster snapshot, counts as a read of its revision.
+ * State: for each group, the link of its last unfinished export. Invariants: a stream reads from one member; after an
+ * export has failed, the next one prefers another member; a completed export, and each read of a cluster snapshot,
+ * counts as a read of its revision.
  */
 import type { CancelTimer, ErrorCode, GroupId, GroupRequest, NodeId, RequestBody, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
@@ -26,7 +27,10 @@ export interface SnapshotStream extends ReplyStream {
 
 /** Covers the one reply that is pushed. */
 const SNAPSHOT_CREDIT_BYTES = 64;
-/** Clients prefer one coordinator, the leader of this group: their snapshots share barriers, and a sick node does not lead. */
+/**
+ * Clients prefer one coordinator, the leader of this group: their snapshots share barriers, and a sick node does not
+ * lead.
+ */
 export const COORDINATING_GROUP = 1;
 
 export class Streams {
@@ -75,7 +79,10 @@ export class Streams {
     });
   }
 
-  /** Asks one node for a cluster snapshot. `done` gets the end of the stream. Returns undefined if `done` has already been called. */
+  /**
+   * Asks one node for a cluster snapshot. `done` gets the end of the stream. Returns undefined if `done` has already
+   * been called.
+   */
   snapshot(
     request: SnapshotRequest,
     onOpen: (id: number) => void,

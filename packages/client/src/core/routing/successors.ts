@@ -1,11 +1,13 @@
 /**
- * Finds a group's new leader when the old one has gone silent, or its connection lags. A paused process keeps its connections open, so requests to it would wait
- * for the attempt timeout. Instead, the client asks another member for the group's revision. That member forwards the request to the
- * leader, which answers once a majority has confirmed its leadership. If that leader is a different node, the waiting requests are retried
- * there. If it is the same node, the connection may be at fault: see detours.ts.
+ * Finds a group's new leader when the old one has gone silent, or its connection lags. A paused process keeps its
+ * connections open, so requests to it would wait for the attempt timeout. Instead, the client asks another member for
+ * the group's revision. That member forwards the request to the leader, which answers once a majority has confirmed its
+ * leadership. If that leader is a different node, the waiting requests are retried there. If it is the same node, the
+ * connection may be at fault: see detours.ts.
  *
- * State: when to ask about each group again. Invariant: the client abandons a node as a group's leader only on a reply from its successor.
- * If the node was merely slow, the checks become less and less frequent, and sessions prevent any duplicate execution.
+ * State: when to ask about each group again. Invariant: the client abandons a node as a group's leader only on a reply
+ * from its successor. If the node was merely slow, the checks become less and less frequent, and sessions prevent any
+ * duplicate execution.
  */
 import type { GroupId, GroupRequest, NodeId } from '@kvorum/common';
 import type { Answer, NodeLink } from '../links/node-link.ts';

@@ -1,8 +1,9 @@
 /**
- * Verifies that the cluster has reached the revisions of a session token. A client's highest revision advances the revisions of other
- * groups, so a token that is forged or predates a restore must not be used. Before the first read or write that would use it, the client
- * checks the group with the token's highest revision. Any member that has reached that revision confirms it, but only the leader can refute
- * it. For the other groups, each read checks its own revision.
+ * Verifies that the cluster has reached the revisions of a session token. A client's highest revision advances the
+ * revisions of other groups, so a token that is forged or predates a restore must not be used. Before the first read or
+ * write that would use it, the client checks the group with the token's highest revision. Any member that has reached
+ * that revision confirms it, but only the leader can refute it. For the other groups, each read checks its own
+ * revision.
  *
  * State: that group, until it is verified; and the error, if the token is refused.
  */

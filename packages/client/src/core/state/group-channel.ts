@@ -1,8 +1,8 @@
 /**
  * The client's state for one group: its presumed leader, and the client's session there.
  *
- * Invariants: a sequence number is used for only one command of a session; the floor is the lowest sequence number whose command is not
- * settled, so the group never discards a reply that a retry may still need.
+ * Invariants: a sequence number is used for only one command of a session; the floor is the lowest sequence number
+ * whose command is not settled, so the group never discards a reply that a retry may still need.
  */
 import type { GroupId, NodeId, Problem, Served, Version } from '@kvorum/common';
 import type { Stopwatch } from './stopwatch.ts';
@@ -12,7 +12,9 @@ import type { Window } from './window.ts';
 export type SessionState =
   | { readonly type: 'none' }
   | { readonly type: 'opening' }
-  /** `idle` runs from the request that opened the session, or from the latest command that was given a sequence in it. */
+  /**
+   * `idle` runs from the request that opened the session, or from the latest command that was given a sequence in it.
+   */
   | { readonly type: 'open'; readonly id: number; readonly idle: Stopwatch };
 
 export class GroupChannel {
@@ -119,12 +121,12 @@ export class GroupChannel {
 }
 
 /**
- * The revision that a client has seen once it has read a key of this version. `version` is 0 for an absent key, which may have been deleted
- * just now, so the served revision counts.
+ * The revision that a client has seen once it has read a key of this version. `version` is 0 for an absent key, which
+ * may have been deleted just now, so the served revision counts.
  *
- * The version alone is not enough: a transaction across groups may have written the key, and is decided at a higher revision. Its finish in
- * this group is higher still, so the revision before the served one covers the decision. Using the served one would make sequential reads
- * advance two groups past each other forever.
+ * The version alone is not enough: a transaction across groups may have written the key, and is decided at a higher
+ * revision. Its finish in this group is higher still, so the revision before the served one covers the decision. Using
+ * the served one would make sequential reads advance two groups past each other forever.
  *
  * @internal
  */
@@ -137,7 +139,10 @@ function writtenVersionIn(reply: OperationResult): Version {
   return reply.type === 'result' && reply.result.type !== 'mismatch' ? (reply.result.version ?? 0) : 0;
 }
 
-/** The version that a get has found; 0 for any other reply. A TTL query counts as 0, because a key's TTL can change without its version. */
+/**
+ * The version that a get has found; 0 for any other reply. A TTL query counts as 0, because a key's TTL can change
+ * without its version.
+ */
 function foundVersionIn(reply: OperationResult): Version {
   return reply.type === 'value' ? (reply.found?.version ?? 0) : 0;
 }

@@ -1,6 +1,7 @@
 /**
- * Measures the time since an event, including time in which the process was frozen. The monotonic clock stops while a machine is
- * suspended, and the wall clock may be set back, so the one that has advanced more counts. Use it only where an overestimate is harmless.
+ * Measures the time since an event, including time in which the process was frozen. The monotonic clock stops while a
+ * machine is suspended, and the wall clock may be set back, so the one that has advanced more counts. Use it only where
+ * an overestimate is harmless.
  */
 import type { Clock } from '@kvorum/common';
 

@@ -1,6 +1,6 @@
 /**
- * The state of the operations in flight. A call is what one caller waits for. A task is the unit that is routed, timed and retried: a block
- * of commands, a block of gets, or one other query, such as a page.
+ * The state of the operations in flight. A call is what one caller waits for. A task is the unit that is routed, timed
+ * and retried: a block of commands, a block of gets, or one other query, such as a page.
  */
 import type {
   Command,
@@ -47,8 +47,8 @@ export type OperationResult =
       }
     > & {
       /**
-       * The fallback that was taken if the first member could not serve the level: the leader answered instead, or a member with its
-       * possibly stale state.
+       * The fallback that was taken if the first member could not serve the level: the leader answered instead, or a
+       * member with its possibly stale state.
        */
       readonly fellBack?: FellBack | undefined;
     });
@@ -58,8 +58,10 @@ export type Done = (outcome: OperationResult | KvorumError, group: GroupId) => v
 
 export interface Call {
   /**
-   * Set for a part of a bulk transfer, such as a page of a scan. The parts share the link, so their timeout counts from its last
-   * progress. @internal
+   * Set for a part of a bulk transfer, such as a page of a scan. The parts share the link, so their timeout counts from
+   * its last progress.
+   *
+   * @internal
    */
   stallMsMax?: number;
   /** Set for a page whose caller has given a timeout, which the client's other pages must not extend. @internal */
@@ -126,7 +128,10 @@ export interface Task {
   freshness: Freshness | undefined;
   /** The revision that a session read had to observe when it was sent to a member; 0 for other tasks. */
   minRevision: Version;
-  /** The session in which the commands got their sequence numbers; undefined before that. Every retry must use the same session. */
+  /**
+   * The session in which the commands got their sequence numbers; undefined before that. Every retry must use the same
+   * session.
+   */
   place: { readonly channel: TaskChannel; readonly session: number } | undefined;
   /** True if an earlier attempt was sent to a node that did not refuse it. */
   maybeApplied: boolean;
@@ -160,7 +165,10 @@ export interface Task {
   lastError: string;
 }
 
-/** The reservation that the operation belongs to. Writes that wait for it may fill a batch or a window, so the operation avoids both. */
+/**
+ * The reservation that the operation belongs to. Writes that wait for it may fill a batch or a window, so the operation
+ * avoids both.
+ */
 export function reservationOf(operation: Operation): number | undefined {
   return (operation as { readonly reservation?: number }).reservation;
 }
@@ -188,13 +196,18 @@ export function groupOf(task: Task, layout: Layout): GroupId {
   return key === undefined ? task.group : groupOfKey(layout, key);
 }
 
-/** The groups that a routed task involves. Only a transaction across groups has several, and it is alone in its task. */
+/**
+ * The groups that a routed task involves. Only a transaction across groups has several, and it is alone in its task.
+ */
 export function groupsOf(task: Task, layout: Layout): Iterable<GroupId> {
   const command = unwrapped(operationOf(task));
   return command.type === 'distributed' || command.type === 'part' ? groupsOfSteps(layout, command) : [task.group];
 }
 
-/** Whether the task's commands may have been executed, or still may be. That includes a current attempt that has been sent. */
+/**
+ * Whether the task's commands may have been executed, or still may be. That includes a current attempt that has been
+ * sent.
+ */
 export function mayBeApplied(task: Task): boolean {
   const { maybeApplied, attempt } = task;
   return !isQuery(operationOf(task)) && (maybeApplied || attempt?.sent === true);

@@ -1,13 +1,16 @@
 /**
- * Bounds the bytes that a client has in flight to one group. The excess waits here, in order, where it costs nothing. In a server's queue
- * it would time out before it is served and be sent again, which leads to congestion collapse.
+ * Bounds the bytes that a client has in flight to one group. The excess waits here, in order, where it costs nothing.
+ * In a server's queue it would time out before it is served and be sent again, which leads to congestion collapse.
  *
  * Invariant: an item waits only while another is in flight.
  */
 import type { Clock } from '@kvorum/common';
 import type { ClientTimings } from '../timings.ts';
 
-/** The overhead that each operation counts besides its command, because a connection also limits the number of unanswered operations. */
+/**
+ * The overhead that each operation counts besides its command, because a connection also limits the number of
+ * unanswered operations.
+ */
 const OPERATION_BYTES = 768;
 
 /** Returns the window space that `operations` operations take if their commands have this total `weight`. */
@@ -16,8 +19,9 @@ export function bytesInWindow(operations: number, weight: number): number {
 }
 
 /**
- * Counts the operations that wait in all windows. A burst may wait for as long as its deadlines allow. Under sustained overload, queueing
- * everything would cost more time than the operations themselves, so new ones are refused while the backlog is large.
+ * Counts the operations that wait in all windows. A burst may wait for as long as its deadlines allow. Under sustained
+ * overload, queueing everything would cost more time than the operations themselves, so new ones are refused while the
+ * backlog is large.
  */
 export class Backlog {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -31,7 +35,10 @@ export class Backlog {
     this.#timings = timings;
   }
 
-  /** Whether new operations must be refused. `coming` is the number of operations of this turn, which are not in a window yet. */
+  /**
+   * Whether new operations must be refused. `coming` is the number of operations of this turn, which are not in a
+   * window yet.
+   */
   isTooMuch(coming = 0): boolean {
     const { backlogMax, backlogMsMax } = this.#timings;
     if (this.#count === 0 || this.#count + coming <= backlogMax) return false;
@@ -79,7 +86,10 @@ export class Window<Item> {
     return false;
   }
 
-  /** Frees the space of a finished item, and calls `begin` for each waiting item that now fits. `begin` may call `leave` itself. */
+  /**
+   * Frees the space of a finished item, and calls `begin` for each waiting item that now fits. `begin` may call `leave`
+   * itself.
+   */
   leave(bytes: number, begin: (item: Item) => void): void {
     this.#bytes -= bytes;
     if (this.#isLettingIn) return;

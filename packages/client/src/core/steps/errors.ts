@@ -19,7 +19,9 @@ export function withOutcome({ code, message, cause, reason, symptom }: KvorumErr
   return new KvorumError(code, message, { cause, outcome, reason, symptom });
 }
 
-/** For the failure of a step that writes none of the caller's keys, so that the caller's write certainly had no effect. */
+/**
+ * For the failure of a step that writes none of the caller's keys, so that the caller's write certainly had no effect.
+ */
 export function throwAsNotApplied(error: unknown): never {
   if (!(error instanceof KvorumError) || error.outcome === 'not-applied') throw error;
   const code = error.code === 'timeout' || error.code === 'outcome-unknown' ? 'unavailable' : error.code;

@@ -1,9 +1,10 @@
 /**
- * Limits how much work of one kind is in flight. Thousands of watches, leases or locks start together when an application starts or an
- * outage ends. They would time out behind each other, and delay the renewals and the application's own calls. The pacer starts them in
- * order, as earlier work completes.
+ * Limits how much work of one kind is in flight. Thousands of watches, leases or locks start together when an
+ * application starts or an outage ends. They would time out behind each other, and delay the renewals and the
+ * application's own calls. The pacer starts them in order, as earlier work completes.
  *
- * State: the weight in flight, and the work that waits. Invariant: while work waits, the limit is reached or a drain is scheduled.
+ * State: the weight in flight, and the work that waits. Invariant: while work waits, the limit is reached or a drain is
+ * scheduled.
  */
 import type { Clock } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
@@ -33,7 +34,10 @@ export class Pacer {
     return this.hasBacklog || this.#weight >= this.#weightMax;
   }
 
-  /** Calls `start` at once if there is capacity, and otherwise in order of arrival. A function that already waits keeps its place. */
+  /**
+   * Calls `start` at once if there is capacity, and otherwise in order of arrival. A function that already waits keeps
+   * its place.
+   */
   run(start: () => void): void {
     if (this.#mustWait) this.#waiting.add(start);
     else start();
@@ -59,8 +63,8 @@ export class Pacer {
   }
 
   /**
-   * Makes an action of weight 1 wait for capacity. `strict`: the wait counts against its timeout. `patient`: it waits until no action
-   * has succeeded for its timeout, and has the whole timeout once it starts.
+   * Makes an action of weight 1 wait for capacity. `strict`: the wait counts against its timeout. `patient`: it waits
+   * until no action has succeeded for its timeout, and has the whole timeout once it starts.
    */
   pace<Result>(action: Action<Result>, timing: 'strict' | 'patient'): Action<Result> {
     const counted: Action<Result> = (timeoutMs, done) => {

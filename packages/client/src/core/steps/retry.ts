@@ -22,7 +22,10 @@ export interface RetryHost {
   pause(delayMs: number): Steps<void>;
 }
 
-/** Repeats `attempt`, with pauses, until it has a result or fails with an error that is not retried. Attempts are numbered from 1. */
+/**
+ * Repeats `attempt`, with pauses, until it has a result or fails with an error that is not retried. Attempts are
+ * numbered from 1.
+ */
 export function* retry<Result>(
   host: RetryHost,
   policy: RetryPolicy,
@@ -49,8 +52,8 @@ export function backOff(host: RetryHost, policy: RetryPolicy, attempt: number, f
 }
 
 /**
- * Returns the pause before a retry. The ceiling doubles with each failure. The pause is random in its upper half, so that clients do
- * not retry together, and is at least the `hintMs` that a server has asked for.
+ * Returns the pause before a retry. The ceiling doubles with each failure. The pause is random in its upper half, so
+ * that clients do not retry together, and is at least the `hintMs` that a server has asked for.
  */
 export function backoffMs(
   random: Random,

@@ -1,8 +1,9 @@
 /**
- * Runs a sequence of asynchronous actions without promises, so that the simulator can run it. A procedure is a generator that
- * yields actions; `run` resumes it with each result, or throws the action's error into it.
+ * Runs a sequence of asynchronous actions without promises, so that the simulator can run it. A procedure is a
+ * generator that yields actions; `run` resumes it with each result, or throws the action's error into it.
  *
- * Invariants: a run has one action in flight and one deadline; it calls `done` once; it starts no action after `stop` or the deadline.
+ * Invariants: a run has one action in flight and one deadline; it calls `done` once; it starts no action after `stop`
+ * or the deadline.
  */
 import type { CancelTimer, Clock } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
@@ -84,8 +85,8 @@ export function run<Result>(
 }
 
 /**
- * An action that only waits, so that a stop ends it at once. `start` sets up timers and listeners, of which the first to call
- * `finish` decides the outcome, and returns the functions that remove them.
+ * An action that only waits, so that a stop ends it at once. `start` sets up timers and listeners, of which the first
+ * to call `finish` decides the outcome, and returns the functions that remove them.
  */
 export function waiting<Result>(
   start: (finish: Callback<Result>, timeoutMs: number) => readonly ((() => void) | undefined)[],

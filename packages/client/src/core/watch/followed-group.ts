@@ -1,8 +1,8 @@
 /**
  * One group of a subscription: how far it has been received, how fresh that is, and which member to ask next.
  *
- * Invariants: `revision` only grows, except that `restart` clears it. History counts as lost only once every member has denied having
- * it, or has been tried in vain for `watchSearchMs`.
+ * Invariants: `revision` only grows, except that `restart` clears it. History counts as lost only once every member has
+ * denied having it, or has been tried in vain for `watchSearchMs`.
  */
 import type { FloorReason, GroupId, NodeId, Version, WatchProgress } from '@kvorum/common';
 import { isCaughtUp } from '@kvorum/common/internal';
@@ -21,7 +21,10 @@ export class FollowedGroup {
   freshMs: number;
   /** The latest time at which the present member was chosen, advanced the group or proved its freshness. */
   usefulMs: number;
-  /** The service of the present stream, while its last part was caught up: the group is then as fresh as any on that connection. */
+  /**
+   * The service of the present stream, while its last part was caught up: the group is then as fresh as any on that
+   * connection.
+   */
   service: Service | undefined;
   /** Failed attempts since the last useful part. */
   failures = 0;

@@ -1,8 +1,9 @@
 /**
- * Holds back the changes of a large transaction until its last revision has arrived, so that they enter a watch as one run.
+ * Holds back the changes of a large transaction until its last revision has arrived, so that they enter a watch as one
+ * run.
  *
- * State: the held changes of each group. Invariants: a group's deliveries have no gaps; a client's watchers together stay within
- * one budget, and a transaction that exceeds it is delivered in pieces.
+ * State: the held changes of each group. Invariants: a group's deliveries have no gaps; a client's watchers together
+ * stay within one budget, and a transaction that exceeds it is delivered in pieces.
  */
 import type { Change, GroupId, Version } from '@kvorum/common';
 import type { LargeCommit } from '@kvorum/common/internal';

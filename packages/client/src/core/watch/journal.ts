@@ -1,9 +1,9 @@
 /**
- * Records how a watch advances, so that every event can carry a cursor that costs nothing until it is read. A step only appends to an
- * array, and so leaves no long-lived object for the garbage collector.
+ * Records how a watch advances, so that every event can carry a cursor that costs nothing until it is read. A step only
+ * appends to an array, and so leaves no long-lived object for the garbage collector.
  *
- * State: each group's current position, and the open segment. Invariants: a trail's cursor never changes, except that it gains the
- * starting points that were still unknown; a trail retains one segment.
+ * State: each group's current position, and the open segment. Invariants: a trail's cursor never changes, except that
+ * it gains the starting points that were still unknown; a trail retains one segment.
  */
 import type { GroupId, Version } from '@kvorum/common';
 import type { Cursor, GroupPosition, Load } from './cursor.ts';
@@ -27,7 +27,10 @@ type Step = [group: GroupId, revision: Version, skip: number, load: Load | undef
 type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
 
 const STEP_FIELDS = 4;
-/** A segment has this many steps, or one per group if that is more, so that copying the positions takes constant time per step. */
+/**
+ * A segment has this many steps, or one per group if that is more, so that copying the positions takes constant time
+ * per step.
+ */
 const SEGMENT_STEPS = 128;
 
 /** The position of a watch after one of its steps. */

@@ -1,6 +1,7 @@
 /**
- * A run is a list of changes of one group that entered a watch together: a part of a stream, or a page of the state. It refers to the
- * list that all watchers of a subscription share. An item is made only when it is taken, and its cursor only when that is read.
+ * A run is a list of changes of one group that entered a watch together: a part of a stream, or a page of the state. It
+ * refers to the list that all watchers of a subscription share. An item is made only when it is taken, and its cursor
+ * only when that is read.
  *
  * Stateless, apart from the run's next index.
  */
@@ -16,7 +17,9 @@ export interface Run {
   readonly changes: readonly Change[];
   readonly largeCommits: readonly LargeCommit[] | undefined;
   readonly isState: boolean;
-  /** True if the cursors depend only on the subscription, so that all its watchers with this flag have the same items. */
+  /**
+   * True if the cursors depend only on the subscription, so that all its watchers with this flag have the same items.
+   */
   readonly isCommon: boolean;
   /** The position of the watch before the run. */
   readonly before: Trail;

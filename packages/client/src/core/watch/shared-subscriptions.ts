@@ -1,8 +1,8 @@
 /**
  * Lets the watchers of one target share a subscription, so that each change is sent and decoded once per client.
  *
- * Every watcher starts with a subscription of its own. Subscriptions of one target merge when they have reached the same revisions,
- * and a watcher that pauses leaves with a new subscription at those revisions.
+ * Every watcher starts with a subscription of its own. Subscriptions of one target merge when they have reached the
+ * same revisions, and a watcher that pauses leaves with a new subscription at those revisions.
  *
  * State: the cohorts of each target. A cohort is the watchers of one subscription.
  * Invariants: the watchers of a cohort have received exactly the same parts since they merged;
@@ -91,7 +91,10 @@ export class SharedSubscriptions {
     }
   }
 
-  /** A watcher pauses only between parts, or when it has taken the current one, so the subscription's revisions are its own. */
+  /**
+   * A watcher pauses only between parts, or when it has taken the current one, so the subscription's revisions are its
+   * own.
+   */
   #pause(member: Member): void {
     const { cohort } = member;
     if (cohort !== undefined && cohort.members.size > 1) {

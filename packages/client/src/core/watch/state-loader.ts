@@ -1,12 +1,14 @@
 /**
  * Reads the state of a watch page by page, while its changes are already being delivered.
  *
- * A paged scan is not a snapshot. The subscription therefore starts first, at `base`, and delivers every later change, and a page
- * contributes only the keys that no change has touched: it omits versions above `base`, and the keys whose changes were delivered while
- * it was in flight. A key that was deleted before its page was read is missing from the page, and its deletion is delivered. Once the
- * changes have caught up with the newest page, the consumer has exactly the group's keys at one revision.
+ * A paged scan is not a snapshot. The subscription therefore starts first, at `base`, and delivers every later change,
+ * and a page contributes only the keys that no change has touched: it omits versions above `base`, and the keys whose
+ * changes were delivered while it was in flight. A key that was deleted before its page was read is missing from the
+ * page, and its deletion is delivered. Once the changes have caught up with the newest page, the consumer has exactly
+ * the group's keys at one revision.
  *
- * State: the groups that wait for a page, and the reads in flight. Invariant: at most `watchReadsMax` reads are in flight, one per group.
+ * State: the groups that wait for a page, and the reads in flight. Invariant: at most `watchReadsMax` reads are in
+ * flight, one per group.
  */
 import type { Change, GroupId, KeyRange, PageEntry } from '@kvorum/common';
 import { bytesToMapKey, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';

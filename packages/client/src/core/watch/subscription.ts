@@ -2,15 +2,18 @@
  * Follows one target in some groups, across failures of members and changes of the layout.
  *
  * State: each group is served by a stream, waits for its retry, is queued to open a stream, or is parked while the
- * subscription is paused. A stream serves the groups that were placed on one node at the same time, and has their share of the credit.
+ * subscription is paused. A stream serves the groups that were placed on one node at the same time, and has their share
+ * of the credit.
  *
  * Invariants:
- * 1. The listener gets each group's changes once and in order: a part that does not start where the last one ended is dropped.
+ * 1. The listener gets each group's changes once and in order: a part that does not start where the last one ended is
+ *    dropped.
  * 2. If no member has a group's next changes, the listener gets `onReset`, and all groups start again at the present.
- * 3. While paused, no credit is granted and no stream is opened, except to find a starting point. So the bytes that still arrive are
- *    bounded, and a stream's silence proves nothing.
+ * 3. While paused, no credit is granted and no stream is opened, except to find a starting point. So the bytes that
+ *    still arrive are bounded, and a stream's silence proves nothing.
  * 4. Nothing is called back after `close` or `onError`.
- * 5. An attempt counts against the client's pacing until its first progress, or until the back-off after its failure has passed.
+ * 5. An attempt counts against the client's pacing until its first progress, or until the back-off after its failure
+ *    has passed.
  */
 import type {
   CancelTimer,
@@ -38,8 +41,8 @@ export interface SubscriptionListener {
   /** All changes in (from, to], often none. A group's first call, also after a reset, says that the group is live. */
   onProgress(group: GroupId, from: Version, to: Version, changes: readonly Change[]): void;
   /**
-   * True if the listener still holds changes of an earlier reply. Changes are views of a frame that other streams share, so further ones
-   * are then copied, and a slow consumer retains at most one frame.
+   * True if the listener still holds changes of an earlier reply. Changes are views of a frame that other streams
+   * share, so further ones are then copied, and a slow consumer retains at most one frame.
    */
   hasBacklog?(): boolean;
   /** The group will be followed from `revision`, although no member serves it yet. */
@@ -173,7 +176,10 @@ export class Subscription {
     for (const each of this.#groups) this.#stale.add(each);
   }
 
-  /** Reopens the streams of `groups`, because a new stream reports its progress at once. The set is read only when the pacer lets this run. */
+  /**
+   * Reopens the streams of `groups`, because a new stream reports its progress at once. The set is read only when the
+   * pacer lets this run.
+   */
   requestProgress(groups: ReadonlySet<GroupId>): void {
     if (groups.size === 0) return;
     this.#traffic.openings.run(() => {

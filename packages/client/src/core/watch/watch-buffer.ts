@@ -1,7 +1,8 @@
 /**
  * The items of a watch that its consumer has not taken yet.
  *
- * Invariant: once the buffer is full, it stays full until half of it has been taken, so that flow control does not switch per item.
+ * Invariant: once the buffer is full, it stays full until half of it has been taken, so that flow control does not
+ * switch per item.
  */
 import type { Change, GroupId } from '@kvorum/common';
 import type { ResetReason } from './followed-group.ts';

@@ -1,5 +1,6 @@
 /**
- * What subscriptions and watchers need from the client core. watches.ts implements it; tests replace it with a model of the servers.
+ * What subscriptions and watchers need from the client core. watches.ts implements it; tests replace it with a model of
+ * the servers.
  */
 import type {
   Clock,

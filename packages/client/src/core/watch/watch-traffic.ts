@@ -1,6 +1,6 @@
 /**
- * What the watches of a client share so that thousands of them do not overload it or its servers: the pacing of new streams and of page
- * reads, and the knowledge of which members are serving.
+ * What the watches of a client share so that thousands of them do not overload it or its servers: the pacing of new
+ * streams and of page reads, and the knowledge of which members are serving.
  *
  * State: the pacers, and what each connection has delivered for each group.
  */
@@ -14,7 +14,9 @@ const STREAM_WEIGHT = 4;
 /** Page reads in flight. Each group has its own share, so that one without a quorum delays no other. */
 const READS_MAX = 256;
 const GROUP_READS_MIN = 4;
-/** With fewer subscriptions, even a stream for each group stays below a connection's limit in a cluster of usual size. */
+/**
+ * With fewer subscriptions, even a stream for each group stays below a connection's limit in a cluster of usual size.
+ */
 const CROWD_SUBSCRIPTIONS = 256;
 
 /** What the streams of one connection have received for one group. */
@@ -38,7 +40,9 @@ export class WatchTraffic {
     this.openings = new Pacer(host.clock, OPENING_WEIGHT_MAX);
   }
 
-  /** True if a subscription must have at most one stream per node, because servers count streams against their limits. */
+  /**
+   * True if a subscription must have at most one stream per node, because servers count streams against their limits.
+   */
   get isCrowded(): boolean {
     return this.#subscriptions.size >= CROWD_SUBSCRIPTIONS;
   }

@@ -1,17 +1,19 @@
 /**
- * The engine of one watch. It merges a subscription's changes and the loaded state into one queue, which the consumer drains at its
- * own pace.
+ * The engine of one watch. It merges a subscription's changes and the loaded state into one queue, which the consumer
+ * drains at its own pace.
  *
  * State: the buffer; the journal, which is at the last buffered item; the trail after the last item taken.
  *
  * Invariants:
- * 1. A watch that resumes from an item's cursor delivers exactly what would have followed that item, also within a revision or a state.
+ * 1. A watch that resumes from an item's cursor delivers exactly what would have followed that item, also within a
+ *    revision or a state.
  * 2. The changes of a revision, and those of a large transaction, are adjacent in the buffer.
  * 3. A reset concerns all groups, and is followed by their whole state and `synced`.
  * 4. A full buffer pauses the subscription and the loader.
- * 5. A cursor that lacks a group's starting point resumes with a reset. To make that rare, items are withheld until every group has
- *    started, or the buffer is full, or the watch is stale.
- * 6. The positions in a cursor of another cluster are never used. The watch resets if this cluster was restored, and fails otherwise.
+ * 5. A cursor that lacks a group's starting point resumes with a reset. To make that rare, items are withheld until
+ *    every group has started, or the buffer is full, or the watch is stale.
+ * 6. The positions in a cursor of another cluster are never used. The watch resets if this cluster was restored, and
+ *    fails otherwise.
  */
 import type { Change, GroupId, Layout, PageEntry, Version, WatchStart } from '@kvorum/common';
 import { FENCE_REVISION_JUMP, KvorumError } from '@kvorum/common';

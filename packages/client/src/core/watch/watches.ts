@@ -1,8 +1,9 @@
 /**
- * The open watches and subscriptions of a client. One timer checks them all, and keeps the process alive while any is open.
+ * The open watches and subscriptions of a client. One timer checks them all, and keeps the process alive while any is
+ * open.
  *
- * State: the watchers, of which some wait for the first layout; the subscriptions; the write gate. Invariant: the timer is set exactly
- * while a watcher or subscription is open.
+ * State: the watchers, of which some wait for the first layout; the subscriptions; the write gate. Invariant: the timer
+ * is set exactly while a watcher or subscription is open.
  */
 import type { CancelTimer, Layout, WatchStart, WatchTarget } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';

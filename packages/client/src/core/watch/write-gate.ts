@@ -1,9 +1,9 @@
 /**
- * Delays a client's writes while one of its watches has no starting point in their group. Otherwise a write could overtake the
- * subscription, and `watch(); put()` would miss the put.
+ * Delays a client's writes while one of its watches has no starting point in their group. Otherwise a write could
+ * overtake the subscription, and `watch(); put()` would miss the put.
  *
- * State: the open holds of each group. Invariants: a write waits only for holds that are at least as old as it is, so new watches cannot
- * starve it; writes that wait together continue in their order.
+ * State: the open holds of each group. Invariants: a write waits only for holds that are at least as old as it is, so
+ * new watches cannot starve it; writes that wait together continue in their order.
  */
 import type { GroupId } from '@kvorum/common';
 
@@ -36,7 +36,10 @@ export class WriteGate {
     };
   }
 
-  /** Returns undefined if the write may proceed. Otherwise calls `retry` later, unless the returned function is called first. */
+  /**
+   * Returns undefined if the write may proceed. Otherwise calls `retry` later, unless the returned function is called
+   * first.
+   */
   wait(group: GroupId, startMs: number, retry: () => void): (() => void) | undefined {
     const [oldest] = this.#holds.get(group) ?? [];
     if (oldest === undefined || oldest.sinceMs > startMs) return undefined;

@@ -1,4 +1,6 @@
-/** Compares two values word by word. Stateless. The work and the size of the result are bounded, whatever the values. */
+/**
+ * Compares two values word by word. Stateless. The work and the size of the result are bounded, whatever the values.
+ */
 import { diffWordsWithSpace } from 'diff';
 import type { Bytes } from '../keys/bytes.ts';
 import { escapeInvisible, toText } from '../keys/bytes.ts';

@@ -1,8 +1,9 @@
 /**
  * A dialog that lists the changes of one key, and reverts it.
  *
- * State: the version that awaits confirmation, and the result of the last revert. The list is not live: a revert succeeds only if the
- * key is still as the newest listed change left it. After a conflict the list is loaded again, and the user must choose again.
+ * State: the version that awaits confirmation, and the result of the last revert. The list is not live: a revert
+ * succeeds only if the key is still as the newest listed change left it. After a conflict the list is loaded again, and
+ * the user must choose again.
  */
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';

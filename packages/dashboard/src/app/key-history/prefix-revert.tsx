@@ -1,8 +1,8 @@
 /**
  * A dialog that reverts the keys under a prefix to a moment.
  *
- * State: the form, the preview that awaits confirmation, and the progress or outcome. Only the plan of the shown preview is ever
- * applied. It stays after a failure, so that the revert continues to the same moment.
+ * State: the form, the preview that awaits confirmation, and the progress or outcome. Only the plan of the shown
+ * preview is ever applied. It stays after a failure, so that the revert continues to the same moment.
  */
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';

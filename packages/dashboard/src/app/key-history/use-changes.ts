@@ -1,4 +1,7 @@
-/** The loaded changes of one key. State: the pages so far, and the page that was asked for last. A new request aborts the one before. */
+/**
+ * The loaded changes of one key. State: the pages so far, and the page that was asked for last. A new request aborts
+ * the one before.
+ */
 import { useEffect, useState } from 'preact/hooks';
 import type { Bytes } from '../keys/bytes.ts';
 import type { ChangePage } from './history-api.ts';

@@ -141,9 +141,11 @@ export async function readKey(key: Bytes): Promise<Stored | undefined> {
 }
 
 /**
- * Writes `value`, or deletes the key if there is none, provided that the key is at `version`, or absent if there is none.
+ * Writes `value`, or deletes the key if there is none, provided that the key is at `version`, or absent if there is
+ * none.
  *
- * @param ttl - A duration such as "10m", or "none". If it is empty, the same command that writes the value keeps the TTL or lease.
+ * @param ttl - A duration such as "10m", or "none". If it is empty, the same command that writes the value keeps the
+ *   TTL or lease.
  * @returns false if the key was in another state, and so is unchanged.
  */
 export async function swapKey(

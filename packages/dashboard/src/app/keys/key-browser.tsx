@@ -1,4 +1,7 @@
-/** Keys and folders by prefix, a page at a time, or their usage. State: the query, the mode, its separators, and the key of the open dialog. */
+/**
+ * Keys and folders by prefix, a page at a time, or their usage. State: the query, the mode, its separators, and the key
+ * of the open dialog.
+ */
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { explainListError, statusOf } from '../api-errors.ts';

@@ -1,4 +1,7 @@
-/** The number of keys under a prefix. A count reads every key, so a slow one needs a request by the user. State: that request. */
+/**
+ * The number of keys under a prefix. A count reads every key, so a slow one needs a request by the user. State: that
+ * request.
+ */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { plural } from '../format.ts';

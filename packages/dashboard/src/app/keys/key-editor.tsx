@@ -1,8 +1,8 @@
 /**
  * A dialog that shows, creates, edits or deletes one key.
  *
- * State: the draft, and the base, which is the stored state that the user has seen. A write succeeds only if the key is still at the
- * base. After a conflict the draft stays, and the stored value is shown and becomes the base.
+ * State: the draft, and the base, which is the stored state that the user has seen. A write succeeds only if the key is
+ * still at the base. After a conflict the draft stays, and the stored value is shown and becomes the base.
  */
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';

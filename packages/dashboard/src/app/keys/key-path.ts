@@ -1,4 +1,7 @@
-/** A key as the end of a path. Stateless. Invariant: a path that a browser or a proxy would turn into another key's is refused. */
+/**
+ * A key as the end of a path. Stateless. Invariant: a path that a browser or a proxy would turn into another key's is
+ * refused.
+ */
 import { ApiError, ProxyError } from '../api-errors.ts';
 import { request } from '../api.ts';
 import type { Bytes } from './bytes.ts';

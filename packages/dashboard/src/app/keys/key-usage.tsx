@@ -1,4 +1,7 @@
-/** What takes the space under a prefix, as bars. That reads every key, so it is not polled. State: the report or its error. */
+/**
+ * What takes the space under a prefix, as bars. That reads every key, so it is not polled. State: the report or its
+ * error.
+ */
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { explainListError } from '../api-errors.ts';

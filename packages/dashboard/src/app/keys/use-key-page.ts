@@ -1,9 +1,9 @@
 /**
- * One page of keys, kept current. The watch only marks the page as outdated, and a new listing replaces it, so the page never has to
- * merge events and holds no more than one listing.
+ * One page of keys, kept current. The watch only marks the page as outdated, and a new listing replaces it, so the page
+ * never has to merge events and holds no more than one listing.
  *
- * Bounds: one listing at a time, at most one a second, and fewer if they are slow. A watch that exceeds its byte budget or fails is
- * closed for a while, during which the page is polled.
+ * Bounds: one listing at a time, at most one a second, and fewer if they are slow. A watch that exceeds its byte budget
+ * or fails is closed for a while, during which the page is polled.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { isRefusal } from '../api-errors.ts';
@@ -19,7 +19,10 @@ const LIST_INTERVAL_MS = 1000;
 /** After a listing, the page waits this many times as long as the listing took, up to a limit. */
 const LIST_BACKOFF = 4;
 const LIST_PAUSE_MS_MAX = 5000;
-/** A watch does not report a change of only the TTL, so a page is also listed again at this age, and when a TTL on it ends. */
+/**
+ * A watch does not report a change of only the TTL, so a page is also listed again at this age, and when a TTL on it
+ * ends.
+ */
 const PAGE_AGE_MS_MAX = 10_000;
 /** Beyond this, the page is always outdated, and polling costs the node less. */
 const WATCH_BYTES_PER_SECOND_MAX = 16 * 1024;

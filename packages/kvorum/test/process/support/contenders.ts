@@ -29,7 +29,10 @@ export async function startContenders(cluster: Cluster) {
   });
 
   return {
-    /** Pauses a contender while it holds the lock, until another one does. The returned function resumes it, and expects its write to fail. */
+    /**
+     * Pauses a contender while it holds the lock, until another one does. The returned function resumes it, and expects
+     * its write to fail.
+     */
     async pauseHolder(place: number): Promise<() => Promise<void>> {
       const paused = contenders[place];
       const { token } = await order<{ token: number }>(paused, 'pause');

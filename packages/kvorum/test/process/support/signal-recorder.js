@@ -1,6 +1,6 @@
 /**
- * signal-recorder.js NAME [CHILD]: prints each signal that it receives, and ends on SIGVTALRM, which only a test sends. With CHILD, it
- * starts a copy of itself under that name.
+ * signal-recorder.js NAME [CHILD]: prints each signal that it receives, and ends on SIGVTALRM, which only a test sends.
+ * With CHILD, it starts a copy of itself under that name.
  */
 import { spawn } from 'node:child_process';
 

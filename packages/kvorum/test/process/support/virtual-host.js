@@ -1,6 +1,7 @@
 /**
- * Preloaded into a process in place of a container's hostname and DNS. Only the names in VIRTUAL_HOST resolve, all to loopback
- * addresses. `listen` resolves its address too, so a server that asks for 0.0.0.0 binds its own loopback address.
+ * Preloaded into a process in place of a container's hostname and DNS. Only the names in VIRTUAL_HOST resolve, all to
+ * loopback addresses. `listen` resolves its address too, so a server that asks for 0.0.0.0 binds its own loopback
+ * address.
  */
 import dns from 'node:dns';
 import os from 'node:os';

@@ -3,8 +3,8 @@
  */
 
 /**
- * `ww`: writes the version after its. `wr`: reads its version. `rw`: writes the version after the one that it read. `process`: the same
- * client asked it later. `realtime`: it began when the other had ended.
+ * `ww`: writes the version after its. `wr`: reads its version. `rw`: writes the version after the one that it read.
+ * `process`: the same client asked it later. `realtime`: it began when the other had ended.
  */
 export type Dependency = 'ww' | 'wr' | 'rw' | 'process' | 'realtime';
 
@@ -35,8 +35,8 @@ export class DependencyGraph {
   }
 
   /**
-   * A shortest cycle of edges of these kinds, if there is one. With `apart`, no two `rw` edges may follow each other in it: that
-   * is what snapshot isolation forbids.
+   * A shortest cycle of edges of these kinds, if there is one. With `apart`, no two `rw` edges may follow each other in
+   * it: that is what snapshot isolation forbids.
    */
   findCycle(kinds: ReadonlySet<Dependency>, apart = false): readonly Step[] | undefined {
     // With `apart`, a node stands for itself after an rw edge, too: as `size + node`.

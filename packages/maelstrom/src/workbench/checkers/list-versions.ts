@@ -1,6 +1,6 @@
 /**
- * The versions of lists: each read shows a list whole, so the longest read of a key tells the order of all its elements but
- * perhaps the last.
+ * The versions of lists: each read shows a list whole, so the longest read of a key tells the order of all its elements
+ * but perhaps the last.
  */
 import { describe } from '../history.ts';
 import type { Operation } from '../history.ts';

@@ -1,10 +1,11 @@
 /**
- * Whether logs are logs: one record at an offset, one offset for a record, polls in order and without a gap, and everything that was
- * acknowledged is read. The names are those of Jepsen's kafka workload; of its anomalies those are left out that need several operations in
- * one transaction, which nobody sends here: precommitted reads, and cycles (G1c).
+ * Whether logs are logs: one record at an offset, one offset for a record, polls in order and without a gap, and
+ * everything that was acknowledged is read. The names are those of Jepsen's kafka workload; of its anomalies those are
+ * left out that need several operations in one transaction, which nobody sends here: precommitted reads, and cycles
+ * (G1c).
  *
- * `empty-poll` is no anomaly of Jepsen's: its search for lost writes looks up the highest message read from each key that a poll
- * returned, and throws if there is none.
+ * `empty-poll` is no anomaly of Jepsen's: its search for lost writes looks up the highest message read from each key
+ * that a poll returned, and throws if there is none.
  */
 import type { Operation, Verdict } from '../history.ts';
 import { describe, verdictOf } from '../history.ts';

@@ -1,6 +1,6 @@
 /**
- * The versions of registers: a transaction that read a value and then wrote another one tells that the second followed the first,
- * and the absence of a value comes before all. Nothing else is known of their order.
+ * The versions of registers: a transaction that read a value and then wrote another one tells that the second followed
+ * the first, and the absence of a value comes before all. Nothing else is known of their order.
  */
 import { describe } from '../history.ts';
 import type { Operation } from '../history.ts';

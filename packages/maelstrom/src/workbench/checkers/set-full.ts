@@ -1,7 +1,7 @@
 /**
- * Whether every element that was added is there to stay, as Jepsen's set-full checker asks: an element is known once it was
- * acknowledged or read, and lost if a read that began after that lacks it and no read that began later has it. In the end every
- * reader must have everything, where Jepsen is content if the last one has.
+ * Whether every element that was added is there to stay, as Jepsen's set-full checker asks: an element is known once it
+ * was acknowledged or read, and lost if a read that began after that lacks it and no read that began later has it. In
+ * the end every reader must have everything, where Jepsen is content if the last one has.
  */
 import type { Operation, Verdict } from '../history.ts';
 import { describe, quantile } from '../history.ts';

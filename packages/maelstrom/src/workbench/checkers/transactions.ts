@@ -1,9 +1,11 @@
 /**
- * Whether transactions could have run as a consistency model promises, after Elle (Kingsbury and Alvaro, "Elle: inferring isolation
- * anomalies from experimental observations", VLDB 2020): what was read tells in which order versions were written, that tells which
- * transaction depends on which, and a cycle of dependencies is an anomaly that no order explains.
+ * Whether transactions could have run as a consistency model promises, after Elle (Kingsbury and Alvaro, "Elle:
+ * inferring isolation anomalies from experimental observations", VLDB 2020): what was read tells in which order
+ * versions were written, that tells which transaction depends on which, and a cycle of dependencies is an anomaly that
+ * no order explains.
  *
- * An anomaly that is reported happened. Of registers less is known than of lists, since a value does not tell those before it.
+ * An anomaly that is reported happened. Of registers less is known than of lists, since a value does not tell those
+ * before it.
  */
 import type { Operation, Verdict } from '../history.ts';
 import { describe } from '../history.ts';
@@ -80,9 +82,9 @@ export function checkTransactions(
 }
 
 /**
- * What follows from when transactions began and ended. Instead of an edge for each pair there is a chain of moments, one for each
- * end, as nodes of their own: a transaction comes before the moment of its end, that before the next one, and the last moment
- * before a transaction began comes before that.
+ * What follows from when transactions began and ended. Instead of an edge for each pair there is a chain of moments,
+ * one for each end, as nodes of their own: a transaction comes before the moment of its end, that before the next one,
+ * and the last moment before a transaction began comes before that.
  */
 function addOrderOfClients(graph: DependencyGraph, transactions: readonly Transaction[]): void {
   const size = transactions.length;

@@ -1,7 +1,7 @@
 /**
- * Kafka: clients append records to logs, poll from where they are, and commit how far they got. Now and then one takes other keys, or
- * dies and forgets where it was. As in Maelstrom, keys are retired after a number of writes, and some assignments add every key
- * with unread records, so one poll and its commit can name hundreds of keys.
+ * Kafka: clients append records to logs, poll from where they are, and commit how far they got. Now and then one takes
+ * other keys, or dies and forgets where it was. As in Maelstrom, keys are retired after a number of writes, and some
+ * assignments add every key with unread records, so one poll and its commit can name hundreds of keys.
  */
 import { RpcError } from '../../node/rpc-error.ts';
 import { isObject } from '../../node/message.ts';

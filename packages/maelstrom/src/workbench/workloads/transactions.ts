@@ -1,6 +1,6 @@
 /**
- * Transactions of a few reads and writes over keys of which some are asked for much more often than others; a key that was
- * written often enough makes room for a new one.
+ * Transactions of a few reads and writes over keys of which some are asked for much more often than others; a key that
+ * was written often enough makes room for a new one.
  */
 import type { TxnOperation } from '../checkers/transaction-types.ts';
 import { checkTransactions } from '../checkers/transactions.ts';

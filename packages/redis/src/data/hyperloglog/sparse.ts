@@ -1,5 +1,6 @@
 /**
- * The sparse encoding: runs of equal registers, which together cover all registers. Lengths and ranks are stored less 1.
+ * The sparse encoding: runs of equal registers, which together cover all registers. Lengths and ranks are stored
+ * less 1.
  *
  *     00LLLLLL            up to 64 empty registers
  *     01LLLLLL LLLLLLLL   up to 16,384 empty registers

@@ -1,8 +1,8 @@
 /**
  * Logs and counts what a node refuses its clients, and whom it disconnects.
  *
- * State: the tokens that have a label in the metrics. Invariant: no metric holds a client's name or address, because every role may
- * read the metrics.
+ * State: the tokens that have a label in the metrics. Invariant: no metric holds a client's name or address, because
+ * every role may read the metrics.
  */
 import type { Logger, Metrics } from '@kvorum/common';
 import type { SharedResource } from '@kvorum/common/internal';

@@ -2,16 +2,17 @@
  * The client connections of a node, of all protocols. The registry admits them, lists them and disconnects them.
  *
  * A node that is full makes room for a new connection in this order:
- * 1. It closes a connection that has sent nothing, or an idle HTTP connection. A Redis connection, or one that was used lately, is
- *    spared if step 2 would take another holder's, or if the newcomer holds more than its owner. So no newcomer displaces a client
- *    that holds fewer connections.
- * 2. It closes the least used connection of the largest holder, if the newcomer is below its share. Admins have an allowance.
+ * 1. It closes a connection that has sent nothing, or an idle HTTP connection. A Redis connection, or one that was used
+ *    lately, is spared if step 2 would take another holder's, or if the newcomer holds more than its owner. So no
+ *    newcomer displaces a client that holds fewer connections.
+ * 2. It closes the least used connection of the largest holder, if the newcomer is below its share. Admins have an
+ *    allowance.
  * 3. For an admin, it closes an unused connection of the largest holder, even if that is the admin's own group.
  *
  * Otherwise it refuses the newcomer. So no client, whatever its role, takes the node beyond its limit.
  *
- * State: the connections, their groups and their shares. Invariants: each connection is in one group, and in the shares under that
- * group's holder; a timer runs only while there are groups.
+ * State: the connections, their groups and their shares. Invariants: each connection is in one group, and in the shares
+ * under that group's holder; a timer runs only while there are groups.
  */
 import type { Duplex } from 'node:stream';
 import type { CancelTimer, Clock, Credential, Logger, Metrics } from '@kvorum/common';
@@ -34,7 +35,10 @@ export interface RegistryPorts {
   tokens(): TokenDirectory | undefined;
 }
 
-/** How many of an admin's connections do not count against its share. The operator's tools get twice as many, for a relay to each node. */
+/**
+ * How many of an admin's connections do not count against its share. The operator's tools get twice as many, for a
+ * relay to each node.
+ */
 const ALLOWANCE = { share: 1 / 8, min: 2, max: 64 };
 const UNUSED_AFTER_MS = 3000;
 const LISTED_GROUPS_MAX = 1000;
@@ -58,7 +62,10 @@ export class ClientRegistry {
     this.#shares = new Holdings((key) => Number(key[0]) * allowance);
   }
 
-  /** Returns undefined if the node has no room. A connection that was admitted before moves to the group of its new claim. */
+  /**
+   * Returns undefined if the node has no room. A connection that was admitted before moves to the group of its new
+   * claim.
+   */
   admit(sockets: Sockets, claim: Claim): ClientConnection | undefined {
     const { accepted, stream } = sockets;
     let connection = this.#connections.get(accepted);
@@ -85,13 +92,19 @@ export class ClientRegistry {
     return connection;
   }
 
-  /** The account of a gateway's connection to its own node. It counts against its callers' token, and only the callers are listed. */
+  /**
+   * The account of a gateway's connection to its own node. It counts against its callers' token, and only the callers
+   * are listed.
+   */
   localAccount(credential: Credential): ClientAccount {
     const origin = this.#originOfCredential(credential);
     return unlistedAccount(origin.holder, (resource) => this.#log.onRefused(origin, resource));
   }
 
-  /** Lists the matching groups, and with `disconnect` closes their connections. Only an admin sees the groups of other credentials. */
+  /**
+   * Lists the matching groups, and with `disconnect` closes their connections. Only an admin sees the groups of other
+   * credentials.
+   */
   serve(viewer: Credential, filter: ClientFilter, disconnect: boolean): ClientList {
     const { isAdmin, credentialId } = this.#originOfCredential(viewer);
     const matching = [...this.#groups.values()].filter(({ origin, members }) => {
@@ -108,7 +121,10 @@ export class ClientRegistry {
     return { groups: groups.slice(0, LISTED_GROUPS_MAX), connections };
   }
 
-  /** Closes the connection that buffers the most, of the token that buffers the most. Returns those bytes; 0 if none has `bytesMin`. */
+  /**
+   * Closes the connection that buffers the most, of the token that buffers the most. Returns those bytes; 0 if none has
+   * `bytesMin`.
+   */
   disconnectLargest(reason: string, bytesMin = 1): number {
     const buffers = Holdings.of(this.#connections.values(), ({ group, bufferedBytes }) => [
       [group.origin.credentialId],

@@ -1,8 +1,8 @@
 /**
  * The connections that have one origin, and their traffic.
  *
- * State: the members, and the totals of the last few samples. The totals include closed connections, so a client that opens a
- * connection per request has rates too.
+ * State: the members, and the totals of the last few samples. The totals include closed connections, so a client that
+ * opens a connection per request has rates too.
  */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -28,7 +28,9 @@ export interface Sockets {
 export class ClientConnection implements ClientAccount {
   readonly sockets: Sockets;
   readonly openedMs: number;
-  /** The client's claim. It and the next field change when an HTTP or Redis connection presents another token or name. */
+  /**
+   * The client's claim. It and the next field change when an HTTP or Redis connection presents another token or name.
+   */
   claim: Claim;
   group: ConnectionGroup;
   requests = 0;

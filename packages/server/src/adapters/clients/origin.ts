@@ -1,8 +1,8 @@
 /**
  * Who is at the other end of a client connection, and whose share the connection counts against. Stateless.
  *
- * Invariant: what a client says about itself, its name and a forwarded address, divides only the share of its own token and host. The
- * exception is a client with an admin's rights.
+ * Invariant: what a client says about itself, its name and a forwarded address, divides only the share of its own token
+ * and host. The exception is a client with an admin's rights.
  */
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
@@ -31,7 +31,10 @@ export interface Origin extends Pick<ClientGroup, 'token' | 'address' | 'via' | 
   readonly holder: Holder;
 }
 
-/** The first character of a holder's first key. The operator's tools have a share apart from the applications that use their token. */
+/**
+ * The first character of a holder's first key. The operator's tools have a share apart from the applications that use
+ * their token.
+ */
 export const priorities = { application: '0', admin: '1', operator: '2' } as const;
 
 const OWN_NAMES: readonly string[] = Object.values(ownClientNames);

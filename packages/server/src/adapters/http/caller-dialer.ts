@@ -1,8 +1,9 @@
 /**
- * The dialer of a client that acts for a caller of a gateway: it reaches this node in process, and the other nodes over WebSocket.
+ * The dialer of a client that acts for a caller of a gateway: it reaches this node in process, and the other nodes over
+ * WebSocket.
  *
- * Invariants: every node sees the caller's own credential; this node's certificate is presented only for a caller who presented a
- * node certificate; a token is never sent in plaintext.
+ * Invariants: every node sees the caller's own credential; this node's certificate is presented only for a caller who
+ * presented a node certificate; a token is never sent in plaintext.
  */
 import type { Address, ConnectionHandlers, Credential, Dialer } from '@kvorum/common';
 import { isSameAddress } from '@kvorum/common';
@@ -21,8 +22,8 @@ export interface DialingNode {
   readonly tls: NodeTls | undefined;
   readonly registry: Pick<ClientRegistry, 'localAccount'>;
   /**
-   * The memory watch, which is told of traffic. One turn of the event loop can deliver many large replies, and a gateway copies each
-   * several times.
+   * The memory watch, which is told of traffic. One turn of the event loop can deliver many large replies, and a
+   * gateway copies each several times.
    */
   readonly memory?: { onTraffic(bytes: number): void } | undefined;
 }

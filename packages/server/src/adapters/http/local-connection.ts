@@ -1,8 +1,9 @@
 /**
- * A client connection to the node of this process, without a socket. The node authenticates and authorises it like any other.
+ * A client connection to the node of this process, without a socket. The node authenticates and authorises it like any
+ * other.
  *
- * State: the frames in flight in each direction. Invariants: frames arrive in order and in a later turn of the event loop; each end
- * learns of the close once, and receives nothing after that.
+ * State: the frames in flight in each direction. Invariants: frames arrive in order and in a later turn of the event
+ * loop; each end learns of the close once, and receives nothing after that.
  */
 import type { Connection, ConnectionHandlers, Credential, ErrorCode, NodeId } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';

@@ -1,10 +1,11 @@
 /**
- * Protects the server from requests that a foreign web page makes through a user's browser. Listening on loopback is no protection:
- * any page may open a WebSocket to any address, and DNS rebinding can make the page's origin point to this server.
+ * Protects the server from requests that a foreign web page makes through a user's browser. Listening on loopback is no
+ * protection: any page may open a WebSocket to any address, and DNS rebinding can make the page's origin point to this
+ * server.
  *
- * So the `Host` header must name this server: an IP literal, which cannot be rebound, `localhost`, or a configured name. A request
- * with side effects (an upgrade, or any method but GET and HEAD) that has an `Origin` header must come from a page of this server,
- * served directly or through a proxy. Clients other than browsers send no `Origin`.
+ * So the `Host` header must name this server: an IP literal, which cannot be rebound, `localhost`, or a configured
+ * name. A request with side effects (an upgrade, or any method but GET and HEAD) that has an `Origin` header must come
+ * from a page of this server, served directly or through a proxy. Clients other than browsers send no `Origin`.
  */
 import { isIP, isIPv4, isIPv6 } from 'node:net';
 
@@ -83,7 +84,8 @@ function refusalOfPage(asked: Asked, host: Host | undefined, names: HostNames): 
 function isSameOrigin(asked: Asked, page: Host, host: Host | undefined, names: HostNames): boolean {
   if (asked.fetchSite !== undefined) return asked.fetchSite === 'same-origin';
   if (page.name === host?.name && page.port === host.port) return true;
-  // A page of another origin can send a custom header, PUT or DELETE only after a CORS preflight, which this server never grants.
+  // A page of another origin can send a custom header, PUT or DELETE only after a CORS preflight, which this server
+  // never grants.
   if (asked.hasCustomHeader === true) return true;
   const isOtherPort = page.name === host?.name && host.port !== undefined;
   return (asked.method === 'PUT' || asked.method === 'DELETE') && names.has(page.name) && !isOtherPort;
@@ -94,7 +96,10 @@ function parseHost(text: string): Host | undefined {
   return name === undefined || Number(port) > 65535 ? undefined : { name: canonical(name), port };
 }
 
-/** Converts to lower case, and removes the final dot of a fully qualified name. An IP address keeps the dot, which makes it invalid. */
+/**
+ * Converts to lower case, and removes the final dot of a fully qualified name. An IP address keeps the dot, which makes
+ * it invalid.
+ */
 function canonical(name: string): string {
   return (name.endsWith('.') && !isIPv4(name.slice(0, -1)) ? name.slice(0, -1) : name).toLowerCase();
 }

@@ -23,7 +23,10 @@ interface Page {
   readonly body: string;
 }
 
-/** Answers a request for one of the node's pages. `checkMonitor` returns the caller, or a refusal if it may not monitor this node. */
+/**
+ * Answers a request for one of the node's pages. `checkMonitor` returns the caller, or a refusal if it may not monitor
+ * this node.
+ */
 export function answerHttp(
   request: IncomingMessage,
   response: ServerResponse,

@@ -1,8 +1,8 @@
 /**
  * Answers the requests that Node.js cannot parse, with the cause and the remedy.
  *
- * State: the latest response of each connection. Invariant: the answer says that nothing was applied, so it never takes the place of
- * the response to an earlier, complete request.
+ * State: the latest response of each connection. Invariant: the answer says that nothing was applied, so it never takes
+ * the place of the response to an earlier, complete request.
  */
 import type { ServerResponse } from 'node:http';
 import { maxHeaderSize, STATUS_CODES } from 'node:http';
@@ -17,7 +17,10 @@ interface ParseError extends Error {
 
 type Explanation = readonly [status: number, code: string, error: string];
 
-/** How long further input is discarded. Closing a connection that is still sending resets it, and the client may lose the answer. */
+/**
+ * How long further input is discarded. Closing a connection that is still sending resets it, and the client may lose
+ * the answer.
+ */
 const LINGER_MS = 2000;
 const TIMEOUT = 'ERR_HTTP_REQUEST_TIMEOUT';
 const TLS_HANDSHAKE = 0x16;

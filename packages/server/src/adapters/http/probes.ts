@@ -82,8 +82,8 @@ type Service = Pick<
 >;
 
 /**
- * Only the first catch-up counts: it keeps a disruption budget from releasing the next pod too early. A node that falls behind later,
- * or that cannot catch up because its disk is full, still forwards requests to the leaders.
+ * Only the first catch-up counts: it keeps a disruption budget from releasing the next pod too early. A node that falls
+ * behind later, or that cannot catch up because its disk is full, still forwards requests to the leaders.
  */
 export function servingChecks(node: Service): readonly Check[] {
   const { reachesQuorum, caughtUpSinceStart, diskFull, joinProblem, erratic } = node;
@@ -98,8 +98,8 @@ export function servingChecks(node: Service): readonly Check[] {
 }
 
 /**
- * Checks that the node's first replicas have arrived. Only a new node fails this check. If every member that receives a replica failed it,
- * a drain would empty the load balancer.
+ * Checks that the node's first replicas have arrived. Only a new node fails this check. If every member that receives a
+ * replica failed it, a drain would empty the load balancer.
  */
 export function newcomerCheck(node: Service | undefined): Check {
   const trouble =

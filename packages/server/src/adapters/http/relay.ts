@@ -1,10 +1,11 @@
 /**
- * Relays a client's WebSocket to another member, for a client that can reach only this node. The handshake is forwarded and the bytes
- * are piped both ways, so the client verifies the identity of the target itself, and backpressure works end to end.
+ * Relays a client's WebSocket to another member, for a client that can reach only this node. The handshake is forwarded
+ * and the bytes are piped both ways, so the client verifies the identity of the target itself, and backpressure works
+ * end to end.
  *
- * The target comes from the layout, never from the request, and a relayed request is not relayed again. A client that came over TLS is
- * relayed over TLS, with its own token and without this node's certificate, so the relay lends it no rights. Only for a client with a
- * node certificate, which has every right already, does the relay present its own.
+ * The target comes from the layout, never from the request, and a relayed request is not relayed again. A client that
+ * came over TLS is relayed over TLS, with its own token and without this node's certificate, so the relay lends it no
+ * rights. Only for a client with a node certificate, which has every right already, does the relay present its own.
  */
 import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:net';

@@ -1,6 +1,6 @@
 /**
- * Decides whether an HTTP request or WebSocket handshake may reach a node that has certificates. The guard finds out who is calling;
- * the node decides what that caller may do.
+ * Decides whether an HTTP request or WebSocket handshake may reach a node that has certificates. The guard finds out
+ * who is calling; the node decides what that caller may do.
  *
  * A token counts only over TLS, and takes precedence over a client certificate. It is hashed here and goes no further.
  */

@@ -1,22 +1,30 @@
 /**
- * Bounds the sockets that the server accepts, so that storage and peers always have file descriptors left, and so that idle connections
- * cannot keep a new one out.
+ * Bounds the sockets that the server accepts, so that storage and peers always have file descriptors left, and so that
+ * idle connections cannot keep a new one out.
  *
- * A connection is pending until it is a WebSocket or has made an authenticated request to the HTTP API. Pending connections have one
- * deadline for TCP, TLS and the head of the first request together, and a small budget, in which a new one evicts the oldest of the
- * address that has the most. Clients get less than the whole budget of descriptors; the remainder is for peers and pending connections.
- * client-registry.ts decides who gets in when the clients' part is full.
- * A connection that pipelines too many HTTP requests is evicted, because Node.js would answer them all in one turn of the event loop.
+ * A connection is pending until it is a WebSocket or has made an authenticated request to the HTTP API. Pending
+ * connections have one deadline for TCP, TLS and the head of the first request together, and a small budget, in which a
+ * new one evicts the oldest of the address that has the most. Clients get less than the whole budget of descriptors;
+ * the remainder is for peers and pending connections. client-registry.ts decides who gets in when the clients' part is
+ * full.
+ * A connection that pipelines too many HTTP requests is evicted, because Node.js would answer them all in one turn of
+ * the event loop.
  */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { CancelTimer, Clock, Counter, Gauge, Metrics, Settings } from '@kvorum/common';
 import { Holdings } from '@kvorum/common/internal';
 
-/** The descriptors that accepted sockets never get: they are for tables, journals, log segments, outgoing peer links and Node.js itself. */
+/**
+ * The descriptors that accepted sockets never get: they are for tables, journals, log segments, outgoing peer links and
+ * Node.js itself.
+ */
 const RESERVED = { min: 64, share: 1 / 4, max: 1024 };
 const NOT_FOR_CLIENTS = { share: 1 / 4, max: 256 };
-/** The fraction of the connection limit at which the node warns. The alert KvorumConnectionsNearLimit has the same threshold. */
+/**
+ * The fraction of the connection limit at which the node warns. The alert KvorumConnectionsNearLimit has the same
+ * threshold.
+ */
 const WARNING_SHARE = 0.8;
 const SOCKETS_MIN = 8;
 const UNANSWERED_REQUESTS_MAX = 16;
@@ -47,7 +55,9 @@ export class SocketBudget {
   readonly #peers = new Set<Duplex>();
   /** The descriptors that each client's connection holds. */
   readonly #upgraded = new Map<Duplex, number>();
-  /** The upgraded connections that may have sent nothing since, with the bytes that they had sent by then. Oldest first. */
+  /**
+   * The upgraded connections that may have sent nothing since, with the bytes that they had sent by then. Oldest first.
+   */
   readonly #silent = new Map<Duplex, number>();
   /** The connections of the HTTP API, oldest first. They count as upgraded. */
   readonly #ofApi = new Set<Duplex>();
@@ -75,7 +85,10 @@ export class SocketBudget {
     );
   }
 
-  /** How many descriptors clients may hold now. Peers never count against `--connections-max`, but they do take descriptors. */
+  /**
+   * How many descriptors clients may hold now. Peers never count against `--connections-max`, but they do take
+   * descriptors.
+   */
   get clientLimit(): number {
     return Math.min(this.slots, this.clientsMax - this.#peers.size);
   }
@@ -107,8 +120,8 @@ export class SocketBudget {
   }
 
   /**
-   * Returns whether to answer an HTTP request; if so, `onAnswered` must follow. The HTTP server's timeouts apply from now on, and the
-   * connection is the last to be evicted.
+   * Returns whether to answer an HTTP request; if so, `onAnswered` must follow. The HTTP server's timeouts apply from
+   * now on, and the connection is the last to be evicted.
    */
   admitRequest(socket: Duplex): boolean {
     const cancel = this.#pending.get(socket);
@@ -129,7 +142,10 @@ export class SocketBudget {
     this.#unanswered.set(socket, (this.#unanswered.get(socket) ?? 1) - 1);
   }
 
-  /** Returns whether fewer than `limit` descriptors are held, after evicting silent WebSockets and idle HTTP connections if necessary. */
+  /**
+   * Returns whether fewer than `limit` descriptors are held, after evicting silent WebSockets and idle HTTP connections
+   * if necessary.
+   */
   makeRoomForClient(limit: number, mayEvict: (socket: Duplex) => boolean = () => true): boolean {
     for (const [socket, bytesRead] of this.#silent) {
       if (this.#held < limit) break;

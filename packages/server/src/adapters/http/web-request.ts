@@ -1,9 +1,9 @@
 /**
  * A request as the routes expect it, whichever form a client or proxy gave it.
  *
- * An offer to upgrade is ignored (RFC 9110, 7.8), unless it is for a WebSocket at a path that serves no plain HTTP. Java's HttpClient and
- * `curl --http2` offer `h2c` with ordinary requests, and Node.js would hand them all to the `upgrade` listener. Its
- * `shouldUpgradeCallback` needs version 22.21.
+ * An offer to upgrade is ignored (RFC 9110, 7.8), unless it is for a WebSocket at a path that serves no plain HTTP.
+ * Java's HttpClient and `curl --http2` offer `h2c` with ordinary requests, and Node.js would hand them all to the
+ * `upgrade` listener. Its `shouldUpgradeCallback` needs version 22.21.
  */
 import { IncomingMessage } from 'node:http';
 import { isApiRequest } from './api-mount.ts';

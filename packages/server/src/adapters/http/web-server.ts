@@ -1,7 +1,7 @@
 /**
- * The node's single port: HTTP for tools and the API, and WebSockets for clients and peers. The path and the subprotocol identify a
- * connection's kind and version, and anything else is refused with a reason. On a node with certificates the port takes TLS, and every
- * request passes the guard first.
+ * The node's single port: HTTP for tools and the API, and WebSockets for clients and peers. The path and the
+ * subprotocol identify a connection's kind and version, and anything else is refused with a reason. On a node with
+ * certificates the port takes TLS, and every request passes the guard first.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer, STATUS_CODES } from 'node:http';
@@ -82,8 +82,8 @@ export interface WebServer {
 const ANONYMOUS: Credential = { type: 'anonymous' };
 const API_IS_OFF = 'this node serves no HTTP API and no dashboard; start it without --no-http-api';
 /**
- * The refusal of a plain request for a WebSocket path. The status is not 426, which released clients interpret as a mismatch of protocol
- * versions.
+ * The refusal of a plain request for a WebSocket path. The status is not 426, which released clients interpret as a
+ * mismatch of protocol versions.
  */
 const NO_UPGRADE: Refusal = {
   status: 400,
@@ -232,7 +232,10 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
   };
 }
 
-/** Puts TLS between the port and the HTTP parser. Returns the accepted socket under each stream, which is the one that the budget counts. */
+/**
+ * Puts TLS between the port and the HTTP parser. Returns the accepted socket under each stream, which is the one that
+ * the budget counts.
+ */
 function acceptTls(server: Server<typeof WebRequest>, guard: RequestGuard): WeakMap<Duplex, Socket> {
   const onFailure = (remote: string, reason: string): void => guard.onHandshakeFailure(remote, reason);
   const acceptor = new TlsAcceptor({ certificates: guard.tls.certificates, onFailure });
@@ -272,7 +275,10 @@ function relayTargetOf(request: IncomingMessage, handlers: WebHandlers): Address
   );
 }
 
-/** Authenticates a WebSocket request. This runs first, so that a stranger learns nothing about the cluster. A peer needs no credential afterwards. */
+/**
+ * Authenticates a WebSocket request. This runs first, so that a stranger learns nothing about the cluster. A peer needs
+ * no credential afterwards.
+ */
 function callerOf(request: WebRequest, { guard, hostNames }: WebHandlers): Credential | Refusal {
   const path = pathOf(request);
   const unwelcome = guard?.checkTransport(request) ?? refusalByOrigin(askedBy(request, true), hostNames);
@@ -344,7 +350,8 @@ function refuse(socket: Duplex, { status, reason, code }: Refusal): void {
     ...(code === undefined ? [] : [`${REFUSAL_HEADER}: ${code}`]),
     `Content-Length: ${Buffer.byteLength(body)}`,
   ];
-  // A client that keeps its half open would hold the connection forever, because the HTTP server's timeouts no longer apply.
+  // A client that keeps its half open would hold the connection forever, because the HTTP server's timeouts no longer
+  // apply.
   socket.once('finish', () => socket.destroy());
   socket.end(`${head.join('\r\n')}\r\n\r\n${body}`);
 }

@@ -26,7 +26,10 @@ function open(): LogOutput {
   return relayed ?? { stream: stderr, flush: (done) => void stderr.write('', done) };
 }
 
-/** Leaves the blocking writes to `cat`, which ends with its input. A blocked thread would keep this process from exiting. */
+/**
+ * Leaves the blocking writes to `cat`, which ends with its input. A blocked thread would keep this process from
+ * exiting.
+ */
 function relay(): LogOutput | undefined {
   // Detached, so that it outlives Ctrl-C and shows the shutdown.
   const cat = spawn('cat', { stdio: ['pipe', process.stderr, 'ignore'], detached: true });

@@ -1,9 +1,10 @@
 /**
- * A Logger that suppresses repeats, so that a flapping link can neither fill a disk nor hide other events. For each event and subject
- * it writes the first line at once, and then at most one summary per interval, with the number of suppressed lines.
+ * A Logger that suppresses repeats, so that a flapping link can neither fill a disk nor hide other events. For each
+ * event and subject it writes the first line at once, and then at most one summary per interval, with the number of
+ * suppressed lines.
  *
- * Only lines with an `event` field are throttled. The fields `peer`, `group`, `epoch` and `token` form the subject; lines without them
- * share one. State: the subjects that were logged in the last interval.
+ * Only lines with an `event` field are throttled. The fields `peer`, `group`, `epoch` and `token` form the subject;
+ * lines without them share one. State: the subjects that were logged in the last interval.
  */
 import type { Clock, LogFields, Logger } from '@kvorum/common';
 
@@ -23,8 +24,8 @@ export interface ThrottledLogger extends Logger {
 }
 
 /**
- * Wraps a logger so that it suppresses repeated lines. `subjectsMax` bounds the pairs of event and subject that are tracked at once. Beyond
- * it, further subjects of an event share one count.
+ * Wraps a logger so that it suppresses repeated lines. `subjectsMax` bounds the pairs of event and subject that are
+ * tracked at once. Beyond it, further subjects of an event share one count.
  */
 export function throttledLogger(
   logger: Logger,

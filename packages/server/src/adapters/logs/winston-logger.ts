@@ -1,7 +1,9 @@
 /**
- * Implements the Logger port with winston: readable lines for people, one JSON object per line for programs; always on stderr.
+ * Implements the Logger port with winston: readable lines for people, one JSON object per line for programs; always on
+ * stderr.
  *
- * State: the number of lines dropped since the last report. Invariant: a reader that has stopped costs a bounded amount of memory.
+ * State: the number of lines dropped since the last report. Invariant: a reader that has stopped costs a bounded amount
+ * of memory.
  */
 import type { Counter, LogFields, Logger } from '@kvorum/common';
 import winston from 'winston';
@@ -43,7 +45,8 @@ export function createLogger({ level, format, color, droppedLines }: LoggerOptio
       if ((dropped += 1) === 1) stream.write('', reportDropped);
       return;
     }
-    // One object: with separate arguments, winston takes the fields for printf values if the message contains a token such as %d.
+    // One object: with separate arguments, winston takes the fields for printf values if the message contains a token
+    // such as %d.
     logger.log({ ...fields, level: name, message });
   };
   const reportDropped = (): void => {

@@ -1,4 +1,7 @@
-/** Reads how many file descriptors the process may have open. Node.js raises the soft limit to the hard one when it starts. */
+/**
+ * Reads how many file descriptors the process may have open. Node.js raises the soft limit to the hard one when it
+ * starts.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 
 const LIMITS = '/proc/self/limits';

@@ -3,10 +3,16 @@ import { getHeapStatistics } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { exposeGc, sweepBuffersAtOnce } from './v8-flags.ts';
 
-/** V8's collection function. Not named `gc`: a thread that starts later has that global, and its bundle could not declare the name. */
+/**
+ * V8's collection function. Not named `gc`: a thread that starts later has that global, and its bundle could not
+ * declare the name.
+ */
 let exposedGc: ((options?: { type: 'minor' }) => void) | undefined;
 
-/** Measures the heap. Both figures include garbage. `limitShare` is the used fraction of V8's heap limit, at which V8 ends the process. */
+/**
+ * Measures the heap. Both figures include garbage. `limitShare` is the used fraction of V8's heap limit, at which V8
+ * ends the process.
+ */
 export function heapUse(): { readonly bytes: number; readonly limitShare: number } {
   const heap = getHeapStatistics();
   return {
@@ -16,8 +22,8 @@ export function heapUse(): { readonly bytes: number; readonly limitShare: number
 }
 
 /**
- * Collects garbage, for a node that is short of memory. From then on, all threads free dead buffers before a collection returns, which
- * costs speed.
+ * Collects garbage, for a node that is short of memory. From then on, all threads free dead buffers before a collection
+ * returns, which costs speed.
  */
 export function collectGarbage(generation: 'young' | 'all'): void {
   sweepBuffersAtOnce();
@@ -34,7 +40,10 @@ function collect(generation: 'young' | 'all'): void {
   else exposedGc();
 }
 
-/** Returns a function that keeps the thread's garbage near `bytesMax`, mostly by cheap collections of the young generation. */
+/**
+ * Returns a function that keeps the thread's garbage near `bytesMax`, mostly by cheap collections of the young
+ * generation.
+ */
 export function garbageLimit(bytesMax: number): () => void {
   let [leastSinceAll, leastSinceYoung] = [Infinity, Infinity];
   return () => {

@@ -1,15 +1,16 @@
 /**
- * Keeps the process within its memory budget. The allocator keeps freed memory, so the resident size rarely falls, and says only that
- * the budget is near. From there on, the watch bounds the main thread's heap and buffers by a ceiling.
+ * Keeps the process within its memory budget. The allocator keeps freed memory, so the resident size rarely falls, and
+ * says only that the budget is near. From there on, the watch bounds the main thread's heap and buffers by a ceiling.
  *
  * 1. Garbage is collected before they reach the ceiling. Close to the budget it is collected sooner.
- * 2. If too little memory is free afterwards, memory is _short_: caches are dropped, and client queues lose their overdraft.
+ * 2. If too little memory is free afterwards, memory is _short_: caches are dropped, and client queues lose their
+ *    overdraft.
  * 3. If none is free, the largest consumers are disconnected.
  * 4. If there are no such consumers, memory is _full_: leaders refuse the commands that would take more
  *    (core/admission/memory-guard.ts).
  *
- * State: the pressure, and the last samples. Invariant: the watch has a timer only while memory is short, or is being allocated near
- * the budget.
+ * State: the pressure, and the last samples. Invariant: the watch has a timer only while memory is short, or is being
+ * allocated near the budget.
  */
 import type { CancelTimer, Clock } from '@kvorum/common';
 import type { heapUse } from './heap.ts';
@@ -36,7 +37,10 @@ const HEAP_CEILING_SHARE = 0.7;
 const SHORT_LOAD = 0.85;
 /** The minimum growth of the load between two collections. */
 const STEP_LOAD = 0.06;
-/** The pause after a full collection, as a multiple of its duration. It ends early if the ceiling is exceeded by `URGENT_BYTES`. */
+/**
+ * The pause after a full collection, as a multiple of its duration. It ends early if the ceiling is exceeded by
+ * `URGENT_BYTES`.
+ */
 const REST_FACTOR = 3;
 const URGENT_BYTES = 8 * 1024 * 1024;
 const SAMPLE_MS = 5;

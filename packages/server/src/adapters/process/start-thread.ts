@@ -1,8 +1,14 @@
-/** Starts worker threads that depend as little as possible on how the server was launched, and on what has happened to its surroundings since. */
+/**
+ * Starts worker threads that depend as little as possible on how the server was launched, and on what has happened to
+ * its surroundings since.
+ */
 import { realpathSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 
-/** By default V8 reserves up to 512 MiB of address space for each thread's code, and aborts the process if `ulimit -v` forbids that. */
+/**
+ * By default V8 reserves up to 512 MiB of address space for each thread's code, and aborts the process if `ulimit -v`
+ * forbids that.
+ */
 const CODE_RANGE_MIB = 16;
 
 /** `program` is CommonJS source text. Throws if the system or Node.js refuses a thread. */

@@ -1,9 +1,10 @@
 /**
- * Starts the thread that writes the state tree. A thread takes almost as long to start as Node.js, so a server starts it early, while the
- * main thread is still loading the program. That is also why this file imports nothing of the storage.
+ * Starts the thread that writes the state tree. A thread takes almost as long to start as Node.js, so a server starts
+ * it early, while the main thread is still loading the program. That is also why this file imports nothing of the
+ * storage.
  *
- * State: the thread that was started early, until a tree takes it, and the text of its program. A rebuild starts another thread,
- * and by then an upgrade may have replaced or removed the file.
+ * State: the thread that was started early, until a tree takes it, and the text of its program. A rebuild starts
+ * another thread, and by then an upgrade may have replaced or removed the file.
  */
 import { readFileSync } from 'node:fs';
 import type { Worker } from 'node:worker_threads';
@@ -12,8 +13,8 @@ import { hasWorkingDirectory, startThread } from './start-thread.ts';
 /** The same path from `src` and from `dist`. */
 const PROGRAM = '../../../dist/bundle/tree-thread.cjs';
 /**
- * The size of a thread's young generation: half of V8's default. Much less would promote the garbage of a flush, and cost a fifth more CPU
- * time.
+ * The size of a thread's young generation: half of V8's default. Much less would promote the garbage of a flush, and
+ * cost a fifth more CPU time.
  */
 const YOUNG_GENERATION_MIB = 24;
 

@@ -17,14 +17,15 @@ const BUSY_WINDOW_MS = 1000;
 const QUIET_AFTER_MS = 5000;
 
 /**
- * Sets the flags of a running server. Must run after the storage thread has started: once flags change, V8 rejects the code cache of Node.js itself, and a
- * thread takes three times as long to start.
+ * Sets the flags of a running server. Must run after the storage thread has started: once flags change, V8 rejects the
+ * code cache of Node.js itself, and a thread takes three times as long to start.
  */
 export function tuneV8(hasSmallBudget: boolean): void {
   // Buffers outside the small heap come and go fast, and would cause several full collections a second.
   setFlagsFromString('--heap-growing-percent=200');
-  // The young generation shrinks while idle. Few objects survive, so it would stay small under load, and helper threads would not pay.
-  // A small budget has no room for its 32 MiB or more, and keeps the size that it has. Each new thread resets a factor of 1.
+  // The young generation shrinks while idle. Few objects survive, so it would stay small under load, and helper threads
+  // would not pay. A small budget has no room for its 32 MiB or more, and keeps the size that it has. Each new thread
+  // resets a factor of 1.
   const setGrowth = (): void => setFlagsFromString(`--semi-space-growth-factor=${hasSmallBudget ? 1 : 16}`);
   setGrowth();
   if (hasSmallBudget) process.on('worker', (thread) => restoreDuringStart(thread, setGrowth));
@@ -32,10 +33,12 @@ export function tuneV8(hasSmallBudget: boolean): void {
 }
 
 /**
- * Makes V8 optimize early, except in a server that has only ever had little traffic. Returns the function that counts the traffic.
+ * Makes V8 optimize early, except in a server that has only ever had little traffic. Returns the function that counts
+ * the traffic.
  *
- * Node.js 20 has no mid-tier compiler, and a request passes hundreds of short functions. A busy server needs them optimized soon. For a
- * nearly idle one, compiling them all at once would take as much CPU time as its work. Later versions have that compiler, and reject the flag.
+ * Node.js 20 has no mid-tier compiler, and a request passes hundreds of short functions. A busy server needs them
+ * optimized soon. For a nearly idle one, compiling them all at once would take as much CPU time as its work. Later
+ * versions have that compiler, and reject the flag.
  */
 export function paceOptimizer(): (trafficBytes: number) => void {
   if (!IS_NODE_20) return () => undefined;
@@ -81,17 +84,17 @@ export function sweepBuffersAtOnce(): void {
 }
 
 /**
- * Switches V8's optimizing compiler on or off. Each full collection discards optimized code. While they are frequent, compiling it again
- * costs more than the collections.
+ * Switches V8's optimizing compiler on or off. Each full collection discards optimized code. While they are frequent,
+ * compiling it again costs more than the collections.
  */
 export function setOptimizing(isOn: boolean): void {
   setFlagsFromString(`--max-optimized-bytecode-size=${isOn ? OPTIMIZED_BYTES_DEFAULT : 0}`);
 }
 
 /**
- * Calls `restore` while the thread starts. Starting a thread resets a V8 flag, and `restore` must set it again. The reset happens early,
- * whereas the `online` event can take a second on a busy machine. So this pauses briefly for the reset, and repeats `restore` until the
- * thread is online, in case the reset comes late.
+ * Calls `restore` while the thread starts. Starting a thread resets a V8 flag, and `restore` must set it again. The
+ * reset happens early, whereas the `online` event can take a second on a busy machine. So this pauses briefly for the
+ * reset, and repeats `restore` until the thread is online, in case the reset comes late.
  */
 export function restoreDuringStart(thread: Worker, restore: () => void): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, HEAP_SETUP_MS);

@@ -1,6 +1,6 @@
 /**
- * A file that holds part of the reserve, so that a node can still delete keys and restart after another program has filled the volume.
- * Nothing reads it, and it may be missing.
+ * A file that holds part of the reserve, so that a node can still delete keys and restart after another program has
+ * filled the volume. Nothing reads it, and it may be missing.
  */
 import { randomBytes } from 'node:crypto';
 import { statSync } from 'node:fs';
@@ -8,7 +8,10 @@ import { appendFile, stat, truncate } from 'node:fs/promises';
 import path from 'node:path';
 import { Serial } from './lsm-tree/serial.ts';
 
-/** The space that a start needs, for the lock file and a journal of the node records. A running node releases it only to erase its replicas. */
+/**
+ * The space that a start needs, for the lock file and a journal of the node records. A running node releases it only to
+ * erase its replicas.
+ */
 export const START_BYTES = 256 * 1024;
 const PIECE_BYTES = 1024 * 1024;
 

@@ -1,6 +1,6 @@
 /**
- * Commits writes to a tree one at a time, in the order of submission. Writes that arrive while a commit is in flight form the next
- * commit. A commit that finds the disk full waits for space.
+ * Commits writes to a tree one at a time, in the order of submission. Writes that arrive while a commit is in flight
+ * form the next commit. A commit that finds the disk full waits for space.
  */
 import type { StateRecord } from '../../core/index.ts';
 import type { DiskRoom } from './disk-room.ts';

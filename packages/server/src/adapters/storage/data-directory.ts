@@ -1,6 +1,7 @@
 /**
- * A node's data directory, owned by one process at a time: a lock file names the owner. A lock whose owner is gone, after a crash for
- * instance, is taken over. An owner whose process is not visible, as in another container, is protected by a `flock` on the directory.
+ * A node's data directory, owned by one process at a time: a lock file names the owner. A lock whose owner is gone,
+ * after a crash for instance, is taken over. An owner whose process is not visible, as in another container, is
+ * protected by a `flock` on the directory.
  */
 import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -35,7 +36,9 @@ export class DirectoryInUse extends Error {
 
 interface Owner {
   readonly pid: number;
-  /** Distinguishes the process from a later one with the same pid. Empty where the system does not report a start time. */
+  /**
+   * Distinguishes the process from a later one with the same pid. Empty where the system does not report a start time.
+   */
   readonly startedAt: string;
 }
 
@@ -76,7 +79,10 @@ export function claimDirectory(directory: string): DataDirectory {
   }
 }
 
-/** The kernel's pseudo file systems, which cannot store files even if they allow directories. /dev/shm can, until the machine stops. */
+/**
+ * The kernel's pseudo file systems, which cannot store files even if they allow directories. /dev/shm can, until the
+ * machine stops.
+ */
 const SYSTEM_DIRECTORIES = /^\/(?:proc|sys|dev(?!\/shm\/))(?:\/|$)/;
 
 /** Throws {@link DirectoryUnusable} for a path that cannot become a data directory. */
@@ -155,8 +161,8 @@ function unusable(directory: string, reason: string, remedy?: string): string {
 const LOCKED = 1;
 
 /**
- * Locks the directory until the returned function is called, or the process ends. Only on Linux, and only with the program `flock`;
- * elsewhere the lock file is the only lock.
+ * Locks the directory until the returned function is called, or the process ends. Only on Linux, and only with the
+ * program `flock`; elsewhere the lock file is the only lock.
  */
 export function lockInSystem(directory: string): () => void {
   if (process.platform !== 'linux') return () => undefined;
@@ -194,7 +200,8 @@ function lockDirectory(directory: string): () => void {
 }
 
 /**
- * Writes, and retries without the spare files if space runs out. A quota is invisible to `checkRoom`, and shows only when a write fails.
+ * Writes, and retries without the spare files if space runs out. A quota is invisible to `checkRoom`, and shows only
+ * when a write fails.
  */
 function writeMakingRoom(directory: string, write: () => void): void {
   try {
@@ -306,7 +313,9 @@ function isRunning(owner: Owner): boolean {
 /** The state of a process that has ended, but has not been reaped. */
 const ZOMBIE = 'Z';
 
-/** Returns the process's start time in clock ticks since boot, or 'dead' for a zombie (Linux, proc(5) fields 22 and 3). */
+/**
+ * Returns the process's start time in clock ticks since boot, or 'dead' for a zombie (Linux, proc(5) fields 22 and 3).
+ */
 function startOf(pid: number): string {
   if (process.platform !== 'linux') return '';
   try {

@@ -34,7 +34,8 @@ export function checkParts(directory: string): void {
     if (!stats.isDirectory()) throw refusal(`${part} is not a directory`, 'Move it away');
     const inode = `${stats.dev}:${stats.ino}`;
     const twin = partsByInode.get(inode);
-    // The parts use the same file names, and would overwrite each other. Some network file systems report inode 0 for all files.
+    // The parts use the same file names, and would overwrite each other. Some network file systems report inode 0 for
+    // all files.
     if (twin !== undefined && stats.ino !== 0n)
       throw refusal(`${twin} and ${part} are the same directory`, 'Give each a directory of its own');
     partsByInode.set(inode, part);

@@ -1,6 +1,6 @@
 /**
- * Opens the two LSM trees of a data directory. `records` holds the node's own records and those of the register protocols, and `state`
- * holds the applied state. A commit is on disk when it is reported as done.
+ * Opens the two LSM trees of a data directory. `records` holds the node's own records and those of the register
+ * protocols, and `state` holds the applied state. A commit is on disk when it is reported as done.
  */
 import { randomInt } from 'node:crypto';
 import path from 'node:path';
@@ -48,7 +48,9 @@ export interface RegisterStorage {
 export interface DatabaseOptions {
   readonly limits: Pick<Limits, 'memoryTableBytes' | 'blockCacheBytes' | 'threadGarbageBytesMax'>;
   readonly room: DiskRoom;
-  /** Called when a write has failed, after which the process must stop. A write that finds the disk full waits instead. */
+  /**
+   * Called when a write has failed, after which the process must stop. A write that finds the disk full waits instead.
+   */
   readonly onFailure: (error: Error) => void;
   /** If true, nothing is written, and another process may be using the directory. */
   readonly readOnly?: boolean;
@@ -62,7 +64,10 @@ export interface DatabaseOptions {
   readonly hasValueFiles?: () => boolean;
 }
 
-/** The smallest value that goes to a value file. For a smaller one, the extra read costs more than rewriting it in compactions. */
+/**
+ * The smallest value that goes to a value file. For a smaller one, the extra read costs more than rewriting it in
+ * compactions.
+ */
 const SEPARATED_BYTES_MIN = 2 * 1024;
 
 export interface OwnRecords {
@@ -133,7 +138,9 @@ interface Database {
   readonly close: () => Promise<void>;
 }
 
-/** Opens an LSM tree. Only the state tree has `generations`, and only that tree is large enough for a thread of its own. */
+/**
+ * Opens an LSM tree. Only the state tree has `generations`, and only that tree is large enough for a thread of its own.
+ */
 function openTree(directory: string, options: DatabaseOptions, generations?: Generations): Promise<Tree> {
   const { limits, onFailure, readOnly = false, host, reads, hasValueFiles, allowsTruncatedValues } = options;
   const treeOptions = {

@@ -1,6 +1,6 @@
 /**
- * Reads a file past the operating system's cache, whose intact copy would hide damage on the disk. Such reads also evict
- * nothing. They need Linux and a file system with O_DIRECT.
+ * Reads a file past the operating system's cache, whose intact copy would hide damage on the disk. Such reads also
+ * evict nothing. They need Linux and a file system with O_DIRECT.
  *
  * State: one buffer per thread. Node.js does not reveal its address, so reads shift in it until the kernel accepts one.
  */
@@ -20,7 +20,9 @@ const ALLOCATION_ALIGNMENT = 8;
 let memory: Buffer | undefined;
 let shift = 0;
 
-/** `cached` is a view of the same file. It serves the reads that cannot be direct, and reports a file that is too short. */
+/**
+ * `cached` is a view of the same file. It serves the reads that cannot be direct, and reports a file that is too short.
+ */
 export function directView(file: string, cached: View): View {
   if (process.platform !== 'linux') return cached;
   let descriptor: number;

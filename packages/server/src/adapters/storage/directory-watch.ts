@@ -1,8 +1,9 @@
 /**
- * Notices that the data directory of a running server was removed, emptied, replaced or unmounted. Writes to open files still succeed
- * then, but a restart would not find them.
+ * Notices that the data directory of a running server was removed, emptied, replaced or unmounted. Writes to open files
+ * still succeed then, but a restart would not find them.
  *
- * State: the inode of each part when the watch began. Invariant: at most one check is in flight, so a hung disk costs one thread.
+ * State: the inode of each part when the watch began. Invariant: at most one check is in flight, so a hung disk costs
+ * one thread.
  */
 import { statSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
@@ -11,15 +12,18 @@ import { DATA_PARTS } from './data-parts.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { systemErrorOf } from './system-error.ts';
 
-/** The error codes that mean that a path is gone. Any other, such as a lack of file descriptors, says nothing about the directory. */
+/**
+ * The error codes that mean that a path is gone. Any other, such as a lack of file descriptors, says nothing about the
+ * directory.
+ */
 const GONE_CODES = ['ENOENT', 'ENOTDIR', 'ESTALE'];
 
 /** The names of the files that the parts append to. Each part has one at all times. */
 const APPENDED_NAME = /^(?:segment|journal)-/;
 
 /**
- * Watches for the removal of the data directory. Call this once the storage is open. It calls `onGone` at most once. `isErasing` tells
- * whether the server itself is emptying the parts.
+ * Watches for the removal of the data directory. Call this once the storage is open. It calls `onGone` at most once.
+ * `isErasing` tells whether the server itself is emptying the parts.
  */
 export function watchDirectory(
   directory: string,

@@ -1,9 +1,9 @@
 /**
- * The reads of table files by the event loop. While reads are fast they are synchronous. While they are slow, a read within
- * `Prefetch.attempt` is handed to a thread and throws `COLD`; the next attempt finds its bytes.
+ * The reads of table files by the event loop. While reads are fast they are synchronous. While they are slow, a read
+ * within `Prefetch.attempt` is handed to a thread and throws `COLD`; the next attempt finds its bytes.
  *
- * State: the prefetches with loads that wait for a thread, the urgent ones first and then by age. That order lets only a few
- * prefetches hold memory at a time. Invariant: a file stays open while a thread reads it.
+ * State: the prefetches with loads that wait for a thread, the urgent ones first and then by age. That order lets only
+ * a few prefetches hold memory at a time. Invariant: a file stays open while a thread reads it.
  */
 import type { Counter } from '@kvorum/common';
 import { COLD } from '../../core/storage/cold-read.ts';

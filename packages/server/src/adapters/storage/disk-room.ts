@@ -1,4 +1,7 @@
-/** Keeps a full disk from being fatal. A write that finds no space is retried until it succeeds, so its caller only sees a delay. */
+/**
+ * Keeps a full disk from being fatal. A write that finds no space is retried until it succeeds, so its caller only sees
+ * a delay.
+ */
 import type { Clock } from '@kvorum/common';
 import { isOutOfSpace, systemErrorOf } from './system-error.ts';
 
@@ -21,7 +24,10 @@ export class DiskRoom {
   #waiting = 0;
   #isOverQuota = false;
 
-  /** `onChange` is called when the first write begins to wait, and when the last one stops. `makeRoom` returns whether it freed space. */
+  /**
+   * `onChange` is called when the first write begins to wait, and when the last one stops. `makeRoom` returns whether
+   * it freed space.
+   */
   constructor(
     clock: Clock,
     retryMs: number,
@@ -43,7 +49,9 @@ export class DiskRoom {
     return this.#isOverQuota;
   }
 
-  /** Runs the write, and retries it as long as it rejects with {@link NoRoom}. Any other error is passed to the caller. */
+  /**
+   * Runs the write, and retries it as long as it rejects with {@link NoRoom}. Any other error is passed to the caller.
+   */
   async write<Result>(attempt: () => Promise<Result>): Promise<Result> {
     for (let isWaiting = false; ;) {
       try {

@@ -1,8 +1,8 @@
 /**
  * Watches the volumes of a data directory, and decides when the node is low on disk space.
  *
- * State: whether space is low, since when a volume has been below its reserve, and when its free space last changed. Invariant: the
- * low state ends only well above the reserve, so that it does not flap.
+ * State: whether space is low, since when a volume has been below its reserve, and when its free space last changed.
+ * Invariant: the low state ends only well above the reserve, so that it does not flap.
  */
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
@@ -18,11 +18,14 @@ const MEASURE_INTERVAL_MS = 250;
 /** Writes resume once the free space exceeds the reserve by this share of it. */
 const RESUME_SHARE = 1 / 4;
 /**
- * The node warns once the free space is below `reserves` times the reserve, like the alert KvorumDiskNearlyLow. It warns again only
- * after the free space has exceeded `endsAtReserves` times the reserve.
+ * The node warns once the free space is below `reserves` times the reserve, like the alert KvorumDiskNearlyLow. It
+ * warns again only after the free space has exceeded `endsAtReserves` times the reserve.
  */
 const NEARLY_LOW = { reserves: 2, endsAtReserves: 2.5 };
-/** A shortage may end with a flush, a smaller WAL or a compaction. Writes are delayed until the free space has settled, or for the grace at most. */
+/**
+ * A shortage may end with a flush, a smaller WAL or a compaction. Writes are delayed until the free space has settled,
+ * or for the grace at most.
+ */
 const SETTLE_MS = 400;
 const GRACE_MS = 2000;
 /** Free space that changes by less than this share of the reserve has settled. */
@@ -109,7 +112,10 @@ export class DiskWatch implements DiskSpace {
     return this.log.headroomBytes < Math.min(TIGHT.reserves * this.log.reserveBytes, TIGHT.bytes);
   }
 
-  /** How much state the fullest volume could hold without the present state and WAL. Under a quota, `df` overstates the free space. */
+  /**
+   * How much state the fullest volume could hold without the present state and WAL. Under a quota, `df` overstates the
+   * free space.
+   */
   capacityBytes(walBytes: number): number {
     const volume = this.#tightest;
     const { freeBytes, reserveBytes } = volume;
@@ -133,7 +139,10 @@ export class DiskWatch implements DiskSpace {
     return this.#ballast.release(keptBytes);
   }
 
-  /** Takes back the space that a start needs, after an erasure: the disk may be full again before the ballast grows by itself. */
+  /**
+   * Takes back the space that a start needs, after an erasure: the disk may be full again before the ballast grows by
+   * itself.
+   */
   restoreBallast(): Promise<void> {
     this.#growsFromMs = -Infinity;
     return this.#ballast.grow(START_BYTES);

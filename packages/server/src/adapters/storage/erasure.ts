@@ -1,6 +1,6 @@
 /**
- * Erases the WAL and the state of a data directory. Stateless. Invariant: the node records name {@link ERASED_LOG} before the first file
- * is removed and until the new files exist, so that a start completes an interrupted erasure.
+ * Erases the WAL and the state of a data directory. Stateless. Invariant: the node records name {@link ERASED_LOG}
+ * before the first file is removed and until the new files exist, so that a start completes an interrupted erasure.
  */
 import { rmSync } from 'node:fs';
 import path from 'node:path';

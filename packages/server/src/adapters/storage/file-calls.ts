@@ -22,7 +22,10 @@ export interface FileCalls {
   unlink(file: string): Promise<void>;
   /** Returns the number of bytes written. */
   write(file: OpenFile, bytes: Uint8Array, position: number): Promise<number>;
-  /** Closes the descriptor of a view. Closing a large, removed file is slow, because the system frees its space only then. */
+  /**
+   * Closes the descriptor of a view. Closing a large, removed file is slow, because the system frees its space only
+   * then.
+   */
   close(descriptor: number): void;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The FORMAT file, which holds the format number of a data directory as text. It is checked before anything else is opened, so that
- * the files of another version are never misread.
+ * The FORMAT file, which holds the format number of a data directory as text. It is checked before anything else is
+ * opened, so that the files of another version are never misread.
  */
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -37,7 +37,9 @@ export class UnknownDirectoryFormat extends UnknownFormat {
   }
 }
 
-/** Throws {@link UnknownDirectoryFormat}, or {@link DirectoryUnusable} for data that needs migration. Writes nothing. */
+/**
+ * Throws {@link UnknownDirectoryFormat}, or {@link DirectoryUnusable} for data that needs migration. Writes nothing.
+ */
 export function refuseOtherFormats(directory: string): void {
   const found = declaredFormat(directory);
   if (found !== undefined && (found < FIRST_RELEASED_FORMAT || found > DATA_FORMAT)) {
@@ -92,8 +94,8 @@ function readIfThere(file: string): string | undefined {
 }
 
 /**
- * Gives a new directory the oldest format, because its node may join a cluster that can still be rolled back. Throws {@link
- * DirectoryUnusable}, or {@link UnknownFormat} for a directory of another version.
+ * Gives a new directory the oldest format, because its node may join a cluster that can still be rolled back. Throws
+ * {@link DirectoryUnusable}, or {@link UnknownFormat} for a directory of another version.
  */
 export function checkDataFormat(directory: string): void {
   if (readDataFormat(directory) === undefined) {
@@ -116,8 +118,8 @@ function refuseWrongLevel(directory: string): void {
 }
 
 /**
- * Throws if a directory without node records holds data. Without its records a node starts as a new one. So the directory may hold only the
- * leftovers of an interrupted first start.
+ * Throws if a directory without node records holds data. Without its records a node starts as a new one. So the
+ * directory may hold only the leftovers of an interrupted first start.
  */
 function refuseOrphanedFiles(directory: string): void {
   const files = dataFilesIn(directory);

@@ -1,6 +1,7 @@
 /**
- * The framing of commits in a preallocated file. A frame has the id of its log, the length of its body and the body's checksum, four
- * bytes each. The body follows, and begins with the commit's sequence number. A commit counts only if its frame is complete.
+ * The framing of commits in a preallocated file. A frame has the id of its log, the length of its body and the body's
+ * checksum, four bytes each. The body follows, and begins with the commit's sequence number. A commit counts only if
+ * its frame is complete.
  */
 import { crc32 } from 'node:zlib';
 import type { Writer } from '@kvorum/common';
@@ -39,7 +40,10 @@ export function frameAt(file: Buffer, at: number, log: number): Frame | undefine
   return { sequence: reader.uint(), end, content: reader.raw(reader.remaining) };
 }
 
-/** Returns the offset, at or after `from`, of a frame with this sequence number or a later one; undefined if there is none. */
+/**
+ * Returns the offset, at or after `from`, of a frame with this sequence number or a later one; undefined if there is
+ * none.
+ */
 export function findFrame(file: Buffer, from: number, log: number, sequence: number): number | undefined {
   const mark = Buffer.alloc(4);
   mark.writeUInt32BE(log);
@@ -52,7 +56,10 @@ export function findFrame(file: Buffer, from: number, log: number, sequence: num
 /** A size that divides every unit that a disk writes atomically. */
 const SECTOR_BYTES = 32;
 
-/** Whether the invalid frame at `from` can be a torn write into a zero-filled file, because part of it is still zero. Anything else is corruption. */
+/**
+ * Whether the invalid frame at `from` can be a torn write into a zero-filled file, because part of it is still zero.
+ * Anything else is corruption.
+ */
 export function isCutShort(file: Buffer, from: number, log: number): boolean {
   const headEnd = from + HEAD_BYTES;
   if (headEnd > file.length) return true;

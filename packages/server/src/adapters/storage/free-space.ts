@@ -1,6 +1,7 @@
 /**
- * Converts the result of `statfs` to bytes. Linux counts blocks in units of `f_frsize`, but Node.js 20 reports only `f_bsize`, the
- * preferred transfer size, which is 256 times as large on virtiofs. So `df` is asked for the unit, once per file system.
+ * Converts the result of `statfs` to bytes. Linux counts blocks in units of `f_frsize`, but Node.js 20 reports only
+ * `f_bsize`, the preferred transfer size, which is 256 times as large on virtiofs. So `df` is asked for the unit, once
+ * per file system.
  *
  * State: the unit of each file system that the process has measured.
  */
@@ -16,8 +17,8 @@ export interface FreeSpace {
 
 const DF_TIMEOUT_MS = 2000;
 /**
- * The largest block size that is trusted as the unit of free space. File systems that prefer transfers of at most a page rarely count in
- * another unit.
+ * The largest block size that is trusted as the unit of free space. File systems that prefer transfers of at most a
+ * page rarely count in another unit.
  */
 const USUAL_BLOCK_BYTES = 4096;
 

@@ -1,6 +1,6 @@
 /**
- * The keys of a group's records include a generation number, so an installed replica snapshot replaces the old state by a change to
- * one record. Compaction drops the records of other generations.
+ * The keys of a group's records include a generation number, so an installed replica snapshot replaces the old state by
+ * a change to one record. Compaction drops the records of other generations.
  */
 import type { GroupId } from '@kvorum/common';
 import { Reader } from '@kvorum/common';
@@ -16,7 +16,10 @@ export interface Generation {
   readonly current: number;
   /** The generation that was begun last, whose install may never have finished. */
   readonly latest: number;
-  /** Whether the install of the latest generation may still finish. This is not stored, because a restart ends every install. */
+  /**
+   * Whether the install of the latest generation may still finish. This is not stored, because a restart ends every
+   * install.
+   */
   readonly isInstalling?: boolean;
 }
 

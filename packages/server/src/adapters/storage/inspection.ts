@@ -1,4 +1,7 @@
-/** Reads and verifies a whole data directory for `kvorum inspect`. It changes nothing, and also works while a server uses the directory. */
+/**
+ * Reads and verifies a whole data directory for `kvorum inspect`. It changes nothing, and also works while a server
+ * uses the directory.
+ */
 import { statSync } from 'node:fs';
 import path from 'node:path';
 import type { Layout, NodeId } from '@kvorum/common';
@@ -45,7 +48,10 @@ export interface Inspection {
 export interface GroupInspection {
   readonly group: number;
   readonly protocol: string;
-  /** The extent of the group's log. Entries below `begin` are applied and compacted. `end` is the position of the next entry. */
+  /**
+   * The extent of the group's log. Entries below `begin` are applied and compacted. `end` is the position of the next
+   * entry.
+   */
   readonly log: { readonly begin: number; readonly end: number; readonly bytes: number } | undefined;
   /** The largest sets of keys that a routing tag keeps together. */
   readonly largestTags: readonly (Omit<TagFigures, 'tag'> & { readonly tag: string })[];

@@ -1,6 +1,6 @@
 /**
- * Recognises a data directory of release ffc11a1, which kept its log and state in LMDB. The current storage engine would
- * ignore those files and start empty.
+ * Recognises a data directory of release ffc11a1, which kept its log and state in LMDB. The current storage engine
+ * would ignore those files and start empty.
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';

@@ -1,14 +1,15 @@
 /**
  * Implements the ReplicatedLogStorage port, which persists the state of the replication protocols.
  *
- * Log entries go to the write-ahead log (WAL). The records of register protocols go to an LSM tree, which can replace one record
- * without rewriting the others. A commit holds the writes of several groups. Each group's write is atomic, but a crash may keep one
- * group's write and lose another's.
+ * Log entries go to the write-ahead log (WAL). The records of register protocols go to an LSM tree, which can replace
+ * one record without rewriting the others. A commit holds the writes of several groups. Each group's write is atomic,
+ * but a crash may keep one group's write and lose another's.
  *
- * Shortly after a commit, the WAL's position is also saved in the node records. With it, a restart can tell a WAL that has lost
- * acknowledged commits from one whose last write was torn.
+ * Shortly after a commit, the WAL's position is also saved in the node records. With it, a restart can tell a WAL that
+ * has lost acknowledged commits from one whose last write was torn.
  *
- * State: the queue of commits, of which only the first is in flight. Invariant: nothing is written after a write has failed.
+ * State: the queue of commits, of which only the first is in flight. Invariant: nothing is written after a write has
+ * failed.
  */
 import type { CancelTimer, Clock, Gauge, GroupId, Histogram, Limits, Logger, Metrics, Timings } from '@kvorum/common';
 import type { LogWrite, ReplicatedLogStorage, StateRecord, StoredLog } from '../../core/index.ts';
@@ -26,7 +27,11 @@ export interface StorageOptions {
   readonly timings: Timings;
   /** Receives the messages about low and reclaimed disk space. */
   readonly logger?: Logger;
-  /** Returns the format that the directory has on disk. Default: the storages write only what the oldest release reads. @internal */
+  /**
+   * Returns the format that the directory has on disk. Default: the storages write only what the oldest release reads.
+   *
+   * @internal
+   */
   readonly dataFormat?: () => number;
   /** The time between scrubs. Default: they run only on request. @internal */
   readonly scrubIntervalMs?: number;
@@ -113,7 +118,9 @@ export class LogStorage implements ReplicatedLogStorage {
     this.#enqueue(() => this.#write(writes), done);
   }
 
-  /** Erases from the files the entries that the groups have dropped. Commits continue meanwhile. May reject with NoRoom. */
+  /**
+   * Erases from the files the entries that the groups have dropped. Commits continue meanwhile. May reject with NoRoom.
+   */
   async purge(): Promise<void> {
     await this.#upkeep(() => this.#log.beginPurge());
     while ((await this.#upkeep(() => this.#log.continuePurge())) === false);
@@ -131,7 +138,10 @@ export class LogStorage implements ReplicatedLogStorage {
     }
   }
 
-  /** Runs a step between two commits, unless the WAL is abandoned or closed. A step that finds no space holds up no commit. */
+  /**
+   * Runs a step between two commits, unless the WAL is abandoned or closed. A step that finds no space holds up no
+   * commit.
+   */
   #upkeep<Result>(step: () => Promise<Result>): Promise<Result | undefined> {
     return new Promise((resolve, reject) => {
       const write = async (): Promise<void> => {
@@ -155,7 +165,10 @@ export class LogStorage implements ReplicatedLogStorage {
     this.#upkeep(() => this.#log.shrink()).then(onEnd, onEnd);
   }
 
-  /** Makes commits complete without being written until `resume`, including one that waits for space. Resolves when none is in flight. */
+  /**
+   * Makes commits complete without being written until `resume`, including one that waits for space. Resolves when none
+   * is in flight.
+   */
   abandon(): Promise<void> {
     this.#isAbandoned = true;
     this.#cancelNote?.();

@@ -1,6 +1,6 @@
 /**
- * The remedy for a data directory that cannot be used where it is. A member that starts on an empty directory is a new node: it has
- * lost its data, and may form a second cluster. So only a node without data is told to choose another one.
+ * The remedy for a data directory that cannot be used where it is. A member that starts on an empty directory is a new
+ * node: it has lost its data, and may form a second cluster. So only a node without data is told to choose another one.
  */
 import { readdirSync } from 'node:fs';
 import path from 'node:path';

@@ -1,4 +1,7 @@
-/** Erases purged values from the files of a data directory. State: the number of steps that the last erasure has finished. */
+/**
+ * Erases purged values from the files of a data directory. State: the number of steps that the last erasure has
+ * finished.
+ */
 import { CorruptRecord } from '../../core/index.ts';
 import type { PurgedFiles } from '../../core/storage/disposal.ts';
 import { NoRoom } from './disk-room.ts';

@@ -1,8 +1,8 @@
 /**
  * Tells whether reads come from the page cache or from the disk, which Node.js cannot ask the system.
  *
- * State: the debt, which is the time that recent reads took beyond what a handoff to a thread would have cost. Reads are slow from when
- * it passes a threshold until fast reads have repaid it.
+ * State: the debt, which is the time that recent reads took beyond what a handoff to a thread would have cost. Reads
+ * are slow from when it passes a threshold until fast reads have repaid it.
  */
 const HANDOFF_MS = 0.05;
 /** A read rate that the page cache always exceeds. */

@@ -1,8 +1,9 @@
 /**
  * Threads that read files. They are not libuv's, which the WAL needs and which cannot time a read.
  *
- * State: the threads, each with its reads in order. A thread starts when reads are both slow and waiting, and ends when all are idle.
- * Threads only save time: after one has failed, the node goes on with the others, or with synchronous reads, and starts none for a while.
+ * State: the threads, each with its reads in order. A thread starts when reads are both slow and waiting, and ends when
+ * all are idle. Threads only save time: after one has failed, the node goes on with the others, or with synchronous
+ * reads, and starts none for a while.
  */
 import type * as Fs from 'node:fs';
 import type * as Threads from 'node:worker_threads';
@@ -44,24 +45,30 @@ interface Thread {
   sinceMs: number;
 }
 
-/** How many reads are queued per thread, to keep it busy while the event loop is. An urgent read may wait behind this many. */
+/**
+ * How many reads are queued per thread, to keep it busy while the event loop is. An urgent read may wait behind this
+ * many.
+ */
 const DEPTH = 8;
 /** A faster read does not justify another thread. */
 const SLOW_READ_MS = 0.1;
-/** The part of the descriptor limit that allows one thread. A thread takes four, so the threads use an eighth of storage's reserve. */
+/**
+ * The part of the descriptor limit that allows one thread. A thread takes four, so the threads use an eighth of
+ * storage's reserve.
+ */
 const DESCRIPTOR_LIMIT_PER_THREAD = 128;
 const YOUNG_GENERATION_MIB = 1;
 /**
- * How long idle threads stay. Starting the threads takes far more CPU time than a burst of reads, so they outlast the pauses of a periodic
- * load.
+ * How long idle threads stay. Starting the threads takes far more CPU time than a burst of reads, so they outlast the
+ * pauses of a periodic load.
  */
 const IDLE_MS = 120_000;
 const RETRY_MS = 60_000;
 const FAILED: ReadOutcome = { bytes: undefined, durationMs: 0 };
 
 /**
- * Runs in the thread, from its source text: it must use nothing but its arguments and globals. A message costs more CPU time than a read,
- * so a busy thread answers `batchMax` reads at a time.
+ * Runs in the thread, from its source text: it must use nothing but its arguments and globals. A message costs more CPU
+ * time than a read, so a busy thread answers `batchMax` reads at a time.
  */
 function serve({ parentPort, receiveMessageOnPort }: typeof Threads, { readSync }: typeof Fs, batchMax: number): void {
   const port = parentPort as Threads.MessagePort;

@@ -69,7 +69,10 @@ function copyDataDirectory(directory: string, copy: string): void {
   syncDirectory(copy);
 }
 
-/** The bytes of a table or a value file that has hard links never change, so a hard link keeps them without taking disk space. */
+/**
+ * The bytes of a table or a value file that has hard links never change, so a hard link keeps them without taking disk
+ * space.
+ */
 function keepFile(from: string, to: string): void {
   try {
     if (/^(?:table|values)-/.test(path.basename(from))) return linkSync(from, to);

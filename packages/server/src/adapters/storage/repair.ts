@@ -1,6 +1,6 @@
 /**
- * Prepares a node whose log or state is corrupt to fetch both from the other members. It sets both aside, and records that the node
- * may have lost its promises. It can be repeated after an interruption at any point.
+ * Prepares a node whose log or state is corrupt to fetch both from the other members. It sets both aside, and records
+ * that the node may have lost its promises. It can be repeated after an interruption at any point.
  */
 import { randomInt } from 'node:crypto';
 import { lchownSync, lstatSync, statSync } from 'node:fs';
@@ -26,8 +26,8 @@ export interface Repair {
 }
 
 /**
- * Repairs a data directory. Rejects with NoDataDirectory, UnknownFormat, DirectoryInUse or {@link Irreparable}. With `force`, it repairs
- * even if no corruption is found. It calls `onChanging` before its first change.
+ * Repairs a data directory. Rejects with NoDataDirectory, UnknownFormat, DirectoryInUse or {@link Irreparable}. With
+ * `force`, it repairs even if no corruption is found. It calls `onChanging` before its first change.
  */
 export async function repair(directory: string, force: boolean, onChanging: () => void): Promise<Repair> {
   const { damage } = await inspect(directory);

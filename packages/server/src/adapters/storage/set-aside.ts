@@ -1,6 +1,7 @@
 /**
- * Moves the log and the state of a data directory out of the way, without copying anything. A part that is a
- * mount point or a symbolic link stays where it is, so that the node keeps using that disk: its files move into a folder inside it.
+ * Moves the log and the state of a data directory out of the way, without copying anything. A part that is a mount
+ * point or a symbolic link stays where it is, so that the node keeps using that disk: its files move into a folder
+ * inside it.
  */
 import { existsSync, readdirSync, renameSync, rmdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -8,7 +9,9 @@ import path from 'node:path';
 import { isLink, namesIn } from './data-parts.ts';
 import { makeDirectory, syncDirectory } from './sync-directory.ts';
 
-/** The log comes first: without it the node refuses to start, however much of the state is left after an interruption. */
+/**
+ * The log comes first: without it the node refuses to start, however much of the state is left after an interruption.
+ */
 const PARTS = ['log', 'state'];
 
 /** The files of a log or an LSM tree. A volume may hold others. */
@@ -76,7 +79,10 @@ function moveDirectory(part: string, into: string): boolean {
   }
 }
 
-/** Returns the new folder. Oldest first, so that an interruption never leaves an older log or journal that looks complete. */
+/**
+ * Returns the new folder. Oldest first, so that an interruption never leaves an older log or journal that looks
+ * complete.
+ */
 function moveFiles(part: string, name: string): string {
   const folder = path.join(part, name);
   makeDirectory(folder);

@@ -7,7 +7,10 @@ import { syncDirectory } from './sync-directory.ts';
 import { segmentName, segmentsIn } from './write-ahead-log/recovery.ts';
 import { decodeHeader, HEADER_BYTES } from './write-ahead-log/segment-format.ts';
 
-/** Removes the ballast, unfinished files and free WAL segments. No server may be running in the directory. Throws CorruptRecord. */
+/**
+ * Removes the ballast, unfinished files and free WAL segments. No server may be running in the directory. Throws
+ * CorruptRecord.
+ */
 export function removeSpareFiles(directory: string): void {
   const unfinished = DATA_PARTS.map((part) => path.join(directory, part, 'fresh'));
   for (const file of [ballastPath(directory), ...unfinished, ...freeSegments(path.join(directory, 'log'))])

@@ -1,4 +1,7 @@
-/** The file system interface of the storage engine. It has few calls, so that a test can replace it and model a power failure during each. */
+/**
+ * The file system interface of the storage engine. It has few calls, so that a test can replace it and model a power
+ * failure during each.
+ */
 import { constants, existsSync, openSync, readSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
@@ -16,7 +19,10 @@ export interface StorageFiles {
   read(name: string, into: Buffer): Promise<void>;
   /** Returns the file's size in bytes. */
   size(name: string): Promise<number>;
-  /** Creates a zero-filled file of this size, whose contents are on disk when this resolves. Rejects with NoRoom if the disk is full. */
+  /**
+   * Creates a zero-filled file of this size, whose contents are on disk when this resolves. Rejects with NoRoom if the
+   * disk is full.
+   */
   create(name: string, bytes: number): Promise<void>;
   open(name: string): Promise<StorageFile>;
   /** Creates an empty file, whose writes are durable only after `sync`. */
@@ -37,7 +43,10 @@ export interface StorageFiles {
 }
 
 export interface StorageFile {
-  /** Returns the number of bytes written, which may be fewer than requested. They are on disk then, except in a `FreshFile`. */
+  /**
+   * Returns the number of bytes written, which may be fewer than requested. They are on disk then, except in a
+   * `FreshFile`.
+   */
   write(bytes: Uint8Array, position: number): Promise<number>;
   close(): Promise<void>;
 }
@@ -49,19 +58,21 @@ export interface FreshFile extends StorageFile {
 export interface StorageView {
   /** The descriptor of a real file, for reads by other threads. */
   readonly descriptor?: number;
-  /** Fills `into` from this position. Throws CorruptRecord if the disk cannot read it, or if the file ends too early. */
+  /**
+   * Fills `into` from this position. Throws CorruptRecord if the disk cannot read it, or if the file ends too early.
+   */
   read(into: Uint8Array, position: number): void;
   close(): void;
 }
 
 /**
- * The size of the pieces in which files are zero-filled. Linux caches a file in pieces as large as the writes that made it, and counts a
- * small change as a write of the whole piece when it throttles and reports a process's I/O.
+ * The size of the pieces in which files are zero-filled. Linux caches a file in pieces as large as the writes that made
+ * it, and counts a small change as a write of the whole piece when it throttles and reports a process's I/O.
  */
 const PIECE_BYTES = 8 * 1024;
 /**
- * The number of pieces in the first batch. A commit queues behind one batch of pieces in the thread pool. Each batch also waits for the
- * event loop, so a slow one is followed by larger ones.
+ * The number of pieces in the first batch. A commit queues behind one batch of pieces in the thread pool. Each batch
+ * also waits for the event loop, so a slow one is followed by larger ones.
  */
 const PIECES_AT_ONCE = 64;
 const SLOW_PIECES_AT_ONCE = 1024;
@@ -129,7 +140,8 @@ function filesOf(directory: string, calls: FileCalls): StorageFiles {
     },
     rename: async (from, to) => {
       await calls.rename(pathOf(from), pathOf(to));
-      // Where directories cannot be synced, the file is synced instead. Windows flushes only a file that is open for writing.
+      // Where directories cannot be synced, the file is synced instead. Windows flushes only a file that is open for
+      // writing.
       if (!canSyncDirectories()) await syncPath(pathOf(to), 'r+', calls);
     },
     remove: (name) => calls.unlink(pathOf(name)),
@@ -142,9 +154,9 @@ function filesOf(directory: string, calls: FileCalls): StorageFiles {
 }
 
 /**
- * Opens a file whose writes resolve only once they are durable. On Linux O_DSYNC does that in one system call. On macOS it leaves
- * the bytes in the drive's cache, and on Windows Node.js does not have it. There every write is followed by `datasync`, which is
- * F_FULLFSYNC on macOS and FlushFileBuffers on Windows.
+ * Opens a file whose writes resolve only once they are durable. On Linux O_DSYNC does that in one system call. On macOS
+ * it leaves the bytes in the drive's cache, and on Windows Node.js does not have it. There every write is followed by
+ * `datasync`, which is F_FULLFSYNC on macOS and FlushFileBuffers on Windows.
  */
 async function openDurable(file: string, calls: FileCalls): Promise<StorageFile> {
   if (process.platform === 'linux')

@@ -1,5 +1,6 @@
 /**
- * The three storage ports of a node on its data directory: `log` has the write-ahead log, `records` and `state` are trees.
+ * The three storage ports of a node on its data directory: `log` has the write-ahead log, `records` and `state` are
+ * trees.
  */
 import { randomInt } from 'node:crypto';
 import path from 'node:path';
@@ -45,7 +46,10 @@ export interface Storages {
   dropCaches(): void;
   /** @internal */
   suspendReaders(): void;
-  /** Removes what deleted replicas have left in the files. Waits for disk space if it needs some, and `close` waits for it. */
+  /**
+   * Removes what deleted replicas have left in the files. Waits for disk space if it needs some, and `close` waits for
+   * it.
+   */
   purge(): Promise<void>;
   /** The steps of `purge`. Each rejects with NoRoom instead of waiting, and `close` aborts it. @internal */
   readonly purgeSteps: readonly (() => Promise<void>)[];
@@ -54,7 +58,10 @@ export interface Storages {
   close(): Promise<void>;
 }
 
-/** The node record with the id and position of this node's WAL. It detects a foreign or truncated WAL, in which promises would be missing. */
+/**
+ * The node record with the id and position of this node's WAL. It detects a foreign or truncated WAL, in which promises
+ * would be missing.
+ */
 const LOG_RECORD = 'log';
 const LOG_RECORD_FORMAT = 2;
 
@@ -231,8 +238,8 @@ const STATE_RECORD = 'state';
 const STATE_RECORD_FORMAT = 1;
 
 /**
- * Returns the state's id from the node records, if any. Throws CorruptRecord for the state of another node, and for a volume that is
- * not mounted. An empty state has no id yet.
+ * Returns the state's id from the node records, if any. Throws CorruptRecord for the state of another node, and for a
+ * volume that is not mounted. An empty state has no id yet.
  */
 export function checkState(directory: string, records: NodeRecords, { id }: Pick<OwnState, 'id'>): number | undefined {
   const record = records.read(STATE_RECORD);

@@ -3,8 +3,8 @@ import path from 'node:path';
 import { pooledCalls } from './file-calls.ts';
 
 /**
- * On Windows, fsync of a directory fails with EPERM. NTFS journals changes to names in order, and they become durable with the
- * next flush of a file that was created or renamed.
+ * On Windows, fsync of a directory fails with EPERM. NTFS journals changes to names in order, and they become durable
+ * with the next flush of a file that was created or renamed.
  */
 export function canSyncDirectories(): boolean {
   return process.platform !== 'win32';
@@ -18,12 +18,16 @@ export function syncDirectory(directory: string): void {
   if (canSyncDirectories()) syncPathBlocking(directory, 'r');
 }
 
-/** The error codes of a parent that cannot be synced: this user may not read it, or its file system is read-only or special. */
+/**
+ * The error codes of a parent that cannot be synced: this user may not read it, or its file system is read-only or
+ * special.
+ */
 const CANNOT_SYNC_PARENT = ['EACCES', 'EPERM', 'EROFS', 'EINVAL', 'ENOTSUP', 'ENOSYS'];
 
 /**
- * Creates a private directory and its missing ancestors, and syncs each in its parent. An existing directory is synced too, because its
- * creator may have been killed first. `mkdir` with `recursive` would report a quota as ENOENT, and never returns below /proc.
+ * Creates a private directory and its missing ancestors, and syncs each in its parent. An existing directory is synced
+ * too, because its creator may have been killed first. `mkdir` with `recursive` would report a quota as ENOENT, and
+ * never returns below /proc.
  * @internal
  */
 export function makeDirectory(directory: string): void {

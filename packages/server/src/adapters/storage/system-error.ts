@@ -2,7 +2,10 @@ import { constants } from 'node:os';
 import type { SystemError } from '@kvorum/common/internal';
 import { nameSystemError } from '@kvorum/common/internal';
 
-/** The code and message of a failed system call. Use it instead of `error.code` for EDQUOT and ESTALE, which Node.js may not name. */
+/**
+ * The code and message of a failed system call. Use it instead of `error.code` for EDQUOT and ESTALE, which Node.js may
+ * not name.
+ */
 export function systemErrorOf(error: unknown): SystemError {
   return nameSystemError(error as SystemError, constants.errno);
 }

@@ -1,7 +1,8 @@
 /**
  * The free space of one file system, and how it is shared between client writes, compactions and the reserve.
  *
- * State: the last measurement, less the WAL bytes written since. Invariant: the reserve is at most a tenth of the volume.
+ * State: the last measurement, less the WAL bytes written since. Invariant: the reserve is at most a tenth of the
+ * volume.
  */
 import { START_BYTES } from './ballast.ts';
 import { SpaceMeter } from './free-space.ts';
@@ -9,8 +10,8 @@ import { SpaceMeter } from './free-space.ts';
 const MIB = 1024 * 1024;
 const RESERVE_SHARE_MAX = 1 / 10;
 /**
- * The fixed part of the reserve. A large volume that mostly holds other things needs no more than this, plus space to copy the index of the
- * largest table.
+ * The fixed part of the reserve. A large volume that mostly holds other things needs no more than this, plus space to
+ * copy the index of the largest table.
  */
 const RESERVE_BYTES = 512 * MIB;
 const RESERVE_SHARE_OF_DATA = 1 / 16;

@@ -1,8 +1,8 @@
 /**
  * Holds the certificates that new connections use, reloads them when their files change, and reports their expiry.
  *
- * Invariants: `current` has passed every check of `loadCertificates`, so a failed reload changes nothing. Reloads run one at a time.
- * Established connections are not touched.
+ * Invariants: `current` has passed every check of `loadCertificates`, so a failed reload changes nothing. Reloads run
+ * one at a time. Established connections are not touched.
  */
 import type { Logger, Metrics } from '@kvorum/common';
 import type { CertificateFiles, Certificates } from './load-certificates.ts';
@@ -69,14 +69,17 @@ export class CertificateStore {
     });
   }
 
-  /** Polls until the process ends. File system events would miss a swapped symbolic link, and changes on a network volume. */
+  /**
+   * Polls until the process ends. File system events would miss a swapped symbolic link, and changes on a network
+   * volume.
+   */
   watch(): void {
     setTimeout(() => void this.poll().then(() => this.watch()), POLL_INTERVAL_MS).unref();
   }
 
   /**
-   * Reloads changed files once two polls in a row have found them the same, so that a copy in progress can finish. A failed reload is
-   * repeated, because a certificate may become valid by itself.
+   * Reloads changed files once two polls in a row have found them the same, so that a copy in progress can finish. A
+   * failed reload is repeated, because a certificate may become valid by itself.
    */
   poll(): Promise<void> {
     return this.#enqueue(async (fileVersion) => {

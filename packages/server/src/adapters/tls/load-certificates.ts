@@ -1,5 +1,6 @@
 /**
- * Reads a node's certificate, key and CA bundle, and rejects whatever its peers would reject later. Every error names the file.
+ * Reads a node's certificate, key and CA bundle, and rejects whatever its peers would reject later. Every error names
+ * the file.
  */
 import type { KeyObject } from 'node:crypto';
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto';

@@ -46,8 +46,9 @@ export class NodeTls {
   }
 
   /**
-   * Dials with the node's certificate if `actor` is a node, and otherwise with none. Falls back to plaintext only if that is allowed
-   * and the other end speaks no TLS, never after a certificate error or for a token. Returns a function that aborts the attempt.
+   * Dials with the node's certificate if `actor` is a node, and otherwise with none. Falls back to plaintext only if
+   * that is allowed and the other end speaks no TLS, never after a certificate error or for a token. Returns a function
+   * that aborts the attempt.
    */
   dial(address: TlsTarget, { lookup, onOpen, onError }: Attempt, actor: Credential['type'] = 'node'): () => void {
     const { nodeContext, relayContext } = this.certificates.current;

@@ -27,7 +27,9 @@ export function readSecurityFile(file: string, role: string): string {
   }
 }
 
-/** Changes when one of the files is written, replaced or removed, or when a symbolic link on its path leads elsewhere. */
+/**
+ * Changes when one of the files is written, replaced or removed, or when a symbolic link on its path leads elsewhere.
+ */
 export async function fileVersionOf(files: readonly string[]): Promise<string> {
   const fileVersions = files.map((file) =>
     stat(file, { bigint: true }).then(

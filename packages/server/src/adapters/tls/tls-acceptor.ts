@@ -1,8 +1,9 @@
 /**
  * Tells TLS from plaintext by the first byte of an accepted connection, and runs the TLS handshake.
  *
- * The bytes that were peeked at are put back, and TLS then reads the socket natively, so the data path is that of a plain TLS server.
- * The socket budget closes a connection that takes too long. A client certificate is requested but not required.
+ * The bytes that were peeked at are put back, and TLS then reads the socket natively, so the data path is that of a
+ * plain TLS server. The socket budget closes a connection that takes too long. A client certificate is requested but
+ * not required.
  */
 import type { Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
@@ -20,7 +21,10 @@ interface AcceptorOptions {
 
 export class TlsAcceptor {
   readonly #options: AcceptorOptions;
-  /** The handshakes in flight. A TLS server does not tell which socket a TLS socket wraps, so they are matched by their endpoints. */
+  /**
+   * The handshakes in flight. A TLS server does not tell which socket a TLS socket wraps, so they are matched by their
+   * endpoints.
+   */
   readonly #handshakes = new Map<string, (stream: TLSSocket) => void>();
   readonly #servers = new WeakMap<Certificates, Server>();
 

@@ -1,4 +1,7 @@
-/** A PeerTransport that simulates slow links, by delaying the frames that this node sends. Messages from a node to itself bypass it. */
+/**
+ * A PeerTransport that simulates slow links, by delaying the frames that this node sends. Messages from a node to
+ * itself bypass it.
+ */
 import type { Address, NodeId, Peer, PeerHandlers, PeerTransport } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';
 
@@ -48,7 +51,10 @@ export class DelayedTransport implements Required<PeerTransport> {
     this.#delay(to, () => this.#transport.sendUrgent(to, frame));
   }
 
-  /** Calls `send` after the peer's delay. Timers of equal duration fire in the order in which they were set, so frames stay in order. */
+  /**
+   * Calls `send` after the peer's delay. Timers of equal duration fire in the order in which they were set, so frames
+   * stay in order.
+   */
   #delay(to: NodeId, send: () => void): void {
     const ms = this.#byNode.get(to) ?? 0;
     if (ms === 0) send();

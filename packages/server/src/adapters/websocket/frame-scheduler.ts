@@ -1,9 +1,9 @@
 /**
- * Keeps a burst of client frames from delaying timers and peers. Frames are handled as they arrive until the turn's time slice is spent.
- * Further ones wait, their sockets are paused, and their connections take turns, one frame each.
+ * Keeps a burst of client frames from delaying timers and peers. Frames are handled as they arrive until the turn's
+ * time slice is spent. Further ones wait, their sockets are paused, and their connections take turns, one frame each.
  *
- * State: the waiting frames by connection. Invariants: the frames of a connection are handled in order; a connection is paused exactly
- * while it has waiting frames; the frames of a closed connection are dropped.
+ * State: the waiting frames by connection. Invariants: the frames of a connection are handled in order; a connection is
+ * paused exactly while it has waiting frames; the frames of a closed connection are dropped.
  */
 import type { Clock, Counter, Limits, Metrics, Settings } from '@kvorum/common';
 

@@ -1,5 +1,6 @@
 /**
- * Opens the server's outgoing WebSockets. The handshake timeout starts once the host name is resolved, so slow DNS cannot use it up.
+ * Opens the server's outgoing WebSockets. The handshake timeout starts once the host name is resolved, so slow DNS
+ * cannot use it up.
  */
 import dns from 'node:dns';
 import type { LookupFunction, Socket } from 'node:net';

@@ -39,7 +39,10 @@ export class PeerClaims {
     return this.#holder?.socket.readyState === WebSocket.OPEN ? this.#holder.peer.address : undefined;
   }
 
-  /** Extends the ping timeouts: bulk data is moving over the holder's link, and a ping or its pong may be queued behind it. */
+  /**
+   * Extends the ping timeouts: bulk data is moving over the holder's link, and a ping or its pong may be queued behind
+   * it.
+   */
   onProgress(): void {
     for (const timer of this.#timers) timer.refresh();
   }
@@ -85,7 +88,9 @@ function processOf({ run, address }: PeerIdentity): string {
   return run ?? formatAddress(address);
 }
 
-/** Only the pong to this ping counts: frames and receipts may have been waiting in a buffer since their sender ended. */
+/**
+ * Only the pong to this ping counts: frames and receipts may have been waiting in a buffer since their sender ended.
+ */
 function ping(
   socket: WebSocket,
   timeoutMs: number,

@@ -1,4 +1,7 @@
-/** The headers of the WebSocket handshake, by which nodes check that they belong to the same cluster before any frame is read. */
+/**
+ * The headers of the WebSocket handshake, by which nodes check that they belong to the same cluster before any frame is
+ * read.
+ */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Address, NodeIdentity } from '@kvorum/common';
 import { formatAddress, identityHeaders, parseAddress, ProtocolRange, readIdentityHeaders } from '@kvorum/common';

@@ -1,8 +1,9 @@
 /**
- * The frames for one peer connection. A socket sends strictly in order, so bulk frames wait here while it is congested, and a heartbeat
- * can overtake them.
+ * The frames for one peer connection. A socket sends strictly in order, so bulk frames wait here while it is congested,
+ * and a heartbeat can overtake them.
  *
- * State: the waiting frames. Invariants: ordinary frames leave in order; frames wait only while the socket owes a `drain` event.
+ * State: the waiting frames. Invariants: ordinary frames leave in order; frames wait only while the socket owes a
+ * `drain` event.
  */
 import type { Writable } from 'node:stream';
 

@@ -1,6 +1,7 @@
 /**
- * Bounds the memory of client frames that have arrived in part: each has a deadline that progress renews, and all share a budget. When
- * the budget is exceeded, the holder with the most bytes loses its connection that has been silent for the longest.
+ * Bounds the memory of client frames that have arrived in part: each has a deadline that progress renews, and all share
+ * a budget. When the budget is exceeded, the holder with the most bytes loses its connection that has been silent for
+ * the longest.
  *
  * State: the senders with an unfinished frame, the longest silent first. Invariant: their bytes total at most
  * `unfinishedFrameBytesMax`.

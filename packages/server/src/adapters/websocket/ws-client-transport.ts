@@ -1,4 +1,7 @@
-/** Adapts client WebSockets to the core's `Connection` interface, and limits what they send: see unfinished-frames.ts and frame-scheduler.ts. */
+/**
+ * Adapts client WebSockets to the core's `Connection` interface, and limits what they send: see unfinished-frames.ts
+ * and frame-scheduler.ts.
+ */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Clock, Connection, Counter, Credential, Metrics, Settings, Timings } from '@kvorum/common';

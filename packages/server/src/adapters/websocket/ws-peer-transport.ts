@@ -1,6 +1,6 @@
 /**
- * Implements the PeerTransport port with WebSockets: one connection per pair of nodes, which either may dial. Both sides dial while
- * they have none. If both succeed, the connection that the lower node id dialled is kept.
+ * Implements the PeerTransport port with WebSockets: one connection per pair of nodes, which either may dial. Both
+ * sides dial while they have none. If both succeed, the connection that the lower node id dialled is kept.
  */
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
@@ -57,7 +57,10 @@ interface Link {
   dialling: WebSocket | undefined;
   redialMs: number;
   redialTimer: NodeJS.Timeout | undefined;
-  /** How many silence checks have found the link in use since bytes last arrived, and whether a frame was sent since the last check. */
+  /**
+   * How many silence checks have found the link in use since bytes last arrived, and whether a frame was sent since the
+   * last check.
+   */
   silentLooks: number;
   isInUse: boolean;
   /** Whether the connection was lost, and it is not yet known whether the peer's process has ended. */
@@ -234,7 +237,8 @@ export class WsPeerTransport implements PeerTransport {
   check(request: IncomingMessage): string | undefined {
     if (this.#self === undefined) return NOT_A_MEMBER;
     const { node } = this.#self;
-    // This node may have the address of a lost one. A call for that node must not replace the caller's link to this one.
+    // This node may have the address of a lost one. A call for that node must not replace the caller's link to this
+    // one.
     const callee = Number(request.headers[CALLEE] ?? node);
     const mistaken = callee === node ? undefined : `it is not ${nodeName(callee)}, but ${nodeName(node)}`;
     return this.#refusal(readPeerHeaders(request.headers)) ?? mistaken;
@@ -376,7 +380,8 @@ export class WsPeerTransport implements PeerTransport {
   /** Makes the socket the link's connection, unless the existing one has precedence. */
   #adopt(link: Link, peer: PeerIdentity, socket: WebSocket, stream: Duplex, dialler: NodeId): void {
     const present = link.socket;
-    // If both nodes dialled at once, the lower id's connection stays. Between two from the same dialler, the newer one stays.
+    // If both nodes dialled at once, the lower id's connection stays. Between two from the same dialler, the newer one
+    // stays.
     if (present?.readyState === WebSocket.OPEN && link.dialler < dialler && link.claims.isHeldBy(peer)) {
       socket.terminate();
       return;

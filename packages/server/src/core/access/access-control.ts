@@ -2,8 +2,8 @@
  * The access control of a node. This file wires the parts to the requests, the connections and the refresh timer.
  * docs/internals/access.md describes them.
  *
- * Invariants: an open node sends and stores nothing for it, unless the node finds that its cluster is enforced, and then it stops; at
- * cluster version 1 no node sends or proposes anything.
+ * Invariants: an open node sends and stores nothing for it, unless the node finds that its cluster is enforced, and
+ * then it stops; at cluster version 1 no node sends or proposes anything.
  */
 import type {
   AccessRequest,
@@ -93,7 +93,10 @@ export class AccessControl {
   /** The revision of the metadata group at which an open node last looked for enforcement. */
   #watchedRevision: Version = 0;
 
-  /** Throws InvalidSettings for an open node on an enforced data directory, and CorruptRecord or UnknownFormat for its record. */
+  /**
+   * Throws InvalidSettings for an open node on an enforced data directory, and CorruptRecord or UnknownFormat for its
+   * record.
+   */
   constructor(ports: NodePorts, security: SecurityOptions | undefined, host: AccessHost) {
     const { clock } = ports;
     const { local, settings } = host;
@@ -170,7 +173,8 @@ export class AccessControl {
     if (refused !== undefined) {
       this.#audit.onDenial({ principal: this.#authorizer.describe(credential), remote }, action, refused);
     }
-    // A client library asks the other nodes before it believes a refusal. A gateway's caller would discard a valid token.
+    // A client library asks the other nodes before it believes a refusal. A gateway's caller would discard a valid
+    // token.
     return refused === UNVERIFIABLE && (action === 'http' || action === 'redis')
       ? { ...refused, code: 'unavailable' }
       : refused;
@@ -209,7 +213,10 @@ export class AccessControl {
     );
   }
 
-  /** Whether the request reads or changes the token table, and the peer may forward it. An open node cannot tell its peers apart. */
+  /**
+   * Whether the request reads or changes the token table, and the peer may forward it. An open node cannot tell its
+   * peers apart.
+   */
   mayUseTable(peer: NodeId, request: GroupRequest): boolean {
     return isTableRequest(request) && (this.#security === undefined || this.#isSecure(peer));
   }

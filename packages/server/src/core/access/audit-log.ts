@@ -1,8 +1,8 @@
 /**
  * Logs and counts admin actions and denials.
  *
- * State: the lines written and dropped in the current period of `logThrottleMs`. Invariant: each kind has its own budget, so a
- * flood of denials hides no admin action.
+ * State: the lines written and dropped in the current period of `logThrottleMs`. Invariant: each kind has its own
+ * budget, so a flood of denials hides no admin action.
  */
 import type {
   AccessRequest,
@@ -80,7 +80,10 @@ export class AuditLog {
   }
 }
 
-/** Describes a request that changes the cluster, copies all its data or breaks the lock of another token; undefined for any other. */
+/**
+ * Describes a request that changes the cluster, copies all its data or breaks the lock of another token; undefined for
+ * any other.
+ */
 export function adminAction(body: RequestBody): string | undefined {
   switch (body.type) {
     case 'change':

@@ -1,7 +1,7 @@
 const WARNING_MS_MAX = 30 * 24 * 3_600_000;
 /**
- * The fraction of the lifetime that is left when warnings begin. Tools that renew automatically do so with a third or a half of the
- * lifetime left.
+ * The fraction of the lifetime that is left when warnings begin. Tools that renew automatically do so with a third or a
+ * half of the lifetime left.
  */
 const WARNING_SHARE = 1 / 4;
 

@@ -4,7 +4,8 @@
  * 1. A token that either side has revoked is revoked.
  * 2. The table's other tokens stay as they are. A token of the backup is skipped if one of them has its name.
  * 3. A table whose list of revocations is full may have forgotten one, so it takes no tokens.
- * 4. A revoked sender keeps its rights for `GRACE_MS`, under another name, so that it can finish its restore and then revoke that name.
+ * 4. A revoked sender keeps its rights for `GRACE_MS`, under another name, so that it can finish its restore and then
+ *    revoke that name.
  *
  * Invariant: merging the same backup again returns the same table.
  */

@@ -4,7 +4,8 @@
  * 1. It writes an owner record only to name a key under its prefixes, and never removes one or lets it expire.
  * 2. It writes an attachment only in a transaction that writes the owner record, or checks that the head exists.
  * 3. For the head itself, a check that the owner record exists also suffices.
- * 4. A client whose import breaks rule 2 writes no link either, which would replace a value by a collection without pages.
+ * 4. A client whose import breaks rule 2 writes no link either, which would replace a value by a collection without
+ *    pages.
  *
  * A gateway frees the head first and the record last, so every such attachment has an owner record.
  */
@@ -43,7 +44,8 @@ function isOwned(prefixes: readonly Uint8Array[], command: Command): boolean {
 }
 
 /**
- * Whether the step names a valid owner (rule 1). An id without its braces would spread the attachments over groups that lack the record.
+ * Whether the step names a valid owner (rule 1). An id without its braces would spread the attachments over groups that
+ * lack the record.
  */
 function namesOwner(prefixes: readonly Uint8Array[], step: Command | TransactionOperation): boolean {
   const owner = step.type === 'put' ? step.value : 'next' in step ? step.next : undefined;

@@ -1,5 +1,6 @@
 /**
- * Tests keys, ranges and operations against a token's prefixes. Gets and commands on one key are tested without decoding them. Stateless.
+ * Tests keys, ranges and operations against a token's prefixes. Gets and commands on one key are tested without
+ * decoding them. Stateless.
  */
 import type { Command, CommandBlock, GetBlock, Query } from '@kvorum/common';
 import { CommandCursor, GetCursor, keysWith } from '@kvorum/common';

@@ -1,8 +1,8 @@
 /**
  * Who may send which request. Stateless.
  *
- * Invariants: a new request or role does not compile without a rule here, nor an operation without a scope in its definition; a batch
- * is allowed only if each of its commands is.
+ * Invariants: a new request or role does not compile without a rule here, nor an operation without a scope in its
+ * definition; a batch is allowed only if each of its commands is.
  */
 import type { AccessRequest, CommandBlock, GroupRequest, RequestBody, Role } from '@kvorum/common';
 import { CommandCursor } from '@kvorum/common';

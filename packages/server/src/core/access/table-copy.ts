@@ -1,8 +1,9 @@
 /**
  * This node's persisted copy of the token table, which lets it authenticate without a quorum.
  *
- * State: the table, when the metadata group last confirmed it, and whether the node is enforced. Invariants: enforcement is never
- * undone; a restart never makes the copy look younger than it is; a table counts only in the cluster that it came from.
+ * State: the table, when the metadata group last confirmed it, and whether the node is enforced. Invariants:
+ * enforcement is never undone; a restart never makes the copy look younger than it is; a table counts only in the
+ * cluster that it came from.
  */
 import type { Clock, Timings } from '@kvorum/common';
 import { fingerprintOf, supports } from '@kvorum/common/internal';

@@ -1,7 +1,9 @@
 /**
- * Refreshes the token table of a spare or a removed node. These have no peer links, so they ask a member over the client protocol.
+ * Refreshes the token table of a spare or a removed node. These have no peer links, so they ask a member over the
+ * client protocol.
  *
- * State: which member to ask next. Invariants: a table comes only over TLS; the copy never goes back to an older version.
+ * State: which member to ask next. Invariants: a table comes only over TLS; the copy never goes back to an older
+ * version.
  */
 import type { Clock, Layout, Timings } from '@kvorum/common';
 import type { CallResult, NodeCaller } from '../peers/node-caller.ts';

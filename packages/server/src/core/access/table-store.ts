@@ -1,9 +1,9 @@
 /**
  * Reads and edits the token table in the metadata group, for a member.
  *
- * State: the queue of edits, and the group's revision when the table was last read. Invariants: one edit is in flight at a time, and
- * each is answered once; the node's copy has the latest table when an edit runs, and the outcome when it is answered; a stored table
- * that is older than the copy, as after an unsafe recovery, is first replaced by the copy.
+ * State: the queue of edits, and the group's revision when the table was last read. Invariants: one edit is in flight
+ * at a time, and each is answered once; the node's copy has the latest table when an edit runs, and the outcome when it
+ * is answered; a stored table that is older than the copy, as after an unsafe recovery, is first replaced by the copy.
  */
 import type { Clock, GroupReply, Version } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
@@ -120,8 +120,8 @@ export class TableStore {
 }
 
 /**
- * Gives an edited table its version. A recovery makes the group's configuration number jump, so a table from before the recovery,
- * on a node that was away, cannot undo an edit made after it.
+ * Gives an edited table its version. A recovery makes the group's configuration number jump, so a table from before the
+ * recovery, on a node that was away, cannot undo an edit made after it.
  */
 function numbered(table: TokenTable, { layout }: Member): TokenTable {
   const version = Math.max(table.version + 1, layout.groups[METADATA_GROUP]?.configuration ?? 0);

@@ -1,8 +1,8 @@
 /**
  * Serves authorized `access` requests, at any member. Stateless.
  *
- * Invariants: only the replies to `fetch` and `backup` hold hashes; the sender is authorized again against the table that its request reads or edits,
- * so a revoked admin cannot use a lagging node to make itself a new token.
+ * Invariants: only the replies to `fetch` and `backup` hold hashes; the sender is authorized again against the table
+ * that its request reads or edits, so a revoked admin cannot use a lagging node to make itself a new token.
  */
 import type { AccessRequest, Clock, Credential, NodeId, ReplyBody, Settings } from '@kvorum/common';
 import { clusterVersionOf, isTokenHash, nodeName, tokenProblem } from '@kvorum/common';

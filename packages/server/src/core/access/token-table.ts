@@ -1,8 +1,9 @@
 /**
  * The token table of a cluster, its encoding and its edits. Stateless.
  *
- * Invariants: the table holds hashes, never tokens; names and hashes are unique; its encoding fits `TOKEN_TABLE_BYTES_MAX`. Edits are
- * idempotent: one that has nothing to do returns the same object. The caller numbers the versions.
+ * Invariants: the table holds hashes, never tokens; names and hashes are unique; its encoding fits
+ * `TOKEN_TABLE_BYTES_MAX`. Edits are idempotent: one that has nothing to do returns the same object. The caller numbers
+ * the versions.
  */
 import type { Reader } from '@kvorum/common';
 import { decodeAll, OtherFormat, TOKEN_TABLE_BYTES_MAX, TOKENS_MAX, Writer } from '@kvorum/common';

@@ -1,6 +1,6 @@
 /**
- * The order in which a request passes the stages between the router and a replica's step. Each stage may answer it or hold it. A stage
- * that has held a request resumes it after itself. Stateless.
+ * The order in which a request passes the stages between the router and a replica's step. Each stage may answer it or
+ * hold it. A stage that has held a request resumes it after itself. Stateless.
  */
 import type { ExecuteRequest, GroupRequest, OperationType } from '@kvorum/common';
 import { operationsIn } from '@kvorum/common';
@@ -30,8 +30,8 @@ interface StagedReplica extends GuardedReplica {
 }
 
 /**
- * Takes a validated request through the stages, beginning at `from`. `type` is the command type that validation has read. The
- * coordinator's own requests come without it, and so skip stage 1.
+ * Takes a validated request through the stages, beginning at `from`. `type` is the command type that validation has
+ * read. The coordinator's own requests come without it, and so skip stage 1.
  */
 export function admitRequest<Replica extends StagedReplica>(
   from: NodeStages<Replica> | 'reservations' | 'intent-waits',
@@ -49,7 +49,8 @@ export function admitRequest<Replica extends StagedReplica>(
       if (type === 'part' || type === 'end-parts') return transactions.large.take(replica, request, waiter);
       if (type === 'resolve') return transactions.resolve(replica, request, waiter);
     }
-    // 2. The guards refuse or delay a write that would exceed the memory budget, use the disk reserve, or exceed a quota.
+    // 2. The guards refuse or delay a write that would exceed the memory budget, use the disk reserve, or exceed a
+    //    quota.
     const refused = memoryGuard?.refusalOf(replica, request);
     if (refused !== undefined) return waiter.reply(refused);
     admitted = diskGuard.admit(replica, request, waiter);

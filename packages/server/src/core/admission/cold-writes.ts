@@ -1,9 +1,9 @@
 /**
- * Holds a write at the leader until the records that it reads are in memory. In the log it would delay every later entry, and with them
- * the reads of other clients. This is only for fairness: the applier prefetches each entry anyway.
+ * Holds a write at the leader until the records that it reads are in memory. In the log it would delay every later
+ * entry, and with them the reads of other clients. This is only for fairness: the applier prefetches each entry anyway.
  *
- * State: a queue of held writes per session. Invariants: the writes of a session leave in the order in which they came; the held writes
- * stay within the limits on pending commands.
+ * State: a queue of held writes per session. Invariants: the writes of a session leave in the order in which they came;
+ * the held writes stay within the limits on pending commands.
  */
 import type { Limits } from '@kvorum/common';
 import type { LoggedCommand } from '../state/batch.ts';

@@ -1,16 +1,19 @@
 /**
- * Keeps client writes out of the disk reserve. It decides before a write is proposed, so applying an entry never depends on local space.
+ * Keeps client writes out of the disk reserve. It decides before a write is proposed, so applying an entry never
+ * depends on local space.
  *
  * 1. Writes that add no data are never refused, and neither is anything for the metadata group.
  * 2. A growing write is refused while a member is low on space and the others are no majority.
  * 3. A leader that is low hands over if the others are a majority, and refuses otherwise.
- * 4. A growing write is delayed as `busy` while writes that are not on disk yet would use up the space above the reserve. A minority delays
- *    it only briefly, until it has either caught up with its writes or is low.
- * 5. A write is refused only after a quorum has confirmed the leader, and only if the group has not seen it before. So `not-applied` also
- *    holds for earlier attempts.
- * 6. Deletes are delayed as `busy` while their tombstones would take the space that a member needs for its compaction. Expiry and
- *    revocations pause likewise, and proceed in small steps while a member has little to spare (expiry-pacer.ts).
- * 7. History is dropped first: a group's budget shrinks with the space of its fullest member, and ends before any other rule applies.
+ * 4. A growing write is delayed as `busy` while writes that are not on disk yet would use up the space above the
+ *    reserve. A minority delays it only briefly, until it has either caught up with its writes or is low.
+ * 5. A write is refused only after a quorum has confirmed the leader, and only if the group has not seen it before. So
+ *    `not-applied` also holds for earlier attempts.
+ * 6. Deletes are delayed as `busy` while their tombstones would take the space that a member needs for its compaction.
+ *    Expiry and revocations pause likewise, and proceed in small steps while a member has little to spare
+ *    (expiry-pacer.ts).
+ * 7. History is dropped first: a group's budget shrinks with the space of its fullest member, and ends before any other
+ *    rule applies.
  * 8. A sole member whose WAL waits for space serves only reads. Despite rule 1, other requests get a retryable refusal.
  *
  * State: the peers' last reports, and the bytes of the growing writes that were admitted and that have completed.
@@ -65,7 +68,10 @@ const OVERDRAFT_SHARE = 1 / 4;
 const UNWRITTEN_SHARE = 1 / 4;
 /** With less to spare on any member, entries limit their tombstones. */
 const LIMITED_BELOW_BYTES = 64 * 2 ** 20;
-/** The largest limit. An entry in flight counts as this much, because a lease ends as a whole and can exceed a smaller one. */
+/**
+ * The largest limit. An entry in flight counts as this much, because a lease ends as a whole and can exceed a smaller
+ * one.
+ */
 const ENTRY_TOMBSTONE_BYTES = 2 ** 20;
 /** The limit while a peer has nothing to spare; its report does not say how much of its reserve is left. */
 const LOW_PEER_TOMBSTONE_BYTES = 64 * 1024;
@@ -108,7 +114,10 @@ export class DiskGuard {
     );
   }
 
-  /** Rule 6. Deletes can outrun even the flushes. If a flush waits for space, they pass, because they may cancel its values. */
+  /**
+   * Rule 6. Deletes can outrun even the flushes. If a flush waits for space, they pass, because they may cancel its
+   * values.
+   */
   shouldPaceDeletes(group: GroupId): boolean {
     const { space, replicas } = this.#host;
     if (space === undefined) return false;
@@ -124,7 +133,10 @@ export class DiskGuard {
     return this.#isCrowded(ENTRY_TOMBSTONE_BYTES * expiring.length);
   }
 
-  /** Returns the waiter with which the request may proceed to its replica. Otherwise the guard answers it, or submits it later (rule 5). */
+  /**
+   * Returns the waiter with which the request may proceed to its replica. Otherwise the guard answers it, or submits it
+   * later (rule 5).
+   */
   admit(replica: GuardedReplica, request: GroupRequest, waiter: Waiter): Waiter | undefined {
     if (request.type !== 'execute' && request.type !== 'open-session') return waiter;
     const { group } = request;
@@ -232,7 +244,8 @@ export class DiskGuard {
   /** Rules 2 and 3: the members whose disks stop growing writes; empty if none does. */
   #blockingMembers(replica: GuardedReplica): NodeId[] {
     const { members } = replica;
-    // Without their reports, only their ability to lead shows that the others have space. It also lapses while they catch up.
+    // Without their reports, only their ability to lead shows that the others have space. It also lapses while they
+    // catch up.
     const canGoOn =
       this.isLow && !supports(this.#host.layout(), 'diskReports')
         ? this.shouldHandOver(replica)
@@ -240,7 +253,9 @@ export class DiskGuard {
     return canGoOn ? [] : members.filter((node) => this.#isLow(node));
   }
 
-  /** Rule 4. Every member may lead groups and admit writes at the same time, so each takes only its share of the space. */
+  /**
+   * Rule 4. Every member may lead groups and admit writes at the same time, so each takes only its share of the space.
+   */
   #hasSpace({ members }: GuardedReplica): boolean {
     const fits = (spareBytes: number, completedBytes: number): boolean =>
       COPIES * members.length * (this.#admittedBytes - completedBytes) < spareBytes;
@@ -256,7 +271,10 @@ export class DiskGuard {
     return short.length === 0 || isMajority(members, (node) => this.#isUp(node) && !isShort(node));
   }
 
-  /** Clients of every release know `too-large`. They do not retry it, and they split a batch, so that its deletes succeed. */
+  /**
+   * Clients of every release know `too-large`. They do not retry it, and they split a batch, so that its deletes
+   * succeed.
+   */
   #refusalFor(low: readonly NodeId[], group: GroupId): GroupReply {
     const { self, space } = this.#host;
     const describe = (node: NodeId): string =>

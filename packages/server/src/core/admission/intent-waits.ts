@@ -1,14 +1,16 @@
 /**
- * The requests that wait at a replica until intents have finished. A request gets here after it was refused as blocked, so it has had no
- * effect and can simply run again.
+ * The requests that wait at a replica until intents have finished. A request gets here after it was refused as blocked,
+ * so it has had no effect and can simply run again.
  *
  * 1. A request runs again once no intent conflicts with it.
- * 2. Until it is answered, no prepare may take the locks that it wants, so a stream of transactions starves nobody. Prepares queue after
- *    all other requests, the oldest transaction first, so one that holds locks elsewhere does not start over in each queue. A prepare that
- *    must not wait is refused instead.
- * 3. A request that is blocked by a stale intent holds back no prepare: a home without a quorum must not stop transactions on other keys.
+ * 2. Until it is answered, no prepare may take the locks that it wants, so a stream of transactions starves nobody.
+ *    Prepares queue after all other requests, the oldest transaction first, so one that holds locks elsewhere does not
+ *    start over in each queue. A prepare that must not wait is refused instead.
+ * 3. A request that is blocked by a stale intent holds back no prepare: a home without a quorum must not stop
+ *    transactions on other keys.
  * 4. After `WAIT_ROUNDS_MAX` a request runs a last time, and that reply is final.
- * 5. A request does not begin to wait for a stuck intent. Its client's deadline then passes between attempts, when the outcome is known.
+ * 5. A request does not begin to wait for a stuck intent. Its client's deadline then passes between attempts, when the
+ *    outcome is known.
  *
  * State: the waits in the order of rule 2, the locks that they want, and the revisions of the last heartbeat rounds.
  */
@@ -43,7 +45,10 @@ type Seat = Pick<StageSeat, 'clock' | 'stateStorage'>;
 /** Hands the request to the replica. If it is blocked again, `waiter` gets that reply. */
 type Submit = (request: GroupRequest, waiter: Waiter) => void;
 
-/** The most heartbeat rounds that a request waits: below `forwardRoundsMax`, so that a forwarded request is answered in time. */
+/**
+ * The most heartbeat rounds that a request waits: below `forwardRoundsMax`, so that a forwarded request is answered in
+ * time.
+ */
 const WAIT_ROUNDS_MAX = 5;
 /** An intent or commit record is stale once it has lasted this many whole heartbeat rounds. */
 const STALE_ROUNDS = 2;
@@ -182,7 +187,9 @@ export class IntentWaits {
   }
 }
 
-/** Undefined unless the whole request was blocked. If some of its commands were executed, their results must not wait. */
+/**
+ * Undefined unless the whole request was blocked. If some of its commands were executed, their results must not wait.
+ */
 function wantedIn(reply: GroupReply): readonly Locks[] | undefined {
   if (reply.type !== 'results') return isBlocked(reply) ? [reply.wanted] : undefined;
   const { results } = reply;

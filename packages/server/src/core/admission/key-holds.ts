@@ -1,7 +1,9 @@
 /**
- * The keys of the prolonged reservations at one leader. They can be as many as a large transaction has, so nothing here visits them all.
+ * The keys of the prolonged reservations at one leader. They can be as many as a large transaction has, so nothing here
+ * visits them all.
  *
- * State: the holds, by the name of their reservation. Invariant: the holds of all groups stay within the node's bound; keys beyond it are not held.
+ * State: the holds, by the name of their reservation. Invariant: the holds of all groups stay within the node's bound;
+ * keys beyond it are not held.
  */
 import type { Locks } from '../state/intents/lock-set.ts';
 

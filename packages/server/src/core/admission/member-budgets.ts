@@ -1,14 +1,17 @@
 /**
- * Fits a group's leases and sessions to the smallest memory budget among its hosts, because a follower must hold whatever its leader accepts.
+ * Fits a group's leases and sessions to the smallest memory budget among its hosts, because a follower must hold
+ * whatever its leader accepts.
  *
- * 1. A node divides its memory for them into equal _shares_, one per replica. From cluster version 5 it reports them to its groups' hosts.
- * 2. A share counts as exceeded once the mean of this node's replicas exceeds it, so a busy group can use what the others leave.
+ * 1. A node divides its memory for them into equal _shares_, one per replica. From cluster version 5 it reports them to
+ *    its groups' hosts.
+ * 2. A share counts as exceeded once the mean of this node's replicas exceeds it, so a busy group can use what the
+ *    others leave.
  * 3. A host's shares also hold while it is down, because it must catch up. Its report of full memory does not.
- * 4. The size of leases is an estimate, so it is held only against a host that is down or has a smaller share than this node.
- *    Otherwise the measured memory decides.
+ * 4. The size of leases is an estimate, so it is held only against a host that is down or has a smaller share than this
+ *    node. Otherwise the measured memory decides.
  *
- * State: the last report of each node, and the limits that followed from them in the last heartbeat round. Invariant: a limit reaches the
- * applied state only through a log entry.
+ * State: the last report of each node, and the limits that followed from them in the last heartbeat round. Invariant: a
+ * limit reaches the applied state only through a log entry.
  */
 import type { GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
@@ -59,12 +62,17 @@ export class MemberBudgets {
     this.#memory = memory;
   }
 
-  /** The limits for the group's entries; undefined for the metadata group, and before the replica's first heartbeat round. */
+  /**
+   * The limits for the group's entries; undefined for the metadata group, and before the replica's first heartbeat
+   * round.
+   */
   limitsOf(group: GroupId): GroupLimits | undefined {
     return this.#limits[group];
   }
 
-  /** The memory for the parts of a large transaction on the smallest node. All nodes report to the members of its home. */
+  /**
+   * The memory for the parts of a large transaction on the smallest node. All nodes report to the members of its home.
+   */
   get partBytesMax(): number {
     const reported = this.#host.layout().nodes.flatMap(({ id }) => this.#reports.get(id)?.partBytes ?? []);
     return Math.min(this.#host.settings.limits.unwrittenBytesPerNodeMax, ...reported);
@@ -133,7 +141,10 @@ export class MemberBudgets {
   }
 }
 
-/** Proposes an entry that merely takes a revision, if an idle group's sessions exceed the limit. Only an entry evicts sessions. */
+/**
+ * Proposes an entry that merely takes a revision, if an idle group's sessions exceed the limit. Only an entry evicts
+ * sessions.
+ */
 function proposeEviction(replica: GuardedReplica, bytesMax: number): void {
   const { group, serves, log, logState } = replica;
   if (serves && logState !== undefined && logState.sessionBytes > bytesMax && logState.index === log?.logLength)

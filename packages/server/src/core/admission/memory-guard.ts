@@ -1,18 +1,19 @@
 /**
- * Keeps what a node's replicas hold together within its memory budget. Budgets differ between nodes, so a leader decides before it
- * proposes, and applying an entry never depends on them.
+ * Keeps what a node's replicas hold together within its memory budget. Budgets differ between nodes, so a leader
+ * decides before it proposes, and applying an entry never depends on them.
  *
- * 1. Growing writes are refused as `busy` while too much data waits for the disk: large requests first, so that clients with small ones can
- *    continue.
- * 2. With more of it, followers delay the messages of their leaders (held-messages.ts). The data reaches the disk without those messages.
- * 3. A short command can write much, which shows only when it is applied. So replicas then also wait before they apply entries, and take
- *    turns.
- * 4. While memory is full, a group with many leases or large kept replies refuses the commands that add to them. For leases, the
- *    memory of every host counts (member-budgets.ts).
+ * 1. Growing writes are refused as `busy` while too much data waits for the disk: large requests first, so that clients
+ *    with small ones can continue.
+ * 2. With more of it, followers delay the messages of their leaders (held-messages.ts). The data reaches the disk
+ *    without those messages.
+ * 3. A short command can write much, which shows only when it is applied. So replicas then also wait before they apply
+ *    entries, and take turns.
+ * 4. While memory is full, a group with many leases or large kept replies refuses the commands that add to them. For
+ *    leases, the memory of every host counts (member-budgets.ts).
  * 5. The metadata group is exempt.
  *
- * State: the groups that wait under rules 2 and 3, and those that go next. Invariant: while a group waits, a flush or a WAL write is
- * in flight.
+ * State: the groups that wait under rules 2 and 3, and those that go next. Invariant: while a group waits, a flush or a
+ * WAL write is in flight.
  */
 import type { CommandCursor, GroupId, GroupRequest, Limits } from '@kvorum/common';
 import { METADATA_GROUP, nodeName, RETRY_AFTER_MS_MAX } from '@kvorum/common';
@@ -33,14 +34,20 @@ export interface MemoryGuardHost {
 }
 
 const SMALL_REQUEST_BYTES = 4096;
-/** Shares of `unwrittenBytesPerNodeMax`. Followers wait between the two, so that the groups of other leaders cannot crowd out small writes. */
+/**
+ * Shares of `unwrittenBytesPerNodeMax`. Followers wait between the two, so that the groups of other leaders cannot
+ * crowd out small writes.
+ */
 const LARGE_SHARE = 1 / 2;
 const SMALL_SHARE = 2;
 /** The size of all groups' leases below which they are not what has filled the memory. */
 const LEASE_BYTES_MIN = 4 * 1024 * 1024;
 /** The fraction of `keptReplyBytesPerNodeMax` up to which a group's kept replies are not what has filled the memory. */
 const KEPT_REPLY_SHARE = 1 / 4;
-/** The number of leases, lock claims and leased keys that a token may always have in a group, whatever other tokens hold. */
+/**
+ * The number of leases, lock claims and leased keys that a token may always have in a group, whatever other tokens
+ * hold.
+ */
 const FEW_LEASES = 64;
 
 export class MemoryGuard {
@@ -82,8 +89,8 @@ export class MemoryGuard {
   }
 
   /**
-   * Whether the group may apply entries (rule 3). It is woken when it may ask again. On a full disk no flush ends, and reads and deletes
-   * must continue.
+   * Whether the group may apply entries (rule 3). It is woken when it may ask again. On a full disk no flush ends, and
+   * reads and deletes must continue.
    */
   mayApply(group: GroupId): boolean {
     if (group === METADATA_GROUP || this.#host.disk.isFull) return true;

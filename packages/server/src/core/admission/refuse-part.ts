@@ -4,7 +4,10 @@ import { decodeCommands, encodeCommands } from '@kvorum/common';
 import { extended } from '../extended.ts';
 import type { Waiter } from '../waiter.ts';
 
-/** Returns the request with the other commands, and a waiter that completes their results. The client resends only the refused ones. */
+/**
+ * Returns the request with the other commands, and a waiter that completes their results. The client resends only the
+ * refused ones.
+ */
 export function refusePart(
   request: ExecuteRequest,
   waiter: Waiter,

@@ -12,8 +12,8 @@ interface Host {
 }
 
 /**
- * Has a quorum confirm the leader, and then submits a write that the group has seen before, or refuses it. The result of an idempotency key
- * may be cold; the leader is then confirmed again once it is loaded.
+ * Has a quorum confirm the leader, and then submits a write that the group has seen before, or refuses it. The result
+ * of an idempotency key may be cold; the leader is then confirmed again once it is loaded.
  */
 export function refuseUnlessRepeat(
   host: Host,

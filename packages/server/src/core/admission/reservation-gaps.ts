@@ -1,11 +1,15 @@
 /**
- * Keeps new reservations off some keys for a moment, for the writers that cannot reserve. A gap holds back no write and no other gap.
+ * Keeps new reservations off some keys for a moment, for the writers that cannot reserve. A gap holds back no write and
+ * no other gap.
  *
- * 1. A transaction across groups needs its keys free in all groups at once. Its coordinator asks each of them for a gap.
- * 2. A conditional write that waits for a holder nearly always fails, and so would each retry. A session that loses like this again and
- *    again, and does not reserve, gets a gap that outlasts its pause. That serves `cas`, WATCH and clients before 0.4.
+ * 1. A transaction across groups needs its keys free in all groups at once. Its coordinator asks each of them for a
+ *    gap.
+ * 2. A conditional write that waits for a holder nearly always fails, and so would each retry. A session that loses
+ *    like this again and again, and does not reserve, gets a gap that outlasts its pause. That serves `cas`, WATCH and
+ *    clients before 0.4.
  *
- * State: the gaps, and the time of the last loss by session and key. Invariant: a gap begins when no holder has its keys, and ends `ms` later.
+ * State: the gaps, and the time of the last loss by session and key. Invariant: a gap begins when no holder has its
+ * keys, and ends `ms` later.
  */
 import { RESERVATION_MS } from '@kvorum/common/internal';
 import type { NamedLocks } from '../state/intents/lock-set.ts';
@@ -44,7 +48,9 @@ export class ReservationGaps {
     this.#add(name, { locks, ms: RESERVATION_MS + RETRY_MS, endsAtMs: Infinity, onBegin });
   }
 
-  /** The write that the gap was for has arrived. If its checks fail, its client may retry within the rest of the gap. */
+  /**
+   * The write that the gap was for has arrived. If its checks fail, its client may retry within the rest of the gap.
+   */
   onUsed(name: string, nowMs: number): void {
     const gap = this.#gaps.get(name);
     if (gap !== undefined && gap.endsAtMs < Infinity) gap.endsAtMs = Math.min(gap.endsAtMs, nowMs + RETRY_MS);

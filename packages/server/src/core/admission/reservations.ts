@@ -1,19 +1,24 @@
 /**
- * The keys that transactions have reserved at this leader, and the writes that wait for them. A reservation only spares its transaction a
- * conflict, because the commit still checks every version. So it is not logged, and it may be lost at any time.
+ * The keys that transactions have reserved at this leader, and the writes that wait for them. A reservation only spares
+ * its transaction a conflict, because the commit still checks every version. So it is not logged, and it may be lost at
+ * any time.
  *
  * 1. Reservations that conflict become active in order of arrival.
- * 2. An active reservation holds back new writes of its keys. It is granted once the earlier writes and intents have finished. It ends with
- *    the commit of its transaction, or `RESERVATION_MS` after the grant. It waits for the grant at most as long.
- * 3. The waiting writes go before the next reservation, so a write waits for one holder at most, and never beyond `WAIT_MS_MAX`.
- * 4. While a reservation is queued, its client repeats the request every `POLL_MS`. A reservation without a pending request keeps its place
- *    but is skipped, so those of a paused client delay nobody.
- * 5. A transaction that waits for another group renews its granted reservations. Each then lets the waiting writes pass and keeps its
- *    place, for up to `RENEWALS_MS_MAX`.
- * 6. Reads wait for intents, so a transaction that has intents in other groups never waits: its prepare names a reservation, and is
- *    refused. A transaction without intents waits `BRIEF_MS`. After a refusal, the coordinator asks for gaps (reservation-gaps.ts).
+ * 2. An active reservation holds back new writes of its keys. It is granted once the earlier writes and intents have
+ *    finished. It ends with the commit of its transaction, or `RESERVATION_MS` after the grant. It waits for the grant
+ *    at most as long.
+ * 3. The waiting writes go before the next reservation, so a write waits for one holder at most, and never beyond
+ *    `WAIT_MS_MAX`.
+ * 4. While a reservation is queued, its client repeats the request every `POLL_MS`. A reservation without a pending
+ *    request keeps its place but is skipped, so those of a paused client delay nobody.
+ * 5. A transaction that waits for another group renews its granted reservations. Each then lets the waiting writes pass
+ *    and keeps its place, for up to `RENEWALS_MS_MAX`.
+ * 6. Reads wait for intents, so a transaction that has intents in other groups never waits: its prepare names a
+ *    reservation, and is refused. A transaction without intents waits `BRIEF_MS`. After a refusal, the coordinator asks
+ *    for gaps (reservation-gaps.ts).
  * 7. The commands of a batch that need not wait proceed at once, and the client resends the others.
- * 8. A large transaction prolongs its reservation, and may add keys to it (key-holds.ts). Their writes are refused, and the clients retry.
+ * 8. A large transaction prolongs its reservation, and may add keys to it (key-holds.ts). Their writes are refused, and
+ *    the clients retry.
  *
  * State: the reservations and the waiting writes in order of arrival, and the keys of both.
  */
@@ -66,9 +71,15 @@ interface Write {
   readonly dueMs: number;
 }
 
-/** How long the request of a queued reservation is held: well below the time after which a client or a forwarding node resends it. */
+/**
+ * How long the request of a queued reservation is held: well below the time after which a client or a forwarding node
+ * resends it.
+ */
 const POLL_MS = 200;
-/** How long a queued reservation keeps its place. A transaction that starts over in one group needs those in the others when it returns. */
+/**
+ * How long a queued reservation keeps its place. A transaction that starts over in one group needs those in the others
+ * when it returns.
+ */
 const PLACE_MS = 30_000;
 const RENEWALS_MS_MAX = 5000;
 /** The longest wait of a write. Only a reservation whose grant was slow lasts that long. */
@@ -109,7 +120,10 @@ export class Reservations {
     return this.#reservations.size + this.#writes.length + this.#gaps.size + this.#holds.size === 0;
   }
 
-  /** The group's share of the node's memory for commands. A reservation outlives its request, so the client endpoint does not count it. */
+  /**
+   * The group's share of the node's memory for commands. A reservation outlives its request, so the client endpoint
+   * does not count it.
+   */
   get #memoryShare(): number {
     return this.#seat.settings.limits.pendingBytesPerNodeMax / this.#seat.hostedGroups();
   }
@@ -133,7 +147,10 @@ export class Reservations {
     return true;
   }
 
-  /** Expires, activates and grants reservations, and releases the writes that may run. Returns the time of the next deadline. */
+  /**
+   * Expires, activates and grants reservations, and releases the writes that may run. Returns the time of the next
+   * deadline.
+   */
   advance(): number {
     const nowMs = this.#seat.clock.monotonicMs();
     for (const [name, reservation] of this.#reservations) {
@@ -280,7 +297,8 @@ export class Reservations {
   }
 
   /**
-   * Activates queued reservations (rules 1 and 4). `earlier` has the keys of the gaps, and gets those of the reservations that stay queued.
+   * Activates queued reservations (rules 1 and 4). `earlier` has the keys of the gaps, and gets those of the
+   * reservations that stay queued.
    */
   #activate(earlier: LockUnion, nowMs: number): void {
     for (const reservation of this.#reservations.values()) {
@@ -344,8 +362,8 @@ export class Reservations {
 }
 
 /**
- * When the pending request is answered with `waiting`. An active reservation keeps its request. After `waiting`, the client would renew its
- * other groups, and wait for their writes again.
+ * When the pending request is answered with `waiting`. An active reservation keeps its request. After `waiting`, the
+ * client would renew its other groups, and wait for their writes again.
  */
 function pollEndOf({ state, poll }: Reservation): number {
   return state === 'queued' && poll !== undefined ? poll.endsAtMs : Infinity;

@@ -13,7 +13,10 @@ export function commandsOf({ commands }: ExecuteRequest): Command[] {
   return decodeCommands(commands).map(({ command }) => unwrapped(command) as Command);
 }
 
-/** The keys that the command writes. The keys that are deleted with a lease are left out, because a lease ends only once. */
+/**
+ * The keys that the command writes. The keys that are deleted with a lease are left out, because a lease ends only
+ * once.
+ */
 export function writtenByCommand(command: Command): Locks {
   if (command.type === 'delete-range') return rangeLock({ start: command.key, end: command.end }, true);
   if ('operations' in command && command.type !== 'part')

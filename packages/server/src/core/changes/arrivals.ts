@@ -1,6 +1,7 @@
 /**
- * The nodes that were added a moment ago and have not answered yet. A spare learns that it is a member from its next join request, and
- * misses its heartbeats until then. Counting it as down would refuse the operator's next change, or spend a second spare on one dead node.
+ * The nodes that were added a moment ago and have not answered yet. A spare learns that it is a member from its next
+ * join request, and misses its heartbeats until then. Counting it as down would refuse the operator's next change, or
+ * spend a second spare on one dead node.
  *
  * State: when this node saw each of them added.
  */

@@ -1,6 +1,6 @@
 /**
- * Reports the progress of changes in the log and in the metrics, by comparing each adopted layout with the one before. Every member
- * reports nodes and whole changes; a move is logged by the nodes that it involves.
+ * Reports the progress of changes in the log and in the metrics, by comparing each adopted layout with the one before.
+ * Every member reports nodes and whole changes; a move is logged by the nodes that it involves.
  *
  * State: the metrics, and the hosts that were warned of.
  * A member that skips layouts reports only their net effect.

@@ -1,9 +1,10 @@
 /**
- * Serves the `change` requests of operators, at any member: resolves the addresses to add, applies the change to the layout, and proposes
- * the result until the metadata group stores it.
+ * Serves the `change` requests of operators, at any member: resolves the addresses to add, applies the change to the
+ * layout, and proposes the result until the metadata group stores it.
  *
- * State: the timers of the requests in flight. Invariants: each request is answered once; a change is reported as started only once its
- * layout is durable; each attempt applies the change to the latest known layout, which is safe because changes are idempotent.
+ * State: the timers of the requests in flight. Invariants: each request is answered once; a change is reported as
+ * started only once its layout is durable; each attempt applies the change to the latest known layout, which is safe
+ * because changes are idempotent.
  */
 import type { Address, CancelTimer, Clock, ClusterChange, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
@@ -73,7 +74,8 @@ export class ChangeRequests {
     }
     if (change.type === 'quotas' && !dryRun) return this.#quotas.add(change.quotas, reply);
     if (change.type !== 'recover') return this.#start(change, dryRun, reply);
-    // Join requests are no reliable sign of life now: a spare may be waiting for the lost nodes to answer, or have been lost with them.
+    // Join requests are no reliable sign of life now: a spare may be waiting for the lost nodes to answer, or have been
+    // lost with them.
     const layout = this.#host.local.groups?.layout;
     const known = layout === undefined ? [] : this.#host.spares(layout);
     const isKnown = (spare: Spare): boolean => known.some(({ instance }) => instance === spare.instance);
@@ -87,7 +89,9 @@ export class ChangeRequests {
     for (const cancel of this.#timers) cancel();
   }
 
-  /** Asks the servers for their status, in parallel. Each one is a spare, or has a refusal that says why it is unfit. */
+  /**
+   * Asks the servers for their status, in parallel. Each one is a spare, or has a refusal that says why it is unfit.
+   */
   #examine(
     addresses: readonly Address[],
     done: (spares: readonly Spare[], refusals: readonly ReplyBody[]) => void,
@@ -128,7 +132,8 @@ export class ChangeRequests {
       rounds += 1;
       const mayWait = rounds <= DETECTION_ROUNDS_MAX;
       if (mayWait && this.#isDetecting()) return retry();
-      // A recovery is refused for a sign of life, which a later silence must not overrule. Quotas do not depend on suspicions.
+      // A recovery is refused for a sign of life, which a later silence must not overrule. Quotas do not depend on
+      // suspicions.
       const isInDoubt = mayWait && change.type !== 'recover' && change.type !== 'quotas' && this.#hasNewSuspect();
       const onResult: Reply = (body) => (isInDoubt && body.type === 'refused' ? retry() : answer(body));
       this.#attempt(change, dryRun, onResult, retry, () => !isAnswered);

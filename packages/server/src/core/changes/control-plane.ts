@@ -1,6 +1,6 @@
 /**
- * The parts of a member that change the cluster: requests of operators, the coordinator, spares and layout polls. This file wires them to
- * the heartbeat rounds and to the peers. docs/internals/membership.md describes them.
+ * The parts of a member that change the cluster: requests of operators, the coordinator, spares and layout polls. This
+ * file wires them to the heartbeat rounds and to the peers. docs/internals/membership.md describes them.
  *
  * Invariant: at cluster version 1 it sends and proposes nothing.
  */
@@ -116,7 +116,10 @@ export class ControlPlane {
     this.#requests.serve(change, dryRun, reply);
   }
 
-  /** A spare or a removed node has sent its join request to this node. Any member may become the coordinator, so all are told. */
+  /**
+   * A spare or a removed node has sent its join request to this node. Any member may become the coordinator, so all are
+   * told.
+   */
   onSpare(spare: Spare): void {
     const member = this.#member;
     if (member === undefined) return;

@@ -1,9 +1,9 @@
 /**
- * Drives changes and self-healing while this node leads the metadata group. It turns the failure detector's view into the input of
- * `coordinate`, and proposes the result.
+ * Drives changes and self-healing while this node leads the metadata group. It turns the failure detector's view into
+ * the input of `coordinate`, and proposes the result.
  *
- * State: observations only; all intent is in the layout, so any leader can take over. Invariants: at most one proposal is in flight; a
- * deposed coordinator is harmless, because each proposal is a compare-and-swap.
+ * State: observations only; all intent is in the layout, so any leader can take over. Invariants: at most one proposal
+ * is in flight; a deposed coordinator is harmless, because each proposal is a compare-and-swap.
  */
 import type { Layout, NodeId, Settings } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
@@ -27,7 +27,10 @@ interface Observations {
   readonly witnesses: Witnesses;
 }
 
-/** The heartbeat rounds without a report after which a node counts as having space again. It reports a full disk in every round. */
+/**
+ * The heartbeat rounds without a report after which a node counts as having space again. It reports a full disk in
+ * every round.
+ */
 const FULL_DISK_ROUNDS = 10;
 
 export class Coordinator {
@@ -89,7 +92,8 @@ export class Coordinator {
     const { limits, timings } = this.#settings;
     const { arrivals, witnesses } = this.#observations;
     const ids = layout.nodes.map(({ id }) => id);
-    // A rollback frees space at its target. Healing would fill it again at once, whereas an operator may have freed space.
+    // A rollback frees space at its target. Healing would fill it again at once, whereas an operator may have freed
+    // space.
     const isHealing = layout.goal === undefined || layout.nodes.some(({ leaving }) => leaving === 'dead');
     const fullForMs = isHealing ? timings.fullDiskPauseMs : this.#reportIntervalMs;
     const suspects = ids.filter((id) => !groups.answers(id) && !arrivals.has(id));

@@ -12,7 +12,9 @@ import { refusal } from '../replies.ts';
 const QUOTE_LENGTH_MAX = 100;
 const ID = /^[\x21-\x7e]{1,64}$/;
 
-/** `member` is the address of the node that asks. A node that is a member already passes, so that `add` can be repeated. */
+/**
+ * `member` is the address of the node that asks. A node that is a member already passes, so that `add` can be repeated.
+ */
 export function examineSpare(layout: Layout, member: Address, address: Address, result: CallResult): Spare | ReplyBody {
   const refuse = (code: ErrorCode, reason: string): ReplyBody =>
     refusal(code, `cannot add ${formatAddress(address)}: ${reason}`);

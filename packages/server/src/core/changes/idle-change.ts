@@ -1,6 +1,6 @@
 /**
- * Measures for how long this node has seen no progress of a change, so that a single status request can tell a stalled change from a slow
- * one. Progress is a new layout, or a part of a snapshot that this node receives.
+ * Measures for how long this node has seen no progress of a change, so that a single status request can tell a stalled
+ * change from a slow one. Progress is a new layout, or a part of a snapshot that this node receives.
  */
 import type { Clock } from '@kvorum/common';
 import type { Member } from '../membership/member.ts';
@@ -14,7 +14,10 @@ export class IdleChange {
     this.#clock = clock;
   }
 
-  /** Returns the time without progress. `epoch` is that of the current layout, which may have arrived since the last heartbeat round. */
+  /**
+   * Returns the time without progress. `epoch` is that of the current layout, which may have arrived since the last
+   * heartbeat round.
+   */
   msUnder(epoch: number): number | undefined {
     const latest = this.#latest;
     return latest && (latest.epoch === epoch ? Math.round(this.#clock.monotonicMs() - latest.atMs) : 0);

@@ -1,6 +1,7 @@
 /**
- * Asks nodes without a peer link for their layout. Layouts normally spread with heartbeats, but nodes link only if each is in the other's
- * layout. A node that was away may thus have been removed, or know none of the present members, and never hear of it.
+ * Asks nodes without a peer link for their layout. Layouts normally spread with heartbeats, but nodes link only if each
+ * is in the other's layout. A node that was away may thus have been removed, or know none of the present members, and
+ * never hear of it.
  *
  * State: the addresses that wait to be asked. Invariant: at most one request starts per `layoutProbeMs`.
  */

@@ -1,10 +1,10 @@
 /**
- * Runs the rules that lead to the next layout without blocking the event loop. The planner takes seconds for the largest clusters, so it
- * gets a bounded amount of work in each turn. The rules stay plain functions: one that needs an unfinished plan is abandoned, and runs
- * again with that plan. The plans of a small cluster finish at once.
+ * Runs the rules that lead to the next layout without blocking the event loop. The planner takes seconds for the
+ * largest clusters, so it gets a bounded amount of work in each turn. The rules stay plain functions: one that needs an
+ * unfinished plan is abandoned, and runs again with that plan. The plans of a small cluster finish at once.
  *
- * State: the jobs with an unfinished plan, of which the first one runs. Invariant: a rule is a pure function, so it asks for the same
- * plans in every run.
+ * State: the jobs with an unfinished plan, of which the first one runs. Invariant: a rule is a pure function, so it
+ * asks for the same plans in every run.
  */
 import type { Clock } from '@kvorum/common';
 import type { Computation } from '@kvorum/common/internal';

@@ -7,7 +7,9 @@ import type { GroupReply, Layout } from '@kvorum/common';
 import { layoutChange, tryDecodeLayout } from '../layout/replicated-layout.ts';
 import type { Member } from '../membership/member.ts';
 
-/** `conflict`: another layout was stored first. `unknown`: the group did not answer, and may still store the proposal. */
+/**
+ * `conflict`: another layout was stored first. `unknown`: the group did not answer, and may still store the proposal.
+ */
 export type ProposalOutcome = 'stored' | 'conflict' | 'unknown';
 
 /** Replaces the member's current layout with `next`. Proposing the current layout confirms that it is the latest. */

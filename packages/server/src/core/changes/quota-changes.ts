@@ -1,7 +1,9 @@
 /**
- * Joins concurrent changes of quotas into one change of the layout. Separate proposals would conflict, and only one would succeed per round.
+ * Joins concurrent changes of quotas into one change of the layout. Separate proposals would conflict, and only one
+ * would succeed per round.
  *
- * State: the requests that wait for the batch in flight. A batch that is invalid is halved, so that only its invalid requests fail.
+ * State: the requests that wait for the batch in flight. A batch that is invalid is halved, so that only its invalid
+ * requests fail.
  */
 import type { ReplyBody } from '@kvorum/common';
 import type { Quota } from '@kvorum/common/internal';

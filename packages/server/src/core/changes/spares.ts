@@ -1,8 +1,8 @@
 /**
  * The spares and the running removed nodes that a member has heard of, directly or through another member.
  *
- * State: each spare with the time of its last join request. Invariants: a spare counts only while it keeps checking in; there is at most
- * one per address, and at most `NODES_MAX` in all.
+ * State: each spare with the time of its last join request. Invariants: a spare counts only while it keeps checking in;
+ * there is at most one per address, and at most `NODES_MAX` in all.
  */
 import type { Clock, Layout, Timings } from '@kvorum/common';
 import { formatAddress, NODES_MAX } from '@kvorum/common';
@@ -52,7 +52,10 @@ export class Spares {
     return this.#outside(layout).filter(({ instance }) => isRetired(layout, instance));
   }
 
-  /** Forgets the nodes that have long been silent or have become members, and returns those heard of within `silenceMsMax`. */
+  /**
+   * Forgets the nodes that have long been silent or have become members, and returns those heard of within
+   * `silenceMsMax`.
+   */
   #outside(layout: Layout, silenceMsMax = this.#silenceMsMax): Spare[] {
     const nowMs = this.#clock.monotonicMs();
     for (const [key, { spare, atMs }] of this.#heard) {

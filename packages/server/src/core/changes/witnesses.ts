@@ -1,9 +1,10 @@
 /**
- * What the other members, the witnesses, know of the nodes that the coordinator suspects. One broken link must not evict a node, so the
- * coordinator asks them for as long as it suspects any.
+ * What the other members, the witnesses, know of the nodes that the coordinator suspects. One broken link must not
+ * evict a node, so the coordinator asks them for as long as it suspects any.
  *
- * State: when a witness last reached each suspect, and when each witness last replied. Invariant: a suspect's silence counts only up to
- * the oldest latest reply of the witnesses that are up, so a missing reply delays a verdict and never causes one.
+ * State: when a witness last reached each suspect, and when each witness last replied. Invariant: a suspect's silence
+ * counts only up to the oldest latest reply of the witnesses that are up, so a missing reply delays a verdict and never
+ * causes one.
  */
 import type { Clock, NodeId, Timings } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';

@@ -5,8 +5,9 @@ import type { Logger } from '@kvorum/common';
 import type { ProtocolTable, ReplicationProtocol } from '../replication/replication-protocol.ts';
 
 /**
- * Returns the table to inject into a node. The warning is logged once: at once if the `requested` protocol is not linearizable,
- * or else when the first replica of such a protocol opens, because a node that joins or restarts takes its protocol from the layout.
+ * Returns the table to inject into a node. The warning is logged once: at once if the `requested` protocol is not
+ * linearizable, or else when the first replica of such a protocol opens, because a node that joins or restarts takes
+ * its protocol from the layout.
  */
 export function warnUnlessLinearizable(
   table: ProtocolTable,

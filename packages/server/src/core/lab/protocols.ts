@@ -1,6 +1,7 @@
 /**
- * The lab: the protocols that a group can run in place of Sequence Paxos, for comparison. The rest of the core knows them only as
- * `ReplicationProtocol`s, which the composition root injects through `NodeOptions.protocols`. CONTRIBUTING.md says how to add one.
+ * The lab: the protocols that a group can run in place of Sequence Paxos, for comparison. The rest of the core knows
+ * them only as `ReplicationProtocol`s, which the composition root injects through `NodeOptions.protocols`.
+ * CONTRIBUTING.md says how to add one.
  */
 import type { OperationType, ProtocolName } from '@kvorum/common';
 import { operationTypes, plainLevel } from '@kvorum/common';
@@ -81,8 +82,8 @@ function abd(name: string, fastReads: boolean): ReplicationProtocol {
 }
 
 /**
- * The Paxos register. `successor` says who may change a key again without a new promise. `recovery` says how a collision between them is
- * resolved.
+ * The Paxos register. `successor` says who may change a key again without a new promise. `recovery` says how a
+ * collision between them is resolved.
  */
 function paxosRegister(name: string, successor: Successor, recovery?: Recovery): ReplicationProtocol {
   return registerProtocol<PaxosRegisterTypes>({

@@ -1,8 +1,10 @@
 /**
- * Drives the change in progress, and starts healing. The leader of group 0 calls `coordinate` in every heartbeat round and proposes the
- * result by compare-and-swap. Stateless, so a new leader continues from the layout alone. See docs/internals/placement.md.
+ * Drives the change in progress, and starts healing. The leader of group 0 calls `coordinate` in every heartbeat round
+ * and proposes the result by compare-and-swap. Stateless, so a new leader continues from the layout alone. See
+ * docs/internals/placement.md.
  *
- * Invariant: the planner runs only in a call that returns a layout, so a cluster that is idle or stuck costs one scan of its groups.
+ * Invariant: the planner runs only in a call that returns a layout, so a cluster that is idle or stuck costs one scan
+ * of its groups.
  */
 import type { GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
@@ -19,7 +21,10 @@ import { Vacancies } from './vacancies.ts';
 export interface CoordinatorView {
   /** Whether the node is suspected, and no other member reaches it either. */
   readonly isDown: IsDown;
-  /** Whether the node has a full disk or no link to the coordinator. It takes no replica, but counts towards quorums. Default: none has. */
+  /**
+   * Whether the node has a full disk or no link to the coordinator. It takes no replica, but counts towards quorums.
+   * Default: none has.
+   */
   readonly isUnfit?: (node: NodeId) => boolean;
   /** Whether the node has been silent for longer than a brief stall. Default: no node has. */
   readonly isLost?: (node: NodeId) => boolean;
@@ -30,7 +35,10 @@ export interface CoordinatorView {
   readonly movesPerNodeMax: number;
 }
 
-/** Returns the next layout, or undefined if there is nothing to do. Each step returns its argument if it changes nothing. */
+/**
+ * Returns the next layout, or undefined if there is nothing to do. Each step returns its argument if it changes
+ * nothing.
+ */
 export function coordinate(layout: Layout, view: CoordinatorView, plan?: Planner): Layout | undefined {
   if (refuseUnsupported(layout) !== undefined) return undefined;
   const dead = new Set(layout.nodes.map(({ id }) => id).filter((id) => view.isDead(id)));
@@ -50,7 +58,10 @@ export function coordinate(layout: Layout, view: CoordinatorView, plan?: Planner
   return next === layout ? undefined : nextEpoch(layout, next);
 }
 
-/** A rollback marks the nodes that hold nothing. If a move to one of them completes before its cancellation does, the node stays. */
+/**
+ * A rollback marks the nodes that hold nothing. If a move to one of them completes before its cancellation does, the
+ * node stays.
+ */
 function keepRolledBackMembers(layout: Layout): Layout {
   if (layout.goal !== undefined) return layout;
   const isMember = (node: NodeId): boolean => layout.groups.some(({ members }) => members.includes(node));
@@ -58,8 +69,8 @@ function keepRolledBackMembers(layout: Layout): Layout {
 }
 
 /**
- * Cancels the futile moves. A started move is futile if it copies to a leaving node, or if silent leaving nodes leave its target members
- * without a quorum.
+ * Cancels the futile moves. A started move is futile if it copies to a leaving node, or if silent leaving nodes leave
+ * its target members without a quorum.
  */
 function cancelFutileMoves(layout: Layout, isSilent: IsDown): Layout {
   const leaving = leavingNodes(layout);
@@ -71,7 +82,10 @@ function cancelFutileMoves(layout: Layout, isSilent: IsDown): Layout {
   return { ...layout, groups: layout.groups.map((group) => (isFutile(group) ? cancelMove(group) : group)) };
 }
 
-/** The rebuilding of a lost replica does not wait for a target that is lost too, such as a dead spare, if a live node can take it. */
+/**
+ * The rebuilding of a lost replica does not wait for a target that is lost too, such as a dead spare, if a live node
+ * can take it.
+ */
 function cancelStalledRebuilds(layout: Layout, isLost: IsDown, isDown: IsDown): Layout {
   const leaving = leavingNodes(layout);
   const vacancies = new Vacancies(layout, isDown);
@@ -93,15 +107,19 @@ function removeEmptyNodes(layout: Layout): Layout {
   return removeNodes(layout, empty);
 }
 
-/** Whether a group lacks a move that it needs and can have: its last move was cancelled, or a target has become available. */
+/**
+ * Whether a group lacks a move that it needs and can have: its last move was cancelled, or a target has become
+ * available.
+ */
 function needsPlan(layout: Layout, isDown: IsDown): boolean {
   const vacancies = new Vacancies(layout, isDown);
   return layout.groups.some(({ members, move }) => move === undefined && vacancies.canImprove(members));
 }
 
 /**
- * Whether the rebuilding of a lost replica waits for a target that has gone down, while a live node could take it. Other moves wait for
- * their target. So does a move to a node without replicas, which may have been added a moment ago and not have connected yet.
+ * Whether the rebuilding of a lost replica waits for a target that has gone down, while a live node could take it.
+ * Other moves wait for their target. So does a move to a node without replicas, which may have been added a moment ago
+ * and not have connected yet.
  */
 function needsOtherTarget(layout: Layout, isDown: IsDown): boolean {
   const vacancies = new Vacancies(layout, isDown);

@@ -15,8 +15,8 @@ import { restoreSpread } from './take-back.ts';
 import { Vacancies } from './vacancies.ts';
 
 /**
- * Marks the dead nodes that can be healed, and unmarks those that answer again. Returns the same layout if there are none. `isDown` rules
- * out targets, and includes full disks; `isSilent` decides quorums.
+ * Marks the dead nodes that can be healed, and unmarks those that answer again. Returns the same layout if there are
+ * none. `isDown` rules out targets, and includes full disks; `isSilent` decides quorums.
  */
 export function heal(
   layout: Layout,

@@ -36,8 +36,8 @@ export function replicationOf({ goal, groups }: Layout): number {
 }
 
 /**
- * Sets the goal and replaces all planned moves by a new plan. A started move counts as done. If its group has to move again, that move is
- * planned when the started one has ended.
+ * Sets the goal and replaces all planned moves by a new plan. A started move counts as done. If its group has to move
+ * again, that move is planned when the started one has ended.
  */
 export function replan(layout: Layout, goal: ChangeGoal, isDown: IsDown, plan: Planner = planPlacement): Layout {
   const present = layout.groups.map(presentMembers);
@@ -79,7 +79,9 @@ function planSparingLiveNodes(
   }
 }
 
-/** Plans the group's move to these members, unless it has a started move. A mere change of order takes effect at once. */
+/**
+ * Plans the group's move to these members, unless it has a started move. A mere change of order takes effect at once.
+ */
 export function planMove(group: GroupLayout, members: readonly NodeId[]): GroupLayout {
   if (hasStarted(group)) return group;
   const isSameSet = members.length === group.members.length && members.every((node) => group.members.includes(node));

@@ -1,4 +1,6 @@
-/** Computes which replicas a node must open and close to match a layout. Stateless; `ReplicaSet` carries out the plan. */
+/**
+ * Computes which replicas a node must open and close to match a layout. Stateless; `ReplicaSet` carries out the plan.
+ */
 import type { GroupId, GroupLayout, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { hostsOf } from '@kvorum/common';
 
@@ -6,7 +8,10 @@ import { hostsOf } from '@kvorum/common';
 export type HostedGroup = Pick<GroupLayout, 'id' | 'members'>;
 
 export interface Reconciliation {
-  /** Replicas to close: the node does not host the group any more, or a member was replaced within the first configuration. */
+  /**
+   * Replicas to close: the node does not host the group any more, or a member was replaced within the first
+   * configuration.
+   */
   readonly close: readonly GroupId[];
   /** Replicas to open, once the pending writes of the closed ones are durable. */
   readonly open: readonly GroupLayout[];
@@ -31,7 +36,9 @@ export function reconcile(hosted: Iterable<HostedGroup>, layout: Layout, self: N
   return { close, open: [...wanted.values()], peers, partners: [...partners] };
 }
 
-/** Only the first configuration takes its members from the layout. An open replica learns every later one from its log. */
+/**
+ * Only the first configuration takes its members from the layout. An open replica learns every later one from its log.
+ */
 function isReplaced({ members }: HostedGroup, next: GroupLayout): boolean {
   if (next.configuration !== undefined) return false;
   return members.length !== next.members.length || members.some((member) => !next.members.includes(member));

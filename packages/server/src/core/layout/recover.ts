@@ -1,7 +1,8 @@
 /**
  * Applies `kvorum cluster recover` to a layout. Stateless.
  *
- * Invariant: the epoch and the recovered groups' configuration numbers jump, so they exceed any that the lost nodes reached unseen.
+ * Invariant: the epoch and the recovered groups' configuration numbers jump, so they exceed any that the lost nodes
+ * reached unseen.
  */
 import type { ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { nodeNames } from '@kvorum/common/internal';
@@ -84,7 +85,10 @@ function refuseRecovery(layout: Layout, { epoch, lost, groups }: Recover, isDown
   return undefined;
 }
 
-/** During a move the layout does not say which members are in force, so the group is known to be available only if both have a quorum. */
+/**
+ * During a move the layout does not say which members are in force, so the group is known to be available only if both
+ * have a quorum.
+ */
 function isAvailable(group: GroupLayout, isDown: IsDown): boolean {
   return hasQuorum(group.members, isDown) && (!hasStarted(group) || hasQuorum(group.move?.members ?? [], isDown));
 }

@@ -1,6 +1,6 @@
 /**
- * The layout as the metadata group stores it: one key, changed by compare-and-swap. If two changes race, the loser is computed again from
- * the winner's layout.
+ * The layout as the metadata group stores it: one key, changed by compare-and-swap. If two changes race, the loser is
+ * computed again from the winner's layout.
  */
 import type { Command, GroupReply, GroupRequest, Layout } from '@kvorum/common';
 import {
@@ -41,7 +41,10 @@ export function layoutIn(answer: GroupReply): Layout | undefined {
   return answer.type === 'value' ? answer.found && tryDecodeLayout(answer.found.value) : undefined;
 }
 
-/** A request that replaces the layout if it still equals `current`, or is absent if `current` is undefined. It uses the node's own session. */
+/**
+ * A request that replaces the layout if it still equals `current`, or is absent if `current` is undefined. It uses the
+ * node's own session.
+ */
 export function layoutChange(next: Layout, current: Layout | undefined): GroupRequest {
   const command = {
     type: 'cas',

@@ -23,7 +23,10 @@ export function cancelChange(layout: Layout, failure: string): Layout | undefine
   });
 }
 
-/** Cancels a change that cannot succeed. Added nodes that still wait for their first replica are removed when their moves have ended. */
+/**
+ * Cancels a change that cannot succeed. Added nodes that still wait for their first replica are removed when their
+ * moves have ended.
+ */
 export function rollBack(layout: Layout, reason: string): Layout | undefined {
   const cancelled = cancelChange(layout, reason);
   if (cancelled === undefined) return undefined;

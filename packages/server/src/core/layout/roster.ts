@@ -100,7 +100,9 @@ export function targetNodes({ nodes }: Layout, isDown: IsDown): ReadonlySet<Node
   return new Set(nodes.filter(({ id, leaving }) => leaving === undefined && !isDown(id)).map(({ id }) => id));
 }
 
-/** Evaluates `isDown` once for each node. A node added later counts as up: the failure detector does not know it yet. */
+/**
+ * Evaluates `isDown` once for each node. A node added later counts as up: the failure detector does not know it yet.
+ */
 export function sampleDown({ nodes }: Layout, isDown: IsDown): IsDown {
   const down = new Set(nodes.map(({ id }) => id).filter((id) => isDown(id)));
   return (node) => down.has(node);

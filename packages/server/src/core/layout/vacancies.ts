@@ -1,6 +1,7 @@
 /**
- * Counts the places in a group that the goal wants filled, and the nodes that could fill them. It answers in linear time whether running
- * the planner would help. State: the leaving nodes, the targets and the replication factor of one layout.
+ * Counts the places in a group that the goal wants filled, and the nodes that could fill them. It answers in linear
+ * time whether running the planner would help. State: the leaving nodes, the targets and the replication factor of one
+ * layout.
  */
 import type { Layout, NodeId } from '@kvorum/common';
 import type { IsDown } from './moves.ts';

@@ -1,7 +1,7 @@
 /**
- * Distinguishes a node that has moved from a copy of its data directory. When the layout names another address for this node than the one
- * it has, the node asks at that address. If a process with the same identity answers there, that process is the node and this one is a
- * duplicate. Otherwise the node has moved.
+ * Distinguishes a node that has moved from a copy of its data directory. When the layout names another address for this
+ * node than the one it has, the node asks at that address. If a process with the same identity answers there, that
+ * process is the node and this one is a duplicate. Otherwise the node has moved.
  *
  * A copy of a node that cannot be reached looks like a move. The peers then fence the earlier process if it returns.
  */
@@ -39,8 +39,8 @@ export class AddressClaim {
   }
 
   /**
-   * Starts a check if the layout names another, unchecked address for this node, and returns whether it did. The check calls `onVacant`
-   * unless this process is a duplicate.
+   * Starts a check if the layout names another, unchecked address for this node, and returns whether it did. The check
+   * calls `onVacant` unless this process is a duplicate.
    */
   check(layout: Layout, self: NodeId, onVacant: () => void): boolean {
     const address = layout.nodes.find(({ id }) => id === self)?.address ?? this.#own;
@@ -65,7 +65,10 @@ export class AddressClaim {
     this.#cancel?.();
   }
 
-  /** Retries until the deadline, because the original may be starting too, and for as long as it is at its connection limit. */
+  /**
+   * Retries until the deadline, because the original may be starting too, and for as long as it is at its connection
+   * limit.
+   */
   #askUntil(deadlineMs: number, address: Address, done: (found: Answer) => void): void {
     const { clock, logger } = this.#ports;
     const settle = (found: Answer, code?: ErrorCode): void => {

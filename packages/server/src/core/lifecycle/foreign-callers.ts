@@ -1,6 +1,6 @@
 /**
- * Reports that another cluster keeps dialling this member as one of its own. The usual cause is a founder that lost its data directory,
- * and formed a second cluster when it was started with its old command.
+ * Reports that another cluster keeps dialling this member as one of its own. The usual cause is a founder that lost its
+ * data directory, and formed a second cluster when it was started with its old command.
  *
  * State: the handshakes counted in the present interval. Invariant: at most one error per interval.
  */

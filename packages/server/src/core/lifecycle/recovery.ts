@@ -3,8 +3,8 @@
  * or it replaces another node. The member restarts as a learner, and votes again in each group once it has caught up.
  * A removed node that is added again restarts too.
  *
- * State: the groups in which the node is a learner, the number of WAL writes that it lost, and its last rebuild. Invariants: a loss is
- * persisted before the replicas reopen; a node that cannot recover safely stops.
+ * State: the groups in which the node is a learner, the number of WAL writes that it lost, and its last rebuild.
+ * Invariants: a loss is persisted before the replicas reopen; a node that cannot recover safely stops.
  */
 import type { GroupId, Layout, NodeId, PeerHandlers } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
@@ -31,7 +31,10 @@ import type { LocalNode } from './local-node.ts';
 const ignore = (): void => undefined;
 const NO_HANDLERS: PeerHandlers = { onFrame: ignore, onLinked: ignore, onEnded: ignore };
 
-/** A node that fills its disk again and again must not keep the others copying. The pause doubles with each rebuild in a series. */
+/**
+ * A node that fills its disk again and again must not keep the others copying. The pause doubles with each rebuild in a
+ * series.
+ */
 const REBUILD_PAUSE_MS = { min: 5000, max: 300_000 };
 
 export interface RecoveryHost {
@@ -78,7 +81,10 @@ export class Recovery {
     return [lostDataRecord(this.#lost)];
   }
 
-  /** Closes the replicas synchronously, so that they answer no further message of the same frame, and reopens them as learners. */
+  /**
+   * Closes the replicas synchronously, so that they answer no further message of the same frame, and reopens them as
+   * learners.
+   */
   onStaleData(groups: HostedGroups, witness: NodeId, count: number): void {
     const { local, loop, peerCommits } = this.#host;
     const { layout } = groups;
@@ -111,7 +117,9 @@ export class Recovery {
     });
   }
 
-  /** Erases the replicas of a node whose disk is full or damaged, and reopens them as learners. See rebuild-guard.ts. */
+  /**
+   * Erases the replicas of a node whose disk is full or damaged, and reopens them as learners. See rebuild-guard.ts.
+   */
   rebuild(groups: HostedGroups): void {
     const { local, loop, peerCommits } = this.#host;
     const { logStorage, rebuildStorage, logger, clock } = this.#ports;
@@ -143,11 +151,12 @@ export class Recovery {
   }
 
   /**
-   * Lets a removed node start over if the layout lists its data directory under another id. Node ids are never reused, so nothing of the
-   * former member may survive: its promises and its replicas belong to an id that the cluster has retired.
+   * Lets a removed node start over if the layout lists its data directory under another id. Node ids are never reused,
+   * so nothing of the former member may survive: its promises and its replicas belong to an id that the cluster has
+   * retired.
    *
-   * The steps are durable in this order: the layout with the new id, the deletion of all data, the new identity. After a crash in between,
-   * the stored layout still differs from the identity, and the node repeats the steps.
+   * The steps are durable in this order: the layout with the new id, the deletion of all data, the new identity. After
+   * a crash in between, the stored layout still differs from the identity, and the node repeats the steps.
    */
   rejoinIfAdded(groups: HostedGroups): void {
     const { local, peerCommits } = this.#host;

@@ -1,6 +1,6 @@
 /**
- * Records in the layout that a move or a recovery is complete. A configuration is established once it has a leader: the promises that
- * elected it prove that a quorum has the whole log of the previous configuration on disk. Stateless.
+ * Records in the layout that a move or a recovery is complete. A configuration is established once it has a leader: the
+ * promises that elected it prove that a quorum has the whole log of the previous configuration on disk. Stateless.
  */
 import type { GroupId, GroupLayout, GroupRequest, Layout } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';

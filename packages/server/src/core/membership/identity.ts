@@ -58,15 +58,18 @@ export function readStoredLayout(records: Pick<NodeRecords, 'read'>): Layout | u
   return record && readSealed(record, 'the layout record', LAYOUT_RECORD_FORMAT, readLayout);
 }
 
-/** The layout that the node last saw as a spare. It is a layout record under another name, and tells only where the members are. */
+/**
+ * The layout that the node last saw as a spare. It is a layout record under another name, and tells only where the
+ * members are.
+ */
 export function readSpareLayout(records: Pick<NodeRecords, 'read'>): Layout | undefined {
   const record = records.read(SPARE_LAYOUT_RECORD);
   return record && readSealed(record, "the spare's layout record", LAYOUT_RECORD_FORMAT, readLayout);
 }
 
 /**
- * Throws CorruptRecord if the two records come from different data directories or clusters. A removed node passes, although its layout no
- * longer lists it.
+ * Throws CorruptRecord if the two records come from different data directories or clusters. A removed node passes,
+ * although its layout no longer lists it.
  */
 export function checkIsSameNode({ clusterId, node, instance }: Identity, layout: Layout): void {
   const named = layout.nodes.find(({ id }) => id === node);

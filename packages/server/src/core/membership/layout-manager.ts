@@ -1,10 +1,10 @@
 /**
- * A member's copy of the cluster layout. Validates and adopts newer layouts, and proposes changes to the metadata group: a new address, a
- * replacement node or a higher cluster version.
+ * A member's copy of the cluster layout. Validates and adopts newer layouts, and proposes changes to the metadata
+ * group: a new address, a replacement node or a higher cluster version.
  *
- * State: the current layout, and the addresses that members have reported since. Invariants: the layout's cluster id is fixed; its epoch
- * only grows; its cluster version never falls; no hosted group changes its protocol. Every proposal is a compare-and-swap on the layout
- * that it was derived from.
+ * State: the current layout, and the addresses that members have reported since. Invariants: the layout's cluster id is
+ * fixed; its epoch only grows; its cluster version never falls; no hosted group changes its protocol. Every proposal is
+ * a compare-and-swap on the layout that it was derived from.
  */
 import type { Address, CheckInState, GroupId, GroupRequest, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, formatAddress, isSameAddress, METADATA_GROUP, nodeName } from '@kvorum/common';
@@ -73,7 +73,10 @@ export class LayoutManager {
     this.#host.onAdopted(layout, former);
   }
 
-  /** Proposes a layout of the next epoch. A concurrent change makes the proposal fail, so the caller retries until it takes effect. */
+  /**
+   * Proposes a layout of the next epoch. A concurrent change makes the proposal fail, so the caller retries until it
+   * takes effect.
+   */
   propose(next: Layout): void {
     this.#host.submit(layoutChange(next, this.#layout));
   }
@@ -110,7 +113,10 @@ export class LayoutManager {
     this.propose(moved);
   }
 
-  /** Proposes that `next` replace a member that lost its data. Returns the refusal if that is unsafe, now or permanently. */
+  /**
+   * Proposes that `next` replace a member that lost its data. Returns the refusal if that is unsafe, now or
+   * permanently.
+   */
   replaceNode(lost: NodeId, next: Omit<NodeLayout, 'id'>): CheckInState | undefined {
     const { heartbeats } = this.#host;
     const layout = this.#layout;
@@ -141,7 +147,10 @@ export class LayoutManager {
     return undefined;
   }
 
-  /** Once groups may have moved, their logs are the authority on their members, so the layout cannot simply swap the ids. */
+  /**
+   * Once groups may have moved, their logs are the authority on their members, so the layout cannot simply swap the
+   * ids.
+   */
   #replaceByMoves(node: NodeId, spare: Omit<NodeLayout, 'id'>): CheckInState | undefined {
     const isDown = (id: NodeId): boolean => this.#host.heartbeats.missedForMs(id) > 0;
     const result = applyChange(this.#layout, { type: 'replace', node, spare }, { isDown });
@@ -150,7 +159,10 @@ export class LayoutManager {
     return undefined;
   }
 
-  /** Finds a group of the lost node that lacks an up-to-date quorum, and returns its members that are down or catching up. */
+  /**
+   * Finds a group of the lost node that lacks an up-to-date quorum, and returns its members that are down or catching
+   * up.
+   */
   #missingForQuorum(lost: NodeId): readonly NodeId[] | undefined {
     for (const { members } of groupsOf(this.#layout, lost)) {
       const missing = members.filter((member) => member !== lost && !this.#host.isUpToDate(member));

@@ -1,9 +1,9 @@
 /**
- * Transfers leadership: back to the preferred leader of each group, and away from this node before it stops. preferred-leaders.ts chooses
- * the successors; this class gives it the events and carries out its choices.
+ * Transfers leadership: back to the preferred leader of each group, and away from this node before it stops.
+ * preferred-leaders.ts chooses the successors; this class gives it the events and carries out its choices.
  *
- * State: the history behind those choices, and the callback of a pending handover. Invariant: a handover completes only at the end of a
- * heartbeat round with no transfer in flight, or at once if no group has another member.
+ * State: the history behind those choices, and the callback of a pending handover. Invariant: a handover completes only
+ * at the end of a heartbeat round with no transfer in flight, or at once if no group has another member.
  */
 import type { Clock, GroupId, Layout, NodeId, Timings } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';

@@ -1,6 +1,7 @@
 /**
- * The groups in which this node must not vote, because it has lost durable state. Its layout may be as stale as its logs, so it starts with
- * all groups. It drops those that it does not host once a linearizable read has shown it the current layout.
+ * The groups in which this node must not vote, because it has lost durable state. Its layout may be as stale as its
+ * logs, so it starts with all groups. It drops those that it does not host once a linearizable read has shown it the
+ * current layout.
  *
  * State: the groups, and whether such a read is in flight.
  */

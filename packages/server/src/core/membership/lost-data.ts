@@ -1,6 +1,6 @@
 /**
- * The record of a node's lost durable state. Other nodes may rely on promises that it has forgotten, so it is a learner in the groups of
- * `learning` until it has caught up.
+ * The record of a node's lost durable state. Other nodes may rely on promises that it has forgotten, so it is a learner
+ * in the groups of `learning` until it has caught up.
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import { PARTITIONS_MAX } from '@kvorum/common';
@@ -21,7 +21,10 @@ export interface LostData {
 const RECORD = 'lost-data';
 const FORMAT = 1;
 
-/** Bounds on how stale a copy of the data can be: in starts behind the latest data, and in commits beyond those that peers have reported. */
+/**
+ * Bounds on how stale a copy of the data can be: in starts behind the latest data, and in commits beyond those that
+ * peers have reported.
+ */
 const STARTS_MAX = 2 ** 14;
 const COMMITS_MAX = 2 ** 30;
 /** More than the commits that can be in flight. */
@@ -40,9 +43,13 @@ export function lostDataRecord({ learning, commits }: LostData): NodeRecord {
   return { name: RECORD, value: seal(FORMAT, (writer) => writer.list(learning, (w, id) => w.uint(id)).uint(commits)) };
 }
 
-/** The identity and the record to persist for a member that has lost all or the end of its log. `heard` is the commit count that peers report. */
+/**
+ * The identity and the record to persist for a member that has lost all or the end of its log. `heard` is the commit
+ * count that peers report.
+ */
 export function afterLoss(identity: Identity, layout: Layout, heard: number): { identity: Identity; lost: LostData } {
-  // The same stale copy may be restored again. The peers' count shows how many losses there were, so each gets new incarnations.
+  // The same stale copy may be restored again. The peers' count shows how many losses there were, so each gets new
+  // incarnations.
   const losses = 1 + Math.floor(heard / COMMITS_MAX);
   // Where replicas can move, the node may have voted in groups that this layout does not assign to it.
   const groups = supports(layout, 'changes') ? layout.groups : groupsOf(layout, identity.node);
@@ -52,7 +59,10 @@ export function afterLoss(identity: Identity, layout: Layout, heard: number): { 
   };
 }
 
-/** Like `afterLoss`, for a member that erases its own current data. It knows its latest incarnation, so it skips none of the limited supply. */
+/**
+ * Like `afterLoss`, for a member that erases its own current data. It knows its latest incarnation, so it skips none of
+ * the limited supply.
+ */
 export function afterErasure(identity: Identity, layout: Layout, commits: number): ReturnType<typeof afterLoss> {
   return {
     identity: { ...identity, incarnation: identity.incarnation + 1 },
@@ -65,7 +75,10 @@ export function lostBefore(layout: Layout, node: NodeId): LostData {
   return { learning: isReplacement(layout, node) ? groupsOf(layout, node).map(({ id }) => id) : [], commits: 0 };
 }
 
-/** A data directory from before an upgrade cannot tell that replicas have moved since. Recovery covers all groups once that is possible. */
+/**
+ * A data directory from before an upgrade cannot tell that replicas have moved since. Recovery covers all groups once
+ * that is possible.
+ */
 export function learningUnder(layout: Layout, former: Layout, learning: readonly GroupId[]): readonly GroupId[] {
   const isUpgrade = !supports(former, 'changes') && supports(layout, 'changes');
   return isUpgrade && learning.length > 0 ? layout.groups.map(({ id }) => id) : learning;
@@ -76,7 +89,10 @@ export function recordsAfterLoss(identity: Identity, lost: LostData): readonly N
   return [identityRecord(identity), lostDataRecord(lost)];
 }
 
-/** Returns the records to persist before a member starts without its corrupt log and state. Throws {@link Irreparable} if it could never catch up. */
+/**
+ * Returns the records to persist before a member starts without its corrupt log and state. Throws {@link Irreparable}
+ * if it could never catch up.
+ */
 export function recordsToRepair(
   records: Pick<NodeRecords, 'read'>,
   protocols: ProtocolTable,

@@ -1,5 +1,6 @@
 /**
- * The interfaces through which access control and the control plane see their node. `LocalNode` and `HostedGroups` implement them.
+ * The interfaces through which access control and the control plane see their node. `LocalNode` and `HostedGroups`
+ * implement them.
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { Heartbeats } from '../peers/heartbeats.ts';

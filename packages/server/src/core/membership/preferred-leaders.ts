@@ -1,7 +1,8 @@
 /**
- * Chooses the targets of leadership transfers. Each group prefers its first member as leader, so that all nodes lead equally many groups,
- * but an election after a failure moves leadership elsewhere. The leader transfers it back once the preferred member is up, has caught up
- * and reaches the same members, like Kafka's preferred leader election. A node that is stopping transfers to any member that reaches them.
+ * Chooses the targets of leadership transfers. Each group prefers its first member as leader, so that all nodes lead
+ * equally many groups, but an election after a failure moves leadership elsewhere. The leader transfers it back once
+ * the preferred member is up, has caught up and reaches the same members, like Kafka's preferred leader election. A
+ * node that is stopping transfers to any member that reaches them.
  *
  * State: when each group may last have been transferred, as far as this node can tell. Invariant: a group is
  * transferred at most once per `leaderTransferPauseMs`, across changes of leader, except by a node that is stopping or
@@ -44,8 +45,8 @@ export class PreferredLeaders {
   }
 
   /**
-   * Records that this node was asked to lead the group. A preferred leader asks only if it is stopping or cannot write, so it is treated
-   * like a node that was unavailable, and later gets the group back.
+   * Records that this node was asked to lead the group. A preferred leader asks only if it is stopping or cannot write,
+   * so it is treated like a node that was unavailable, and later gets the group back.
    */
   onAsked({ group, members }: Pick<LedGroup, 'group' | 'members'>, from: NodeId, nowMs: number): void {
     if (from === members[0]) this.#healthOf(from).probation.onOutage(nowMs);
@@ -68,8 +69,9 @@ export class PreferredLeaders {
   }
 
   /**
-   * Treats every change of leader as a possible transfer, even one to this node if a ballot number was skipped. The exceptions are the
-   * first leader, and this node directly succeeding the leader that it knew: `onAsked` reports whether that was a transfer.
+   * Treats every change of leader as a possible transfer, even one to this node if a ballot number was skipped. The
+   * exceptions are the first leader, and this node directly succeeding the leader that it knew: `onAsked` reports
+   * whether that was a transfer.
    */
   onLeaderChanged(group: GroupId, term: Term, former: Term, nowMs: number): void {
     if (former.number > 0 && former.node !== term.node) this.#healthOf(former.node).probation.onReplaced(nowMs);

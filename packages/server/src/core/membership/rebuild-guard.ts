@@ -3,10 +3,12 @@
  * cannot take the deletes that would free its space, and has no space for a snapshot beside its outdated state.
  *
  * 1. A node whose writes have waited for space for some seconds asks the other members for the size of their groups.
- * 2. A node answers only for groups in which it votes and sees a leader, and only while it has disk space and no damage.
- * 3. A node rebuilds once a majority of each of its groups has answered, all members are up, no replica is moving, and the data fits.
- * 4. A damaged node asks likewise, unless rebuild-obstacle.ts objects. Its peers answer only after a fresh, clean scrub.
- *    It keeps its old files until it votes again, so the data must fit beside them.
+ * 2. A node answers only for groups in which it votes and sees a leader, and only while it has disk space and no
+ *    damage.
+ * 3. A node rebuilds once a majority of each of its groups has answered, all members are up, no replica is moving, and
+ *    the data fits.
+ * 4. A damaged node asks likewise, unless rebuild-obstacle.ts objects. Its peers answer only after a fresh, clean
+ *    scrub. It keeps its old files until it votes again, so the data must fit beside them.
  *
  * State: the current shortage with its answers, and the peers that wait for a scrub or an estimate.
  * Invariant: a majority of every group keeps its data. A node stops answering before it asks, so of the nodes that
@@ -167,7 +169,8 @@ export class RebuildGuard {
     this.#requests.set(from, request);
     if (isEstimating) return;
     const { flusher } = this.#host;
-    // The estimate covers only flushed state, and holds only for a snapshot: a complete log also has the deleted values.
+    // The estimate covers only flushed state, and holds only for a snapshot: a complete log also has the deleted
+    // values.
     flusher.flushAll(() => {
       // A member that has nothing must get a snapshot, not the whole log.
       flusher.trimLogs(() => 1);

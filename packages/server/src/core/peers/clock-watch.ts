@@ -1,11 +1,11 @@
 /**
  * Compares this node's wall clock with those of its peers. Token expiry and the times in the history depend on them.
  *
- * A peer reads its clock at some moment between the request and the reply, so a probe bounds the offset from both sides. The reported
- * offset is the value within those bounds that is nearest to zero.
+ * A peer reads its clock at some moment between the request and the reply, so a probe bounds the offset from both
+ * sides. The reported offset is the value within those bounds that is nearest to zero.
  *
- * State: the last probe and offset of each peer. Invariants: a slow link or a pause can only understate an offset; nothing is sent before
- * cluster version 4.
+ * State: the last probe and offset of each peer. Invariants: a slow link or a pause can only understate an offset;
+ * nothing is sent before cluster version 4.
  */
 import type { Clock, Layout, Logger, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
@@ -40,7 +40,10 @@ export class ClockWatch {
     this.#host = host;
   }
 
-  /** How far the peer's clock is at least ahead of this node's; negative if it is behind. Undefined without a recent measurement. */
+  /**
+   * How far the peer's clock is at least ahead of this node's; negative if it is behind. Undefined without a recent
+   * measurement.
+   */
   offsetMsOf(peer: NodeId): number | undefined {
     const { offsetMs, measuredMs = -Infinity } = this.#offsets.get(peer) ?? {};
     return this.#clock.monotonicMs() - measuredMs <= OFFSET_LIFETIME_MS ? offsetMs : undefined;

@@ -62,7 +62,9 @@ export class DiskSpeed {
     return hungCommitMs !== undefined && hungCommitMs < 2 * Math.min(this.#syncMs, this.#peerSyncMs ?? 0);
   }
 
-  /** `rounds` heartbeat rounds ended during the sync. Time without rounds was a pause of the process, not of the disk. */
+  /**
+   * `rounds` heartbeat rounds ended during the sync. Time without rounds was a pause of the process, not of the disk.
+   */
   onSynced(ms: number, rounds: number): void {
     this.#times.add(ms <= SLOW_MS ? ms : Math.min(ms, (rounds + 1) * this.#host.heartbeats.delayMs));
   }

@@ -1,7 +1,8 @@
 /**
- * The grace period of a large request, in which the failure detector waits longer for a silent peer. Such a request causes garbage
- * collections and compactions on its gateway and on every replica, and on a busy machine these pause a node for longer than the election
- * timeout. An election would only add to the work. A node that works on a large request announces it to all others.
+ * The grace period of a large request, in which the failure detector waits longer for a silent peer. Such a request
+ * causes garbage collections and compactions on its gateway and on every replica, and on a busy machine these pause a
+ * node for longer than the election timeout. An election would only add to the work. A node that works on a large
+ * request announces it to all others.
  *
  * State: the end of the period, and when this node last announced one. Invariant: the period ends `GRACE_MS` after the
  * last announcement, so a node that dies prolongs nothing.

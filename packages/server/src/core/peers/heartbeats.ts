@@ -108,7 +108,10 @@ export class Heartbeats {
     return this.#peers.get(peer)?.reply;
   }
 
-  /** From the next round on, probes `peers` in every round, and in rotation the `distant` nodes, which share no group with this one. */
+  /**
+   * From the next round on, probes `peers` in every round, and in rotation the `distant` nodes, which share no group
+   * with this one.
+   */
   setPeers(peers: readonly NodeId[], distant: readonly NodeId[] = []): void {
     this.#detector.setPeers(peers, distant);
     for (const [peer, health] of this.#peers) {
@@ -167,7 +170,12 @@ export class Heartbeats {
     if (!this.#stopped) this.#ask(peer);
   }
 
-  /** Bulk data is moving over the link. The peer counts as alive, with its latest answer, although heartbeats wait behind that data. @internal */
+  /**
+   * Bulk data is moving over the link. The peer counts as alive, with its latest answer, although heartbeats wait
+   * behind that data.
+   *
+   * @internal
+   */
   onProgress(peer: NodeId, direction: 'inbound' | 'outbound'): void {
     if (this.#stopped || !this.#detector.knows(peer)) return;
     const health = this.healthOf(peer);
@@ -230,7 +238,10 @@ export class Heartbeats {
     this.#host.onSuspected?.(peer);
   }
 
-  /** Schedules an early report to the groups. An election need not wait for the end of the round, only for the other nodes' reaction to the same event. */
+  /**
+   * Schedules an early report to the groups. An election need not wait for the end of the round, only for the other
+   * nodes' reaction to the same event.
+   */
   #endSoon(): void {
     if (this.#endsSoon) return;
     this.#endsSoon = true;
@@ -259,7 +270,8 @@ export class Heartbeats {
 
   #end(): void {
     if (this.#stopped) return;
-    // A timer this late means that this node was paused. The peers' replies have not been read yet, so nobody is suspected.
+    // A timer this late means that this node was paused. The peers' replies have not been read yet, so nobody is
+    // suspected.
     const stoodStill = this.#clock.monotonicMs() - this.#roundStartedMs > 3 * this.#roundMs;
     if (stoodStill) mark('stood-still');
     else {

@@ -5,7 +5,8 @@
  *
  * 1. A heartbeat reply is _late_ if it takes an election timeout more than twice the time in which a majority replied.
  * 2. Replies wait behind bulk data, and would at any leader. On such a link only a _stall_ is late: nothing at all
- *    arrives for that long, and for twice the silence before the last progress, since a slow link may deliver in bursts.
+ *    arrives for that long, and for twice the silence before the last progress, since a slow link may deliver in
+ *    bursts.
  * 3. A peer _stands out_ while it was late more than twice as often as the median peer, within `lateReplyRounds`. From
  *    its second stall, that keeps it on probation.
  * 4. It becomes _erratic_ when it was late `LATE_COUNT_MIN` times, and `LATE_RATIO` times as often as the median peer,

@@ -2,9 +2,10 @@
  * The content of heartbeats: what this node reports to its peers, and which peers were available in the last round.
  * heartbeats.ts times the rounds and runs the failure detector.
  *
- * State: the replies of the last round, the peers that this node reports as reachable, and the number of its last heartbeat.
- * Invariants: heartbeat numbers only grow; a node that cannot lead reports no reachable peers, so that no peer transfers leadership to it
- * or relies on it for a replacement.
+ * State: the replies of the last round, the peers that this node reports as reachable, and the number of its last
+ * heartbeat.
+ * Invariants: heartbeat numbers only grow; a node that cannot lead reports no reachable peers, so that no peer
+ * transfers leadership to it or relies on it for a replacement.
  */
 import type { GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';

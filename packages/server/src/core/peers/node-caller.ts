@@ -1,8 +1,8 @@
 /**
  * Sends single requests to other servers over the client protocol, which works without a peer link.
  *
- * Invariant: each call is answered once, at the latest one timeout after its last progress, unless it is cancelled. Its connection is
- * closed by then.
+ * Invariant: each call is answered once, at the latest one timeout after its last progress, unless it is cancelled. Its
+ * connection is closed by then.
  */
 import type {
   Address,

@@ -1,12 +1,14 @@
 /**
- * Detects a stale data directory. Every frame carries the sender's count of durable WAL commits, and the highest count that it has seen
- * from the receiver. If a peer has seen more commits than a node has, the node was restored from an older copy. It has forgotten promises
- * and entries that others rely on, so it must not vote until it has caught up.
+ * Detects a stale data directory. Every frame carries the sender's count of durable WAL commits, and the highest count
+ * that it has seen from the receiver. If a peer has seen more commits than a node has, the node was restored from an
+ * older copy. It has forgotten promises and entries that others rely on, so it must not vote until it has caught up.
  *
- * A node believes only counts that it has issued itself, so that a peer cannot take it out of service with a false one. Each count carries
- * a proof, derived from a secret that never leaves the node's disk. Every copy of its data has the same secret.
+ * A node believes only counts that it has issued itself, so that a peer cannot take it out of service with a false one.
+ * Each count carries a proof, derived from a secret that never leaves the node's disk. Every copy of its data has the
+ * same secret.
  *
- * State: the peers' counts, which only grow. Changes are persisted in every heartbeat round, because all nodes may crash at once.
+ * State: the peers' counts, which only grow. Changes are persisted in every heartbeat round, because all nodes may
+ * crash at once.
  */
 import type { Digest, NodeId, Random } from '@kvorum/common';
 import { NODES_MAX } from '@kvorum/common';
@@ -22,8 +24,8 @@ const SECRET_FORMAT = 1;
 /** The largest accepted jump of a commit count between two frames. More indicates corruption or a foreign program. */
 const LEAP_MAX = 2 ** 32;
 /**
- * The number of proofs that are computed together. A lone digest takes several times as long as one of many, because its code has left the
- * CPU cache.
+ * The number of proofs that are computed together. A lone digest takes several times as long as one of many, because
+ * its code has left the CPU cache.
  */
 const PROOFS_AT_ONCE = 64;
 
@@ -37,7 +39,10 @@ export class PeerCommits {
   /** The latest own counts, and the next ones. */
   #own: readonly CommitCount[] = [];
   #changed = false;
-  /** The commits that the WAL has lost. They still count, so that this node's count never falls below what peers have seen. */
+  /**
+   * The commits that the WAL has lost. They still count, so that this node's count never falls below what peers have
+   * seen.
+   */
   lost = 0;
 
   constructor(records: NodeRecords, random: Random, digest: Digest) {

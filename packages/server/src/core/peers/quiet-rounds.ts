@@ -1,7 +1,7 @@
 /**
  * Recognizes the heartbeat rounds that an idle node need not deliver to its groups. A round is _quiet_ if every replica
- * would skip it as idle (redundant-rounds.ts), and the peers have repeated their answers. For example, the round in which
- * a peer becomes suspected lacks its answer, so it is not quiet, and an election starts as early as ever.
+ * would skip it as idle (redundant-rounds.ts), and the peers have repeated their answers. For example, the round in
+ * which a peer becomes suspected lacks its answer, so it is not quiet, and an election starts as early as ever.
  *
  * State: the answers of the last round, and how often they have been repeated. Invariant: a quiet round follows two
  * rounds with the same answers, so the node has seen what its replicas made of the first.

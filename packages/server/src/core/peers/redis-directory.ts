@@ -137,7 +137,9 @@ export class RedisDirectory {
     this.update();
   }
 
-  /** Sends the report ahead of the heartbeat reply, so a peer that starts or returns has it before it finds a quorum. */
+  /**
+   * Sends the report ahead of the heartbeat reply, so a peer that starts or returns has it before it finds a quorum.
+   */
   onHeartbeatRequest(from: NodeId, round: number): void {
     const rounds = round - (this.#toldInRound.get(from) ?? -Infinity);
     if (rounds > 0 && rounds < REPEAT_ROUNDS && this.#host.member()?.answers(from) === true) return;

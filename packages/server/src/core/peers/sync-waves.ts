@@ -1,17 +1,21 @@
 /**
- * Lets the entries that several leaders propose for one cause share one sync on each node. Such a set of entries is a _wave_: the prepares or the finishes of a
- * transaction, or the ticks of idle groups. Otherwise a node syncs its own entries, and again as those of each other leader arrive.
+ * Lets the entries that several leaders propose for one cause share one sync on each node. Such a set of entries is a
+ * _wave_: the prepares or the finishes of a transaction, or the ticks of idle groups. Otherwise a node syncs its own
+ * entries, and again as those of each other leader arrive.
  *
  * 1. The _origin_ announces a wave to the leaders of its groups, in the frames that carry its requests.
  * 2. Each leader, the origin too, repeats the announcement to its followers, in the frames that carry its entries.
- * 3. A node holds its next WAL write until it has heard from the leaders of the groups that it hosts, for at most `HOLD_MS_MAX`.
+ * 3. A node holds its next WAL write until it has heard from the leaders of the groups that it hosts, for at most
+ *    `HOLD_MS_MAX`.
  * 4. A node whose WAL is busy starts no wave, because its writes share syncs anyway.
  * 5. A wave leaves out the groups whose leader is dead, impaired, or too far away to be heard within a hold.
- * 6. An announcement without groups is a _notice_: its receiver holds until the origin's next wave. So the follower that a
- *    transaction's decision does not need syncs it together with the finishes. That hold spans two phases, and may last twice as long.
+ * 6. An announcement without groups is a _notice_: its receiver holds until the origin's next wave. So the follower
+ *    that a transaction's decision does not need syncs it together with the finishes. That hold spans two phases, and
+ *    may last twice as long.
  *
- * State: the latest wave of each origin, when each peer last proved near, and the end of the hold. Invariant: a wave only delays a write, as a slower disk could. So a lost or
- * repeated announcement, or a wrong view of a leader, costs at most one hold.
+ * State: the latest wave of each origin, when each peer last proved near, and the end of the hold. Invariant: a wave
+ * only delays a write, as a slower disk could. So a lost or repeated announcement, or a wrong view of a leader, costs
+ * at most one hold.
  */
 import type { CancelTimer, Clock, GroupId, Layout, NodeId } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
@@ -41,7 +45,9 @@ interface Wave {
 const HOLD_MS_MAX = 10;
 /** How long one quick heartbeat proves a peer near. A busy peer answers most of them late. */
 const NEAR_MS = 5000;
-/** A wave of ticks starts if a tick would be due within this many heartbeat rounds, since the next round may be late. */
+/**
+ * A wave of ticks starts if a tick would be due within this many heartbeat rounds, since the next round may be late.
+ */
 const LOOK_AHEAD_ROUNDS = 1.5;
 
 export class SyncWaves {
@@ -58,7 +64,10 @@ export class SyncWaves {
     this.#lastNumber = firstNumber;
   }
 
-  /** Starts a wave for the requests that this node sends to these groups in this turn (rules 1, 4 and 5). False if it starts none. */
+  /**
+   * Starts a wave for the requests that this node sends to these groups in this turn (rules 1, 4 and 5). False if it
+   * starts none.
+   */
   start(candidates: readonly GroupId[]): boolean {
     const { self, loop } = this.#host;
     if (loop.isCommitting || !supports(this.#host.layout(), 'syncWaves')) return false;
@@ -171,7 +180,10 @@ export class SyncWaves {
     this.#cancelTimer ??= clock.setTimer(isNotice ? 2 * HOLD_MS_MAX : HOLD_MS_MAX, () => this.#release());
   }
 
-  /** The nodes whose frames give this node something to write: the leaders of its groups, and the origin for those that it leads. */
+  /**
+   * The nodes whose frames give this node something to write: the leaders of its groups, and the origin for those that
+   * it leads.
+   */
   #sendersOf({ origin, groups }: Announcement): Set<NodeId> {
     const { self, replicas } = this.#host;
     const leaders = groups.map((group) => replicas.get(group)?.leader ?? 0);

@@ -1,8 +1,9 @@
 /**
- * Gives each replica a tally for each quota, and counts the keys that are older than the tally. It reads them from a pin of the storage,
- * one page at a time, while flushes add the later changes.
+ * Gives each replica a tally for each quota, and counts the keys that are older than the tally. It reads them from a
+ * pin of the storage, one page at a time, while flushes add the later changes.
  *
- * State: the counts in progress, which take turns. Invariant: a pin is closed once its count has ended or has become useless.
+ * State: the counts in progress, which take turns. Invariant: a pin is closed once its count has ended or has become
+ * useless.
  */
 import type { CancelTimer, KeyRange } from '@kvorum/common';
 import { encodeUtf8, keysWith, mapKeyToBytes, METADATA_GROUP } from '@kvorum/common';
@@ -27,7 +28,9 @@ interface Count {
   readonly ranges: KeyRange[];
 }
 
-/** The prefixes of the hidden keys that a count reads. The attachments are read only for the owner records that count. */
+/**
+ * The prefixes of the hidden keys that a count reads. The attachments are read only for the owner records that count.
+ */
 const HIDDEN_PREFIXES = [hiddenKinds.owner, hiddenKinds.named].map((kind) => mapKeyToBytes(kind));
 const RECORD_KEY_BYTES = hiddenKinds.owner.length + ATTACHMENT_ID_BYTES;
 

@@ -1,13 +1,15 @@
 /**
- * What one node knows of one quota, and how much growth it may admit. docs/internals/quotas.md derives the bound from these rules.
+ * What one node knows of one quota, and how much growth it may admit. docs/internals/quotas.md derives the bound from
+ * these rules.
  *
- * 1. Growth is admitted only if it fits the limit, with the use that the last survey found and all that this node has admitted since.
- * 2. Between two surveys, a group admits its _allowance_ and one more request. Writes that are in flight when a survey begins count
- *    against the next allowance too.
+ * 1. Growth is admitted only if it fits the limit, with the use that the last survey found and all that this node has
+ *    admitted since.
+ * 2. Between two surveys, a group admits its _allowance_ and one more request. Writes that are in flight when a survey
+ *    begins count against the next allowance too.
  * 3. A leader uses only a survey that began while it led.
  * 4. Growth is refused only by a recent exact survey. Otherwise it waits for the next survey.
- * 5. A survey that lacks a group is discarded for a while. After that, a group that does not answer counts as its even share of the
- *    limit, or as its last figure if that is more. Growth that needs this share is `blocked`.
+ * 5. A survey that lacks a group is discarded for a while. After that, a group that does not answer counts as its even
+ *    share of the limit, or as its last figure if that is more. Growth that needs this share is `blocked`.
  *
  * State: the last survey, the last figure of each group, and the growth that was admitted since.
  */
@@ -35,7 +37,10 @@ export interface Survey {
 export type Verdict = 'admit' | 'wait' | 'wait-for-exact' | 'blocked' | Refused;
 
 const MEASURES = ['bytes', 'keys'] as const;
-/** The allowances of all groups add up to this share of the limit. Under a small limit they take half of the room, up to `OVERSHOOT_MIN`. */
+/**
+ * The allowances of all groups add up to this share of the limit. Under a small limit they take half of the room, up to
+ * `OVERSHOOT_MIN`.
+ */
 const OVERSHOOT_SHARE = 1 / 10;
 const OVERSHOOT_MIN: Use = { bytes: 8 * 2 ** 20, keys: 10_000 };
 /** The time after its end for which an exact survey also refuses new writes, so that retries cause few flushes. */
@@ -80,8 +85,8 @@ export class QuotaAccount {
   }
 
   /**
-   * Decides whether the growth fits the quota. `prepared` is what the write's own intents add, which a survey since its arrival has found
-   * pending.
+   * Decides whether the growth fits the quota. `prepared` is what the write's own intents add, which a survey since its
+   * arrival has found pending.
    */
   judge(group: GroupId, ballot: number, growth: Use, arrivedMs: number, prepared?: Use): Verdict {
     const survey = this.#survey;
@@ -108,8 +113,8 @@ export class QuotaAccount {
   }
 
   /**
-   * Counts an admitted write's growth. `settle` must follow once the write is answered. Returns whether the group has spent half of its
-   * allowance.
+   * Counts an admitted write's growth. `settle` must follow once the write is answered. Returns whether the group has
+   * spent half of its allowance.
    */
   charge(group: GroupId, growth: Use): boolean {
     this.#all.charge(growth);
@@ -167,8 +172,8 @@ export class QuotaAccount {
   }
 
   /**
-   * Returns the refusal of a write that exceeds the quota. Clients of every release know `too-large`. They do not retry it, and they split
-   * a batch, so that its other writes succeed.
+   * Returns the refusal of a write that exceeds the quota. Clients of every release know `too-large`. They do not retry
+   * it, and they split a batch, so that its other writes succeed.
    */
   #refusal(measure: keyof Use, added: number): Refused {
     const show = measure === 'bytes' ? showSize : (keys: number) => counted(keys, 'key');

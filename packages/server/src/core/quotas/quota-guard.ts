@@ -1,12 +1,14 @@
 /**
  * Keeps writes within their quotas. A leader decides before it proposes, so applying an entry never depends on a quota.
  *
- * 1. A write is first judged as if all its keys were new, which reads nothing. If that does not admit it, it is judged by what it adds
- *    to the present keys. quota-account.ts has the rules for both.
- * 2. A write that waits for a survey or for the disk holds back the later ones of its session. After a while it is refused as `busy`.
- * 3. Within a transaction, keys that shrink offset keys that grow. Until it has finished, no other write is judged by their size.
- *    A netted prepare always passes, and its `decide` is judged by the sum of all shares.
- * 4. An admin's restore is exempt. So is a write that expects a past version, because its sender must learn of the mismatch.
+ * 1. A write is first judged as if all its keys were new, which reads nothing. If that does not admit it, it is judged
+ *    by what it adds to the present keys. quota-account.ts has the rules for both.
+ * 2. A write that waits for a survey or for the disk holds back the later ones of its session. After a while it is
+ *    refused as `busy`.
+ * 3. Within a transaction, keys that shrink offset keys that grow. Until it has finished, no other write is judged by
+ *    their size. A netted prepare always passes, and its `decide` is judged by the sum of all shares.
+ * 4. An admin's restore is exempt. So is a write that expects a past version, because its sender must learn of the
+ *    mismatch.
  * 5. A write that moves attachments under a quota waits until they are counted. Its retry continues that count.
  *
  * State: the writes that wait, the keys of rule 3, and the counts of rule 5.
@@ -74,7 +76,10 @@ export class QuotaGuard {
     return this.#surveyor.accounts.all.map(({ status }) => status);
   }
 
-  /** Returns false if no quota can concern the request. Otherwise submits it to its replica, at once or later, or answers it. */
+  /**
+   * Returns false if no quota can concern the request. Otherwise submits it to its replica, at once or later, or
+   * answers it.
+   */
   take(replica: GroupReplica, request: GroupRequest, waiter: Waiter): boolean {
     const tables = this.#host.layout().quotas && replica.logState?.coordination;
     if (tables === undefined || request.group === METADATA_GROUP) return false;
@@ -109,8 +114,8 @@ export class QuotaGuard {
   }
 
   /**
-   * Resumes the waiting writes after a survey. Another survey follows at once only if it can tell more. Otherwise it waits for the next
-   * heartbeat round.
+   * Resumes the waiting writes after a survey. Another survey follows at once only if it can tell more. Otherwise it
+   * waits for the next heartbeat round.
    */
   #onSurvey({ isExact, startMs }: Survey): void {
     const hasNewWrites = [...this.#waiting.values()].some(([first]) => (first as Write).arrivedMs > startMs);
@@ -243,7 +248,10 @@ export class QuotaGuard {
     replica.submit(request, { reply });
   }
 
-  /** Whether the command belongs to an admin's restore (rule 4). A sender without a token is a node, or a client of an open cluster. */
+  /**
+   * Whether the command belongs to an admin's restore (rule 4). A sender without a token is a node, or a client of an
+   * open cluster.
+   */
   #isRestore(command: Command, { author }: ExecuteRequest, restoreVersion: Version | undefined): boolean {
     if (restoreVersion === undefined || (author !== undefined && !this.#host.isAdmin(author))) return false;
     if (command.type === 'cas-version') return command.expectedVersion === restoreVersion;
@@ -255,8 +263,8 @@ export class QuotaGuard {
 }
 
 /**
- * Whether the write expects a past version (rule 4), and so fails whatever is applied before it. Only an intent or a restore can still make
- * an old version match.
+ * Whether the write expects a past version (rule 4), and so fails whatever is applied before it. Only an intent or a
+ * restore can still make an old version match.
  */
 function expectsPastVersion(outer: Command, tables: CoordinationView, revision: Version): boolean {
   const isPast = (key: Uint8Array, version: Version): boolean =>

@@ -15,10 +15,15 @@ import type { Survey } from './quota-account.ts';
 import { QuotaAccount } from './quota-account.ts';
 import type { QuotaHost } from './quota-host.ts';
 
-/** The fewest heartbeat rounds between idle surveys. With more partitions than that, a node asks one partition per round on average. */
+/**
+ * The fewest heartbeat rounds between idle surveys. With more partitions than that, a node asks one partition per round
+ * on average.
+ */
 const INTERVAL_ROUNDS_MIN = 10;
 const TIMEOUT_ROUNDS = 20;
-/** The least time between two flushes of a group for the queries of clients. Their attempts time out after twice that. */
+/**
+ * The least time between two flushes of a group for the queries of clients. Their attempts time out after twice that.
+ */
 const CLIENT_FLUSH_REST_MS = 500;
 
 export class Surveyor {

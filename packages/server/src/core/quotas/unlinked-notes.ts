@@ -1,9 +1,10 @@
 /**
- * Tells the gateways which attachments under a quota have lost their link, so that they make room without a sweep. A flush finds every
- * such link, whatever has removed it, and the leader stores the ids in a _note_: a temporary key in its own group.
+ * Tells the gateways which attachments under a quota have lost their link, so that they make room without a sweep. A
+ * flush finds every such link, whatever has removed it, and the leader stores the ids in a _note_: a temporary key in
+ * its own group.
  *
- * State: the notes that this node has not stored. A follower keeps them for a while, in case its leader fails first. A note is only a hint:
- * the gateway checks each id, and a sweep makes up for a lost one.
+ * State: the notes that this node has not stored. A follower keeps them for a while, in case its leader fails first. A
+ * note is only a hint: the gateway checks each id, and a sweep makes up for a lost one.
  */
 import type { GroupId, GroupReply, Layout } from '@kvorum/common';
 import { groupOfKey, mapKeyToBytes, METADATA_GROUP } from '@kvorum/common';
@@ -19,8 +20,8 @@ interface Note {
 }
 
 /**
- * The most rounds between a leader's flushes while a quota is half full. It leaves the gateways most of the ten seconds in which a delete
- * must make room.
+ * The most rounds between a leader's flushes while a quota is half full. It leaves the gateways most of the ten seconds
+ * in which a delete must make room.
  */
 const FLUSH_ROUNDS = 40;
 const KEPT_ROUNDS = 300;

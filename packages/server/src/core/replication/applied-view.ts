@@ -1,4 +1,7 @@
-/** The applied state of a log replica, as the rest of its node sees it: for queries, flushes, replica snapshots and the status. Stateless. */
+/**
+ * The applied state of a log replica, as the rest of its node sees it: for queries, flushes, replica snapshots and the
+ * status. Stateless.
+ */
 import type { Answer, ExecuteRequest, LogFields, PageEntry, Query, Version } from '@kvorum/common';
 import { decodeAll } from '@kvorum/common';
 import { encodeAll, tryDecode } from '@kvorum/common/internal';

@@ -1,11 +1,12 @@
 /**
- * Applies the decided entries of a log to the group's state, and answers the requests that this replica proposed in them.
+ * Applies the decided entries of a log to the group's state, and answers the requests that this replica proposed in
+ * them.
  *
  * An entry is applied synchronously, once a probe has found everything that it reads in memory.
  *
- * State: whether the last turn left decided entries unapplied, and since when they wait for the disk. Invariants: entries are applied in
- * order, exactly once, and only after they are decided; a turn applies at most one entry beyond its byte budget; nothing is applied while a
- * replica snapshot replaces the stored state.
+ * State: whether the last turn left decided entries unapplied, and since when they wait for the disk. Invariants:
+ * entries are applied in order, exactly once, and only after they are decided; a turn applies at most one entry beyond
+ * its byte budget; nothing is applied while a replica snapshot replaces the stored state.
  */
 import type { Histogram } from '@kvorum/common';
 import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';

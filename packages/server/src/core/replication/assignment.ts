@@ -13,7 +13,10 @@ export function assign(log: Reconfigurable, self: NodeId, layout: GroupLayout): 
   log.force(members, { kind: 'command', payload });
 }
 
-/** A cancelled move ends the configuration too: only the log can decide between the cancellation and a stop-sign in flight. */
+/**
+ * A cancelled move ends the configuration too: only the log can decide between the cancellation and a stop-sign in
+ * flight.
+ */
 function nextMembers({ members, move }: GroupLayout): readonly NodeId[] | undefined {
   if (move?.state === 'copying') return move.members;
   return move?.state === 'cancelled' ? members : undefined;

@@ -1,9 +1,10 @@
 /**
- * Decides whether one replica is caught up with its leader. Under load a follower always trails the leader, so lag is measured in
- * heartbeat rounds: the replica notes a decided index of the leader, and counts the rounds until it has applied that index.
+ * Decides whether one replica is caught up with its leader. Under load a follower always trails the leader, so lag is
+ * measured in heartbeat rounds: the replica notes a decided index of the leader, and counts the rounds until it has
+ * applied that index.
  *
- * State: that index, its age, and the verdict. Invariant: the bound for becoming caught up is tighter than the one for staying so,
- * which keeps the verdict from flapping.
+ * State: that index, its age, and the verdict. Invariant: the bound for becoming caught up is tighter than the one for
+ * staying so, which keeps the verdict from flapping.
  */
 const ENTER_ROUNDS_MAX = 10;
 const STAY_ROUNDS_MAX = 30;

@@ -2,8 +2,9 @@
  * Holds back a leader's decisions for a cluster snapshot. Entries are still proposed, replicated and synced meanwhile,
  * so log time and lease time are unaffected, and only the answers wait.
  *
- * The answer to a renewal cannot wait, because its holder gives the lease up by its own clock. A renewal changes nothing
- * that a snapshot holds, so it is answered during the pause, once a quorum has its entry and its result is certain.
+ * The answer to a renewal cannot wait, because its holder gives the lease up by its own clock. A renewal changes
+ * nothing that a snapshot holds, so it is answered during the pause, once a quorum has its entry and its result is
+ * certain.
  *
  * State: whether a pause is expected, whether one is in force, and what is known of the entries that it holds back.
  */

@@ -1,9 +1,9 @@
 /**
- * A node's replica of one group, for any protocol. It collects requests with their waiters, peer messages and write receipts, and passes
- * them to the protocol in one step per turn.
+ * A node's replica of one group, for any protocol. It collects requests with their waiters, peer messages and write
+ * receipts, and passes them to the protocol in one step per turn.
  *
- * State: the inputs since the last step, and the waiter of each ticket. Invariant: each request is answered once, at the latest when the
- * replica is closed.
+ * State: the inputs since the last step, and the waiter of each ticket. Invariant: each request is answered once, at
+ * the latest when the replica is closed.
  */
 import type { GroupId, GroupLayout, GroupRequest, LogFields, NodeId, Version, Writer } from '@kvorum/common';
 import { hostsOf, isRead, NumberMap } from '@kvorum/common';
@@ -163,7 +163,11 @@ export class GroupReplica extends DeprecatedGroupView {
     this.#host.onChange?.();
   }
 
-  /** The leader's decided index and this replica's applied index; undefined unless the round's answers show the former. @internal */
+  /**
+   * The leader's decided index and this replica's applied index; undefined unless the round's answers show the former.
+   *
+   * @internal
+   */
   position(answers: ReadonlyMap<NodeId, Uint8Array>): LogPosition | undefined {
     return this.#logReplica?.position(answers);
   }
@@ -196,7 +200,12 @@ export class GroupReplica extends DeprecatedGroupView {
     return this.#logReplica?.tickNeed(nowMs) ?? 'none';
   }
 
-  /** Has a leader propose in this turn, even if the WAL is busy: its queued writes, or else a tick if it has use for one. @internal */
+  /**
+   * Has a leader propose in this turn, even if the WAL is busy: its queued writes, or else a tick if it has use for
+   * one.
+   *
+   * @internal
+   */
   proposeNow(): void {
     if (this.#logReplica === undefined || !this.serves) return;
     this.#logReplica.mayTickEarly = true;

@@ -1,6 +1,6 @@
 /**
- * What a replicated log must provide to serve as a group's protocol: a name, a codec and a factory. This file also persists and recovers
- * the log's hard state.
+ * What a replicated log must provide to serve as a group's protocol: a name, a codec and a factory. This file also
+ * persists and recovers the log's hard state.
  */
 import type { GroupId, GroupReply, NodeId, Reader, Writer as WriterType } from '@kvorum/common';
 import { decodeAll } from '@kvorum/common';

@@ -1,11 +1,12 @@
 /**
- * A replica of a group whose protocol is a replicated log. Each step decodes the turn's inputs, proposes the queued writes, steps the
- * `ReplicatedLog`, applies the decided entries and serves reads. A leader with nothing to propose may tick (tick-schedule.ts).
- * `ColdWrites`, `Proposals`, `Applier` and `ReadQueue` hold the requests meanwhile. Inputs that nobody waits for get no step of their own (deferral.ts).
+ * A replica of a group whose protocol is a replicated log. Each step decodes the turn's inputs, proposes the queued
+ * writes, steps the `ReplicatedLog`, applies the decided entries and serves reads. A leader with nothing to propose may
+ * tick (tick-schedule.ts). `ColdWrites`, `Proposals`, `Applier` and `ReadQueue` hold the requests meanwhile. Inputs
+ * that nobody waits for get no step of their own (deferral.ts).
  *
- * State: the inputs and effects of the current step, and an election or leadership transfer in progress. Invariant: each proposal is
- * answered once. It gets its result if this replica led without interruption until the proposal was decided, or transferred leadership
- * and still saw it decided. Otherwise it gets `outcome-unknown`.
+ * State: the inputs and effects of the current step, and an election or leadership transfer in progress. Invariant:
+ * each proposal is answered once. It gets its result if this replica led without interruption until the proposal was
+ * decided, or transferred leadership and still saw it decided. Otherwise it gets `outcome-unknown`.
  */
 import type { GroupLayout, GroupReply, GroupRequest, LogFields, NodeId, Served, Writer } from '@kvorum/common';
 import { Arena, decodeAll, DecodeError, operationsIn } from '@kvorum/common';
@@ -68,7 +69,10 @@ export class LogReplica<T extends LogTypes> implements Replica {
   readonly #heartbeats: PeerHeartbeats<T>;
 
   #isLearner: boolean;
-  /** While this replica is a candidate: the heartbeat rounds for which requests still wait for its election. Otherwise 0. */
+  /**
+   * While this replica is a candidate: the heartbeat rounds for which requests still wait for its election.
+   * Otherwise 0.
+   */
   #electionRoundsLeft = 0;
   /** The target of a leadership transfer that began in this heartbeat round, or 0. */
   #successor: NodeId = 0;
@@ -220,7 +224,10 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return this.#applier.isBehind || this.#applier.isWaiting;
   }
 
-  /** Whether reads or flushes cannot keep up. The margin lets a follower with a healthy disk take whatever its leader admits. */
+  /**
+   * Whether reads or flushes cannot keep up. The margin lets a follower with a healthy disk take whatever its leader
+   * admits.
+   */
   #isLagging(nowMs: number): boolean {
     const { unflushedBytesMax, flushBytesPerNode } = this.#seat.settings.limits;
     const isFlushBehind = this.applied.unflushedBytes > unflushedBytesMax + flushBytesPerNode;
@@ -261,8 +268,8 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   /**
-   * Whether a reader, a watch, a near deadline or a proposal from before a leadership transfer waits for this follower to apply entries.
-   * For later deadlines it suffices that every heartbeat round steps the group.
+   * Whether a reader, a watch, a near deadline or a proposal from before a leadership transfer waits for this follower
+   * to apply entries. For later deadlines it suffices that every heartbeat round steps the group.
    */
   get #isAwaited(): boolean {
     const isRead = this.#reads.hasLocalReaders || this.#reads.isWaiting;
@@ -301,7 +308,10 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return nowMs >= this.#tickAtMs && this.#tickInMs(nowMs) <= 0;
   }
 
-  /** Only a leader that has applied its whole log knows what is due. That also keeps a second tick from following an undecided one. */
+  /**
+   * Only a leader that has applied its whole log knows what is due. That also keeps a second tick from following an
+   * undecided one.
+   */
   #tickInMs(nowMs: number): number {
     const { applied, isBeingReplaced } = this.#state;
     const mayTick = this.serves && this.#log.hasQuorum && !this.#isParking && !isBeingReplaced;

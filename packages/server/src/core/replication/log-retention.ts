@@ -1,14 +1,17 @@
 /**
- * The compaction policy of a replicated log. The log keeps a bounded tail, so that a slow follower can catch up without a snapshot.
+ * The compaction policy of a replicated log. The log keeps a bounded tail, so that a slow follower can catch up without
+ * a snapshot.
  *
- * Stateless. Invariants: an entry is dropped only after its effects are durable in the applied state; the entries that follow a
- * snapshot in flight are kept until the log exceeds `retainedForSnapshotBytesMax`.
+ * Stateless. Invariants: an entry is dropped only after its effects are durable in the applied state; the entries that
+ * follow a snapshot in flight are kept until the log exceeds `retainedForSnapshotBytesMax`.
  */
 import type { Limits } from '@kvorum/common';
 import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import { entryBytes } from '@kvorum/consensus';
 
-/** The tail keeps at most one entry per this many bytes of its share, because an entry takes memory besides its payload. */
+/**
+ * The tail keeps at most one entry per this many bytes of its share, because an entry takes memory besides its payload.
+ */
 const BYTES_PER_ENTRY = 512;
 
 /**

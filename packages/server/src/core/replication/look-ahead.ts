@@ -1,6 +1,6 @@
 /**
- * Loads what later entries will read into the storage's cache, while an entry waits for the disk. Otherwise a backlog of small entries
- * would be applied at one read per entry and round trip.
+ * Loads what later entries will read into the storage's cache, while an entry waits for the disk. Otherwise a backlog
+ * of small entries would be applied at one read per entry and round trip.
  *
  * State: the end of the entries that were found warm, and the commands that are being loaded.
  */

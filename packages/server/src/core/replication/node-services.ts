@@ -1,4 +1,7 @@
-/** What a node provides to a log replica beyond the public `ReplicaSeat`: watches, budgets, and the cluster settings that entries carry. */
+/**
+ * What a node provides to a log replica beyond the public `ReplicaSeat`: watches, budgets, and the cluster settings
+ * that entries carry.
+ */
 import type { ReadBudget } from '../read-budget.ts';
 import type { EntryHeader } from '../state/batch.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
@@ -41,7 +44,9 @@ export interface NodeServices {
   readonly workBudget: Pick<WorkBudget, 'postpones' | 'charge' | 'costMs' | 'onRequest' | 'isIdle'>;
 }
 
-/** The services of a replica outside a node: it has no limits, no history and no watches, and applies entries at once. */
+/**
+ * The services of a replica outside a node: it has no limits, no history and no watches, and applies entries at once.
+ */
 export const noServices: NodeServices = {
   changes: unwatched,
   isObserved: () => true,

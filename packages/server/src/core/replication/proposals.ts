@@ -1,9 +1,9 @@
 /**
- * Tracks a replica's writes from submission to decision: they are queued, batched into as few entries as possible, and then wait until
- * those entries are decided.
+ * Tracks a replica's writes from submission to decision: they are queued, batched into as few entries as possible, and
+ * then wait until those entries are decided.
  *
- * State: the queued commands, the entries proposed in this step, and the undecided entries in log order. Invariant: each accepted ticket is
- * returned exactly once, by `refused`, `decided`, `takeFirstTicket` or `giveUp`.
+ * State: the queued commands, the entries proposed in this step, and the undecided entries in log order. Invariant:
+ * each accepted ticket is returned exactly once, by `refused`, `decided`, `takeFirstTicket` or `giveUp`.
  */
 import type { Arena, Histogram, Limits, Metrics, Version } from '@kvorum/common';
 import { NumberMap } from '@kvorum/common';
@@ -73,7 +73,10 @@ export class Proposals {
     return this.#pendingCommands > 0;
   }
 
-  /** Queues a request. Returns false if the group is at its limit of pending bytes or commands. The last request may exceed the latter. */
+  /**
+   * Queues a request. Returns false if the group is at its limit of pending bytes or commands. The last request may
+   * exceed the latter.
+   */
   take(ticket: number, command: LoggedCommand): boolean {
     const bytes = loggedBytes(command);
     const { pendingBytesPerGroupMax, pendingCommandsPerGroupMax } = this.#limits;
@@ -155,8 +158,8 @@ export class Proposals {
   }
 
   /**
-   * Returns the tickets of the entry that was decided at `index`; none if this replica did not propose it. Another leader may have
-   * overwritten this replica's entry at that position, so the payload must be the same object.
+   * Returns the tickets of the entry that was decided at `index`; none if this replica did not propose it. Another
+   * leader may have overwritten this replica's entry at that position, so the payload must be the same object.
    */
   decided(index: number, payload: Uint8Array, nowMs: number): readonly number[] {
     const [first] = this.#pending;

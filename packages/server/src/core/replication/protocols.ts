@@ -32,7 +32,8 @@ const chain: LogProtocol<ChainTypes> = {
   hasLearners: true,
   leaderIndexIn: ({ ballot, leadingDecidedIndex }, { logLength, reconfiguration }) => {
     if (leadingDecidedIndex > 0) return leadingDecidedIndex;
-    // A leader in its prepare phase reports 0 too. Its log is empty only if it has synchronized this replica with an empty one.
+    // A leader in its prepare phase reports 0 too. Its log is empty only if it has synchronized this replica with an
+    // empty one.
     return logLength === 0 && sameBallot(reconfiguration?.acceptedBallot ?? ZERO_BALLOT, ballot) ? 0 : undefined;
   },
   create: (options) => new ConfigurationChain(options),

@@ -1,10 +1,12 @@
 /**
- * The replicas that a node has open, and the data of those that have moved away. Opens, closes and deletes them as the layout demands.
+ * The replicas that a node has open, and the data of those that have moved away. Opens, closes and deletes them as the
+ * layout demands.
  *
- * State: the open replicas, the groups with data to delete, and whether the layout is on disk. Invariants: a replica is opened, assigned or
- * deleted only under a layout that is on disk, and only after every write of the group's previous replica; data is deleted only once a
- * configuration without this node is established, and never if the replica has advanced beyond that configuration. A removed node deletes
- * all its data, but only after it has set aside what may hold writes that a recovery lost.
+ * State: the open replicas, the groups with data to delete, and whether the layout is on disk. Invariants: a replica is
+ * opened, assigned or deleted only under a layout that is on disk, and only after every write of the group's previous
+ * replica; data is deleted only once a configuration without this node is established, and never if the replica has
+ * advanced beyond that configuration. A removed node deletes all its data, but only after it has set aside what may
+ * hold writes that a recovery lost.
  */
 import type { CancelTimer, Clock, GroupId, GroupLayout, Layout, Logger, NodeId } from '@kvorum/common';
 import { hostsOf } from '@kvorum/common';
@@ -152,7 +154,10 @@ export class ReplicaSet {
     return this.#isRemoved && supports(this.#layout, 'removedNodes');
   }
 
-  /** Sets the data of a removed node aside, unless the cluster is known to have all its writes. Returns false if that fails. */
+  /**
+   * Sets the data of a removed node aside, unless the cluster is known to have all its writes. Returns false if that
+   * fails.
+   */
   #secureLeftovers(): boolean {
     if (!this.#isReleased || [...this.#closed].every((id) => this.#isHalfDeleted(id))) return true;
     const reason = removalOf(this.#layout, this.#host.instance) ?? 'lost';
@@ -244,7 +249,8 @@ export class ReplicaSet {
 
   #close(group: GroupId): void {
     const replica = this.#replicas.get(group);
-    // Closing refuses the pending requests. Their callbacks may resubmit synchronously, so the replica is removed first.
+    // Closing refuses the pending requests. Their callbacks may resubmit synchronously, so the replica is removed
+    // first.
     this.#replicas.delete(group);
     replica?.close();
     this.#assigned.delete(group);

@@ -1,9 +1,10 @@
 /**
- * The interface between a group's replication protocol and the rest of the node: each step takes inputs and returns effects. A group's
- * layout names its protocol. The node loop, the router and the simulator know only what this file says about ballots, logs and leaders.
+ * The interface between a group's replication protocol and the rest of the node: each step takes inputs and returns
+ * effects. A group's layout names its protocol. The node loop, the router and the simulator know only what this file
+ * says about ballots, logs and leaders.
  *
- * There are two families. Log protocols share the adapter in log-replica.ts, which puts a state machine and sessions on top of a
- * `ReplicatedLog`. Register protocols keep one record per key in the log storage, and apply nothing.
+ * There are two families. Log protocols share the adapter in log-replica.ts, which puts a state machine and sessions on
+ * top of a `ReplicatedLog`. Register protocols keep one record per key in the log storage, and apply nothing.
  */
 import type {
   Answer,
@@ -93,7 +94,10 @@ export class OtherProtocol extends Error {
   override readonly name = 'OtherProtocol';
 }
 
-/** Returns the error if the node's `wanted` protocol differs from the cluster's, which never changes. An undefined `wanted` accepts any. */
+/**
+ * Returns the error if the node's `wanted` protocol differs from the cluster's, which never changes. An undefined
+ * `wanted` accepts any.
+ */
 export function otherProtocol(protocol: string, wanted: string | undefined): OtherProtocol | undefined {
   if (protocol === (wanted ?? protocol)) return undefined;
   return new OtherProtocol(
@@ -112,7 +116,10 @@ export function unknownProtocol(layout: Layout, node: NodeId, known: ProtocolTab
   return foreign && new UnknownProtocol(foreign, known.keys());
 }
 
-/** What a replica is opened with: its position in the group, and the storage to recover from. It writes only through its effects. */
+/**
+ * What a replica is opened with: its position in the group, and the storage to recover from. It writes only through its
+ * effects.
+ */
 export interface ReplicaSeat {
   readonly group: GroupId;
   readonly self: NodeId;
@@ -120,7 +127,9 @@ export interface ReplicaSeat {
   readonly members: readonly NodeId[];
   /** The number of the established configuration, whose members these are. Default: 0. */
   readonly configuration?: number | undefined;
-  /** The number of times that the node has been started. A replica derives ids from it that no earlier start has used. */
+  /**
+   * The number of times that the node has been started. A replica derives ids from it that no earlier start has used.
+   */
   readonly incarnation: number;
   /** Whether the disk may lack state that others rely on. The replica then votes only after it has caught up. */
   readonly isLearner: boolean;
@@ -155,7 +164,9 @@ export type ReplicaInput =
       /** A leader that serves badly. It is replaced if the other members find the same. @internal */
       readonly unwanted?: NodeId | undefined;
     }
-  /** Asks a leader to transfer leadership to this member, if that can be done quickly. Leaderless protocols ignore it. */
+  /**
+   * Asks a leader to transfer leadership to this member, if that can be done quickly. Leaderless protocols ignore it.
+   */
   | { readonly type: 'transfer-leader'; readonly to: NodeId }
   /** A heartbeat that a member sent unsolicited, between two rounds. */
   | { readonly type: 'heartbeat-news'; readonly from: NodeId; readonly body: Uint8Array }
@@ -163,7 +174,9 @@ export type ReplicaInput =
   | {
       readonly type: 'flushed';
       readonly retainFrom: number;
-      /** Compact the log up to this position, provided that no flush or replica snapshot needs those entries. @internal */
+      /**
+       * Compact the log up to this position, provided that no flush or replica snapshot needs those entries. @internal
+       */
       readonly dropsBelow?: number;
     }
   /** A replica snapshot has replaced the stored state. */
@@ -193,16 +206,22 @@ export type ReplicaEvent =
   | { readonly type: 'snapshot-needed'; readonly from: NodeId; readonly atLeast: number }
   /** A message of a member does not decode. */
   | { readonly type: 'bad-message'; readonly from: NodeId; readonly reason: string }
-  /** This learner waits for the `missing` members. An empty list means that a majority has lost state, so it can never catch up. */
+  /**
+   * This learner waits for the `missing` members. An empty list means that a majority has lost state, so it can never
+   * catch up.
+   */
   | { readonly type: 'learner-waits'; readonly missing: readonly NodeId[] }
   /** The learner has caught up. It is a full member once this step's write is durable. */
   | { readonly type: 'learner-done' }
   /**
-   * The decided log of `from` diverges from this replica's. With `follows`, this replica cannot follow `from`; otherwise it ignores the
-   * vote of `from`.
+   * The decided log of `from` diverges from this replica's. With `follows`, this replica cannot follow `from`;
+   * otherwise it ignores the vote of `from`.
    */
   | { readonly type: 'other-log'; readonly from: NodeId; readonly follows: boolean }
-  /** The log exceeded its bound while a member was fetching a replica snapshot, and is no longer retained for that member. */
+  /**
+   * The log exceeded its bound while a member was fetching a replica snapshot, and is no longer retained for that
+   * member.
+   */
   | { readonly type: 'retention-exceeded' }
   /** The replica entered another configuration. */
   | { readonly type: 'reconfigured'; readonly configuration: Configuration }
@@ -224,7 +243,8 @@ export interface ReplicaEffects {
 }
 
 /**
- * When an input needs a step: in this turn, when the WAL can take the next write, or only when something else needs one.
+ * When an input needs a step: in this turn, when the WAL can take the next write, or only when something else needs
+ * one.
  * @internal
  */
 export type Urgency = 'now' | 'next-write' | 'next-step';
@@ -238,8 +258,8 @@ export interface LogPosition {
 
 export interface Replica {
   /**
-   * Handles the inputs of one turn in order, and returns their combined effects. `share` is this replica's fraction of the turn's budget
-   * for long work. Default: 1.
+   * Handles the inputs of one turn in order, and returns their combined effects. `share` is this replica's fraction of
+   * the turn's budget for long work. Default: 1.
    */
   step(inputs: readonly ReplicaInput[], nowMs: number, share?: number): ReplicaEffects;
   /** Adopts the group's entry in a durable layout. Omit it if the protocol's members are fixed. */
@@ -259,7 +279,10 @@ export interface Replica {
   heartbeat(): Uint8Array | undefined;
   /** The replica's fields in the status report and the metrics. */
   describe(): LogFields;
-  /** The applied state, if the protocol keeps one besides its own records. It is flushed, and sent to replicas that have fallen behind. */
+  /**
+   * The applied state, if the protocol keeps one besides its own records. It is flushed, and sent to replicas that have
+   * fallen behind.
+   */
   readonly applied: AppliedState | undefined;
   /** The log, if the protocol has one, for inspection. */
   readonly log: LogView | undefined;
@@ -274,12 +297,21 @@ export interface AppliedState {
   readonly hasUnflushed: boolean;
   /** The approximate size of the changes since the last flush began. */
   readonly unflushedBytes: number;
-  /** The number of log entries that the stored state reflects. It is read from the storage, so it includes a flush just before that is reported. */
+  /**
+   * The number of log entries that the stored state reflects. It is read from the storage, so it includes a flush just
+   * before that is reported.
+   */
   storedIndex(): number;
   startFlush(): Flush | undefined;
-  /** Whether a replica snapshot is replacing the stored state. `snapshotProof` may then describe either, so no snapshot can be sent. */
+  /**
+   * Whether a replica snapshot is replacing the stored state. `snapshotProof` may then describe either, so no snapshot
+   * can be sent.
+   */
   readonly isBeingReplaced: boolean;
-  /** Whether the stored state predates the current configuration. It then cannot serve as a replica snapshot, and should be flushed soon. */
+  /**
+   * Whether the stored state predates the current configuration. It then cannot serve as a replica snapshot, and should
+   * be flushed soon.
+   */
   readonly isStoredOutdated?: boolean;
   /** The log metadata that the receiver of a replica snapshot needs with the stored state. */
   snapshotProof(): Uint8Array;
@@ -288,8 +320,8 @@ export interface AppliedState {
   /** Decodes a stored record of the state machine. Throws CorruptRecord. */
   entryOf(record: StateRecord): PageEntry & { readonly deadlineMs?: number };
   /**
-   * Returns whether a replica snapshot of at least `index` entries is still needed, and its proof is plausible. If so, nothing more is
-   * written to the current state.
+   * Returns whether a replica snapshot of at least `index` entries is still needed, and its proof is plausible. If so,
+   * nothing more is written to the current state.
    */
   beginReplacement(index: number, proof: Uint8Array): boolean;
 }

@@ -1,15 +1,16 @@
 /**
- * Bounds the work that a turn does beyond the size of its entries: expiry, revocations and range deletes. When many groups have such
- * entries, they apply them in different turns, so a client's request runs between two of them instead of waiting for all.
+ * Bounds the work that a turn does beyond the size of its entries: expiry, revocations and range deletes. When many
+ * groups have such entries, they apply them in different turns, so a client's request runs between two of them instead
+ * of waiting for all.
  *
  * 1. Once the turn's budget is spent, a replica postpones the entries that no request on this node waits for.
- * 2. After such a turn the node pauses that work for a _rest_. A write needs several turns on several nodes, which then follow each other
- *    quickly. A node that has lately had no request is _idle_, and does not rest.
+ * 2. After such a turn the node pauses that work for a _rest_. A write needs several turns on several nodes, which then
+ *    follow each other quickly. A node that has lately had no request is _idle_, and does not rest.
  * 3. Postponed replicas queue, and the first one always applies its entries when the rest ends.
  * 4. A replica with more than a few entries postpones nothing, so that followers keep up with their leaders.
  *
- * State: the work of this turn, the cost of recent work, the time of the last request, whether the node rests, the queue, and the
- * replicas that have left the queue and not applied yet.
+ * State: the work of this turn, the cost of recent work, the time of the last request, whether the node rests, the
+ * queue, and the replicas that have left the queue and not applied yet.
  */
 import type { Clock, GroupId, Limits } from '@kvorum/common';
 import { KEY_WORK_BYTES } from '../state/state-machine.ts';
@@ -17,10 +18,16 @@ import { KEY_WORK_BYTES } from '../state/state-machine.ts';
 const POSTPONED_ENTRIES_MAX = 8;
 /** The work of a turn ends after this time, or after `expiriesPerTurnMax` keys. */
 const TURN_MS_MAX = 2;
-/** The length of a rest: `factor` times that of the work on `expiriesPerTurnMax` keys, so a saturated machine rests longer. */
+/**
+ * The length of a rest: `factor` times that of the work on `expiriesPerTurnMax` keys, so a saturated machine rests
+ * longer.
+ */
 const REST = { factor: 3, msMin: 1, msMax: 16 };
 const IDLE_AFTER_MS = 250;
-/** The cost is a moving average. It begins high, so the first few thousand keys go slowly: the JIT compiler needs the CPU then. */
+/**
+ * The cost is a moving average. It begins high, so the first few thousand keys go slowly: the JIT compiler needs the
+ * CPU then.
+ */
 const COST = { msAtFirst: 8, msMax: 16, averagedTurns: 32 };
 
 export class WorkBudget {

@@ -1,9 +1,10 @@
 /**
- * Shares a group's limit of undecided commands among clients. A full group refuses the next request, so a client with one command
- * would have to race the retries of a client with hundreds. Instead, larger holders must leave room for the refused command of the smallest.
+ * Shares a group's limit of undecided commands among clients. A full group refuses the next request, so a client with
+ * one command would have to race the retries of a client with hundreds. Instead, larger holders must leave room for the
+ * refused command of the smallest.
  *
- * State: for each group that has lately been busy, the commands in flight and the one that waits. Invariants: a holder never has to leave
- * room for itself; a group that is not busy has no state.
+ * State: for each group that has lately been busy, the commands in flight and the one that waits. Invariants: a holder
+ * never has to leave room for itself; a group that is not busy has no state.
  */
 import type { ExecuteRequest, GroupId } from '@kvorum/common';
 import type { Holder } from '@kvorum/common/internal';

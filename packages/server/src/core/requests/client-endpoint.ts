@@ -1,10 +1,10 @@
 /**
- * Decodes client frames and sends the reply frames. No client input makes it throw: a malformed frame is counted, and closes the connection
- * with a reason.
+ * Decodes client frames and sends the reply frames. No client input makes it throw: a malformed frame is counted, and
+ * closes the connection with a reason.
  *
- * A request gets either one reply or a stream with credit-based flow control. Pushed replies count against the client's credit and, up to
- * `CREDIT_BYTES_MAX`, not against the connection's backlog, so a slow reader delays only that stream. The replies of reads are paced by the
- * connection's backlog: see read-pacer.ts.
+ * A request gets either one reply or a stream with credit-based flow control. Pushed replies count against the client's
+ * credit and, up to `CREDIT_BYTES_MAX`, not against the connection's backlog, so a slow reader delays only that stream.
+ * The replies of reads are paced by the connection's backlog: see read-pacer.ts.
  */
 import type {
   Clock,
@@ -105,7 +105,12 @@ export class ClientEndpoint {
     return link;
   }
 
-  /** Tells the clients with unanswered requests that the node is waiting for a slow link, so that they do not send them again. @internal */
+  /**
+   * Tells the clients with unanswered requests that the node is waiting for a slow link, so that they do not send them
+   * again.
+   *
+   * @internal
+   */
   reportDelay(): void {
     for (const link of this.#links) if (link.unanswered > 0) link.reportDelay();
   }
@@ -197,8 +202,8 @@ export class ClientEndpoint {
   }
 
   /**
-   * Returns the limit that refuses the request, if any. The last admitted request may exceed a byte limit, so that a large one has the same
-   * chance as a small one.
+   * Returns the limit that refuses the request, if any. The last admitted request may exceed a byte limit, so that a
+   * large one has the same chance as a small one.
    */
   #whatIsFull(link: ClientLink, bytes: number): string | undefined {
     const { requestsPerConnectionMax, pendingBytesPerConnectionMax, pendingBytesPerNodeMax } = this.#limits;
@@ -310,7 +315,10 @@ function bytesOf(body: RequestBody): number {
   return body.type === 'group' && body.request.type === 'execute' ? body.request.commands.weight : 0;
 }
 
-/** The number of requests that this one counts as. Watches have limits of their own, so that they never keep other requests out. */
+/**
+ * The number of requests that this one counts as. Watches have limits of their own, so that they never keep other
+ * requests out.
+ */
 function countOf(body: RequestBody): number {
   if (body.type === 'watch') return 0;
   return body.type === 'group' ? operationsIn(body.request) : 1;

@@ -1,7 +1,8 @@
 /**
  * One client connection: its requests in flight, and the replies of the current turn, which leave in one frame.
  *
- * Invariants: nothing is sent after the link has closed; a backlog beyond `clientBacklogBytesMax` closes it, apart from pushed replies.
+ * Invariants: nothing is sent after the link has closed; a backlog beyond `clientBacklogBytesMax` closes it, apart from
+ * pushed replies.
  */
 import type { Arena, Connection, Counter, Credential, Dialect, Reply } from '@kvorum/common';
 import { CREDIT_BYTES_MAX, dialectOf, FRAME_BYTES_MAX, Writer, writeReply } from '@kvorum/common';
@@ -63,7 +64,10 @@ export class ClientLink {
   /** The open streams, by request id. */
   readonly streams = new Map<number, Stream>();
   #replies: Writer | undefined;
-  /** The pushed bytes among this turn's replies, and among those written to the connection since it last drained all pushed bytes. */
+  /**
+   * The pushed bytes among this turn's replies, and among those written to the connection since it last drained all
+   * pushed bytes.
+   */
   #pushedBytes = 0;
   #pushedBacklogBytes = 0;
   /** The bytes written to the connection after the last frame with pushed bytes. */
@@ -127,7 +131,9 @@ export class ClientLink {
     if (backlogBytes - this.#pushedBacklogBytes > this.#backlogBytesMax) this.closeAsSlow();
   }
 
-  /** Whether a watch may push now. Pushes that the client has not read delay its other replies, so they are kept few. */
+  /**
+   * Whether a watch may push now. Pushes that the client has not read delay its other replies, so they are kept few.
+   */
   get hasRoomToPush(): boolean {
     if (this.#closed || this.#host.pacer.isCongesting(this.account)) return false;
     this.#noteDrained();

@@ -1,11 +1,12 @@
 /**
- * Exports all keys and values of a group for backups, as pages at one revision, while writes continue. The pages come from a view of the
- * storage, so this member first catches up with all acknowledged writes and then flushes. An intent may belong to an acknowledged
- * transaction, so the export also waits for the intents that exist at its start. The parts of a large transaction finish one by one, so
- * it waits for all parts, and flushes again if one has finished during the flush.
+ * Exports all keys and values of a group for backups, as pages at one revision, while writes continue. The pages come
+ * from a view of the storage, so this member first catches up with all acknowledged writes and then flushes. An intent
+ * may belong to an acknowledged transaction, so the export also waits for the intents that exist at its start. The
+ * parts of a large transaction finish one by one, so it waits for all parts, and flushes again if one has finished
+ * during the flush.
  *
- * State: the exports in flight. Invariant: a view is closed once its client has finished, disconnected or stopped reading, because an open
- * view keeps its disk space in use.
+ * State: the exports in flight. Invariant: a view is closed once its client has finished, disconnected or stopped
+ * reading, because an open view keeps its disk space in use.
  */
 import type { Clock, GroupId, GroupReply, GroupRequest, PageEntry, Served, Settings } from '@kvorum/common';
 import { ANY_PAGE, keysWith, PAGE_KEYS_MAX } from '@kvorum/common';
@@ -224,7 +225,10 @@ export class Exports {
     return this.#open.has(one);
   }
 
-  /** Reads and sends the next page. A read that finds only tombstones sends an empty page, so that the client does not time out. */
+  /**
+   * Reads and sends the next page. A read that finds only tombstones sends an empty page, so that the client does not
+   * time out.
+   */
   #sendPage(one: Export, prefetcher: Prefetcher): void {
     const { responder, view, served } = one;
     if (!this.#isWanted(one)) return;

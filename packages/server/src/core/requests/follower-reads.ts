@@ -1,9 +1,10 @@
 /**
- * Reads below the linearizable level, which any member serves from its applied state. Turns a read's staleness bound or causal
- * dependency into a minimum revision, and queries the leader for its revision when this node's knowledge is not enough.
+ * Reads below the linearizable level, which any member serves from its applied state. Turns a read's staleness bound or
+ * causal dependency into a minimum revision, and queries the leader for its revision when this node's knowledge is not
+ * enough.
  *
- * State, by group: the revision that the leader last reported, and the revision query in flight. Invariant: the age of a revision counts
- * from when its query was sent and allows for clock drift, so it is never underestimated.
+ * State, by group: the revision that the leader last reported, and the revision query in flight. Invariant: the age of
+ * a revision counts from when its query was sent and allows for clock drift, so it is never underestimated.
  */
 import type { GroupId, GroupReply, GroupRequest, LocalRead, Version } from '@kvorum/common';
 import { isReadReply } from '@kvorum/common';

@@ -1,10 +1,11 @@
 /**
- * Both ends of forwarding a request between nodes. The sender tracks each request until its reply arrives or it times out. The
- * receiver drops duplicates of writes.
+ * Both ends of forwarding a request between nodes. The sender tracks each request until its reply arrives or it times
+ * out. The receiver drops duplicates of writes.
  *
- * State: the requests in flight to peers, and the ids of recently received writes. Invariants: each forwarded request is answered once;
- * a write whose reply is lost is answered with `outcome-unknown`; a request makes at most `forwardHopsMax` hops; only the incarnation that
- * a request was addressed to accepts it, so a restart cannot let a duplicate through.
+ * State: the requests in flight to peers, and the ids of recently received writes. Invariants: each forwarded request
+ * is answered once; a write whose reply is lost is answered with `outcome-unknown`; a request makes at most
+ * `forwardHopsMax` hops; only the incarnation that a request was addressed to accepts it, so a restart cannot let a
+ * duplicate through.
  */
 import type { GroupId, GroupReply, GroupRequest, NodeId } from '@kvorum/common';
 import { isRead, nodeName } from '@kvorum/common';
@@ -48,7 +49,10 @@ export class Forwarder {
     return this.#members(group).find((member) => this.#isReachable(member)) ?? 0;
   }
 
-  /** Returns the leader if it is reachable, or else a member that may reach it. Returns 0 if there is neither, or no hop is left. */
+  /**
+   * Returns the leader if it is reachable, or else a member that may reach it. Returns 0 if there is neither, or no hop
+   * is left.
+   */
   nextHop(request: GroupRequest, hops: number, leader: NodeId): NodeId {
     if (hops >= this.#host.settings.limits.forwardHopsMax) return 0;
     if (leader !== 0 && this.#isReachable(leader)) return leader;
@@ -69,7 +73,10 @@ export class Forwarder {
     this.#host.send(to, { type: 'forward', id, incarnation, hops: hops + 1, request, reader });
   }
 
-  /** Accepts a peer's request and returns the waiter that sends its reply back. Returns undefined if it must not be served. */
+  /**
+   * Accepts a peer's request and returns the waiter that sends its reply back. Returns undefined if it must not be
+   * served.
+   */
   accept(from: NodeId, message: Extract<PeerMessage, { type: 'forward' }>): Waiter | undefined {
     const reply = (answer: GroupReply): void => {
       this.#host.send(from, { type: 'forwarded', id: message.id, reply: answer });
@@ -82,7 +89,8 @@ export class Forwarder {
       );
       return undefined;
     }
-    // Serving a read twice is harmless, and reads are too frequent to remember: each bounded read may query the revision.
+    // Serving a read twice is harmless, and reads are too frequent to remember: each bounded read may query the
+    // revision.
     if (!isRead(message.request)) {
       const name = `${from}/${message.id}`;
       if (this.#received.has(name) || this.#receivedBefore.has(name)) {

@@ -1,6 +1,7 @@
 /**
- * The responder of a get, a batch of gets or a scan. It charges the reply to the connection's budget, and defers the read if there is
- * none. Starting a read again is safe: it changes nothing, and it still takes effect between its request and its reply.
+ * The responder of a get, a batch of gets or a scan. It charges the reply to the connection's budget, and defers the
+ * read if there is none. Starting a read again is safe: it changes nothing, and it still takes effect between its
+ * request and its reply.
  *
  * Invariant: the client gets one reply, however often the read starts.
  */
@@ -16,7 +17,10 @@ import type { DeferredRead, ReadPacer } from './read-pacer.ts';
 import { FORWARDED_READS_MAX } from './read-pacer.ts';
 import type { RequestHandler } from './responder.ts';
 
-/** The refusal of a deferred read. It asks for the longest pause, because enough reads are waiting to keep the node busy that long. */
+/**
+ * The refusal of a deferred read. It asks for the longest pause, because enough reads are waiting to keep the node busy
+ * that long.
+ */
 const REFUSED: ReplyBody = { ...OVER_BUDGET, retryAfterMs: RETRY_AFTER_MS_MAX };
 
 export interface ReadHost extends ReplyHost {

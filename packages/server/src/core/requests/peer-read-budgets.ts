@@ -1,6 +1,6 @@
 /**
- * The budgets of reads that peers forward to this node. A peer gets as much per turn as one client connection, and nothing while its
- * link is congested, which leaves most of the link's queue to replication.
+ * The budgets of reads that peers forward to this node. A peer gets as much per turn as one client connection, and
+ * nothing while its link is congested, which leaves most of the link's queue to replication.
  *
  * State: the bytes read for each peer in this turn.
  */

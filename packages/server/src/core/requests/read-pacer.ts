@@ -1,11 +1,13 @@
 /**
- * Backpressure for reads. A connection holds the replies that it has not sent yet. A read that finds its connection or the node over budget
- * is deferred: it waits here, where it holds no values, and starts again when the budget allows. Connections take turns. A client below its
- * share may exceed the node's budget, so the unread replies of one token do not hold up the reads of others.
+ * Backpressure for reads. A connection holds the replies that it has not sent yet. A read that finds its connection or
+ * the node over budget is deferred: it waits here, where it holds no values, and starts again when the budget allows.
+ * Connections take turns. A client below its share may exceed the node's budget, so the unread replies of one token do
+ * not hold up the reads of others.
  *
- * State: an account per connection, and the node's totals. Invariants: the reply that reaches a budget is the last to be admitted, so a
- * large value has the same chance as a small one; a connection that reads its replies can always get a small one; a read waits at most
- * `readWaitMsMax`, and not after its connection has closed; a connection counts against the node until its memory is released.
+ * State: an account per connection, and the node's totals. Invariants: the reply that reaches a budget is the last to
+ * be admitted, so a large value has the same chance as a small one; a connection that reads its replies can always get
+ * a small one; a read waits at most `readWaitMsMax`, and not after its connection has closed; a connection counts
+ * against the node until its memory is released.
  */
 import type { CancelTimer, Clock, Counter, Gauge, Limits, Metrics, Settings, Timings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
@@ -13,13 +15,22 @@ import { Holdings } from '@kvorum/common/internal';
 
 /** Replies up to this share of the connection's budget, in total, bypass the node's budget. */
 const SMALL_SHARE = 1 / 128;
-/** A connection that holds more than this share of its budget is heavy. Heavy ones leave the rest of the node's budget to the others. */
+/**
+ * A connection that holds more than this share of its budget is heavy. Heavy ones leave the rest of the node's budget
+ * to the others.
+ */
 const HEAVY_SHARE = 1 / 4;
-/** The share of the node's budget for the expected replies of restarted reads. Other reads queue behind these in the groups. */
+/**
+ * The share of the node's budget for the expected replies of restarted reads. Other reads queue behind these in the
+ * groups.
+ */
 const RESTARTED_SHARE = 1 / 8;
 /** The smallest reply size that is reserved for a restarted read. */
 const REPLY_BYTES_MIN = 64;
-/** The most reads of one connection in flight at peers. The peer's budget bounds their replies, but not the work of refusing them. */
+/**
+ * The most reads of one connection in flight at peers. The peer's budget bounds their replies, but not the work of
+ * refusing them.
+ */
 export const FORWARDED_READS_MAX = 128;
 /** How often backlogs are sampled, with and without deferred reads. A connection does not report when it drains. */
 const POLL_MS = { deferred: 2, idle: 100 };
@@ -61,7 +72,9 @@ export class ReadAccount {
   forwarded = 0;
   /** When the backlog last shrank, or began. */
   progressMs = 0;
-  /** When the client last confirmed that it is reading. On a slow link the backlog shrinks only in steps of megabytes. */
+  /**
+   * When the client last confirmed that it is reading. On a slow link the backlog shrinks only in steps of megabytes.
+   */
   receiptMs = 0;
 
   constructor(link: PacedLink) {
@@ -233,8 +246,8 @@ export class ReadPacer {
   }
 
   /**
-   * Whether to close the connection as a slow reader. Within its budget, on an uncongested node, it may pause for any time. A congested
-   * node does not trust receipts.
+   * Whether to close the connection as a slow reader. Within its budget, on an uncongested node, it may pause for any
+   * time. A congested node does not trust receipts.
    */
   #isStalled(account: ReadAccount, nowMs: number): boolean {
     const { readBytesPerConnectionMax, readBytesPerNodeMax } = this.#limits;

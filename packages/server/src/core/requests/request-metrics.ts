@@ -1,6 +1,6 @@
 /**
- * Counts client requests, and times them from the client endpoint to the reply. `not_found` and `mismatch` count as answers; `refused`, `unknown`
- * and `busy` are separate kinds of failure.
+ * Counts client requests, and times them from the client endpoint to the reply. `not_found` and `mismatch` count as
+ * answers; `refused`, `unknown` and `busy` are separate kinds of failure.
  */
 import type {
   CommandOutcome,

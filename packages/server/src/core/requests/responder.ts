@@ -13,7 +13,10 @@ export interface Responder {
   push(body: ReplyBody): void;
   /** Bytes that may be pushed now; 0 for a request that wants one reply. */
   readonly credit: number;
-  /** Whether no more replies are wanted: the client has disconnected or cancelled the stream, or the last reply was sent. */
+  /**
+   * Whether no more replies are wanted: the client has disconnected or cancelled the stream, or the last reply was
+   * sent.
+   */
   isAbandoned(): boolean;
   /** Sets the callback for when a stream without credit gets some, or is abandoned. */
   onCredit(callback: () => void): void;

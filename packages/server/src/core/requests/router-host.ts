@@ -33,7 +33,10 @@ export interface RouterHost {
   mayUseTokenTable(peer: NodeId, request: GroupRequest): boolean;
   /** Bounds the replies to the reads that a peer forwards. */
   readBudgetOf(peer: NodeId): ReadBudget;
-  /** Takes a request for this node's replica. `type` is that of its only command, if that has been read. See admit-request.ts. */
+  /**
+   * Takes a request for this node's replica. `type` is that of its only command, if that has been read. See
+   * admit-request.ts.
+   */
   admit(replica: GroupReplica, request: GroupRequest, waiter: Waiter, type?: OperationType): void;
   /** Serves a read of a pin that this node holds for the coordinator `from`. */
   readPin(from: NodeId, request: Extract<GroupRequest, { type: 'read' }>, waiter: Waiter): void;

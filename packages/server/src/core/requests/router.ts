@@ -1,8 +1,9 @@
 /**
- * Routes a valid request to the replica that serves it. If that replica is on another node, the router forwards the request or
- * redirects the client.
+ * Routes a valid request to the replica that serves it. If that replica is on another node, the router forwards the
+ * request or redirects the client.
  *
- * State: none of its own; see `Forwarder` and `FollowerReads`. Invariant: each request is answered once, and never dropped silently.
+ * State: none of its own; see `Forwarder` and `FollowerReads`. Invariant: each request is answered once, and never
+ * dropped silently.
  */
 import type { GroupReply, GroupRequest, NodeId, OperationType } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';

@@ -1,6 +1,6 @@
 /**
- * Validates a request before it is routed: its sizes, the group of its keys, and whether the group's protocol and the cluster version
- * support it.
+ * Validates a request before it is routed: its sizes, the group of its keys, and whether the group's protocol and the
+ * cluster version support it.
  *
  * Stateless. Invariants: a batch is accepted or refused as a whole; valid basic commands and gets are checked
  * without decoding them, except those with a long named key.
@@ -47,7 +47,10 @@ const NOT_RAISED = refusal('unavailable', 'this node does not know yet that the 
 /** The commands of two-phase commit that travel between nodes. A `decide` never leaves its coordinator. */
 const BETWEEN_NODES: ReadonlySet<OperationType> = new Set(['prepare', 'finish', 'resolve', 'forget', 'reserve']);
 
-/** The refusal of an invalid request. A valid one yields the type of its only command, unless that was checked without decoding it. */
+/**
+ * The refusal of an invalid request. A valid one yields the type of its only command, unless that was checked without
+ * decoding it.
+ */
 export type Validation = GroupReply | OperationType | undefined;
 
 export class RequestValidator {
@@ -71,7 +74,10 @@ export class RequestValidator {
     return request.type === 'local-read' ? (problem ?? this.#checkLevel(request, layout)) : problem;
   }
 
-  /** Like `check`, for a request that a peer has forwarded. Followers would reject an invalid command in this node's log. */
+  /**
+   * Like `check`, for a request that a peer has forwarded. Followers would reject an invalid command in this node's
+   * log.
+   */
   checkForwarded(request: GroupRequest): Validation {
     const { group } = request;
     const layout = this.#host.layout();
@@ -196,8 +202,9 @@ function spanProblem(layout: Layout, operation: Command | Query): Problem | unde
 }
 
 /**
- * Caps the revision that a client claims to have seen at one revision per microsecond since 1970. No group advances that fast, so even
- * after a false claim has raised every group to the cap, the revisions that honest clients see later still pass unchanged.
+ * Caps the revision that a client claims to have seen at one revision per microsecond since 1970. No group advances
+ * that fast, so even after a false claim has raised every group to the cap, the revisions that honest clients see later
+ * still pass unchanged.
  */
 export function capClaimedRevision(request: GroupRequest, clock: Pick<Clock, 'wallMs'>): GroupRequest {
   if (request.type === 'read' || request.type === 'open-session') return request;

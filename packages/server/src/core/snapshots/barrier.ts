@@ -1,8 +1,8 @@
 /**
  * The coordinator's side of one attempt at a cluster snapshot. pins.ts has the leaders' side.
  *
- * 1. Announce the pause, and find the leader of every group. If one is missing or out of reach, nobody is paused, and the
- *    refusal is `unavailable`, which sends clients to another coordinator.
+ * 1. Announce the pause, and find the leader of every group. If one is missing or out of reach, nobody is paused, and
+ *    the refusal is `unavailable`, which sends clients to another coordinator.
  * 2. Ask the leaders to pause and pin.
  * 3. Once all have pinned, ask them to confirm, and tell each which of its intents have a commit record.
  *

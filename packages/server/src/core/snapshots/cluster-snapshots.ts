@@ -1,12 +1,14 @@
 /**
- * The cluster snapshots of this node's clients. A snapshot is a stream that stays open while the client reads, and this node forwards
- * each read to the pin of its group. At a limit, the largest holder yields its newest snapshot, which has the least work to lose.
+ * The cluster snapshots of this node's clients. A snapshot is a stream that stays open while the client reads, and this
+ * node forwards each read to the pin of its group. At a limit, the largest holder yields its newest snapshot, which has
+ * the least work to lose.
  *
  * A resumable snapshot whose connection is lost is _detached_: it stays open until it expires as idle, and the same
  * principal may resume it on another connection. It counts against the limits, and is the first to yield.
  *
- * State: the requests that wait, the barrier in flight, and the open snapshots. Invariants: a request gets a barrier that began after
- * it arrived, and shares it with all that waited; the pins of a barrier are dropped when its last client has gone, is idle, or has read for too long.
+ * State: the requests that wait, the barrier in flight, and the open snapshots. Invariants: a request gets a barrier
+ * that began after it arrived, and shares it with all that waited; the pins of a barrier are dropped when its last
+ * client has gone, is idle, or has read for too long.
  */
 import type { CancelTimer, Metrics, NodeId, RequestBody } from '@kvorum/common';
 import { clusterVersionOf, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
@@ -37,7 +39,10 @@ interface Snapshot extends Client {
   readonly id: number;
   readonly barrier: Barrier;
   readonly endsAtMs: number;
-  /** The client's credit at the last heartbeat round. A client that is busy processing shows that it is alive by granting more. */
+  /**
+   * The client's credit at the last heartbeat round. A client that is busy processing shows that it is alive by
+   * granting more.
+   */
   credit: number;
   idleRounds: number;
   isOldBackup?: boolean;

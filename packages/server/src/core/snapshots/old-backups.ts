@@ -1,9 +1,9 @@
 /**
  * Completes the backups of release 0.3, whose client knows no hidden keys. Stateless.
  *
- * That client reads each group of a cluster snapshot from the empty key on, and follows `next` until a page has none. So the last page
- * of the visible keys names the hidden keys as its `next`. Only a token without prefixes can read from the empty key, and it may read
- * the hidden keys too.
+ * That client reads each group of a cluster snapshot from the empty key on, and follows `next` until a page has none.
+ * So the last page of the visible keys names the hidden keys as its `next`. Only a token without prefixes can read from
+ * the empty key, and it may read the hidden keys too.
  */
 import type { ScanQuery } from '@kvorum/common';
 import { PAGE_KEYS_MAX } from '@kvorum/common';
@@ -12,8 +12,8 @@ import type { Waiter } from '../replication/group-replica.ts';
 import type { SnapshotRead } from './snapshot-host.ts';
 
 /**
- * Whether the query is the first of a backup. Only a backup begins with a full page of values: a scan first asks for 100 keys at most, and
- * a count for no values.
+ * Whether the query is the first of a backup. Only a backup begins with a full page of values: a scan first asks for
+ * 100 keys at most, and a count for no values.
  */
 export function beginsBackup(query: SnapshotRead['query']): boolean {
   return isToEnd(query) && query.key.length === 0 && query.detail === 'values' && query.keysMax === PAGE_KEYS_MAX;

@@ -1,7 +1,9 @@
 /**
- * A group's keys as they were at one log position. It needs no flush and no disk space, and it outlives the replica that it was taken from.
+ * A group's keys as they were at one log position. It needs no flush and no disk space, and it outlives the replica
+ * that it was taken from.
  *
- * State: a view of the storage, a copy of the unflushed changes, and the intents, commit records and overdue leases of that moment.
+ * State: a view of the storage, a copy of the unflushed changes, and the intents, commit records and overdue leases of
+ * that moment.
  */
 import type { GroupReply, Served } from '@kvorum/common';
 import { refusal } from '../replies.ts';
@@ -16,7 +18,10 @@ import type { SnapshotRead } from './snapshot-host.ts';
 export class PinnedGroup {
   readonly served: Served;
   readonly commits: readonly PinnedCommit[];
-  /** The buffers that it keeps alive, and may share with other pins. A short value keeps the whole buffer of its log entry. */
+  /**
+   * The buffers that it keeps alive, and may share with other pins. A short value keeps the whole buffer of its log
+   * entry.
+   */
   readonly buffers: readonly ArrayBufferLike[];
   readonly #stored: PinnedState;
   readonly #copy: PinnedTables;
@@ -43,7 +48,10 @@ export class PinnedGroup {
     return this.#copy.keys.unflushedBytes;
   }
 
-  /** Applies the intents that have a commit record at their home. All others count as aborted. Can be repeated after `COLD`. */
+  /**
+   * Applies the intents that have a commit record at their home. All others count as aborted. Can be repeated after
+   * `COLD`.
+   */
   resolveIntents(commits: readonly PinnedCommit[]): this {
     applyCommitted(this.#copy, commits);
     return this;

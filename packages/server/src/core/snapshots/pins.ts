@@ -2,12 +2,13 @@
  * The leaders' side of a cluster snapshot. A pin holds the state of the groups that this node led during one barrier.
  *
  * 1. On `pause`, each leader stops deciding. Once it has applied what is decided, its state is pinned.
- * 2. `confirm` is sent after all groups of the cluster were pinned. The pin is void if a leader has decided more by then.
- * 3. The leaders then resume, and each confirms with a quorum that its ballot still holds. So no other leader had decided anything
- *    when `confirm` was sent.
+ * 2. `confirm` is sent after all groups of the cluster were pinned. The pin is void if a leader has decided more by
+ *    then.
+ * 3. The leaders then resume, and each confirms with a quorum that its ballot still holds. So no other leader had
+ *    decided anything when `confirm` was sent.
  *
- * No rule depends on a clock: a pause that times out only lets a leader decide more. Invariants: only a confirmed pin is read; a pin that is not
- * renewed, or whose coordinator has restarted, is dropped.
+ * No rule depends on a clock: a pause that times out only lets a leader decide more. Invariants: only a confirmed pin
+ * is read; a pin that is not renewed, or whose coordinator has restarted, is dropped.
  */
 import type { ErrorCode, GroupId, GroupReply, Metrics, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
@@ -231,7 +232,10 @@ export class Pins {
   }
 }
 
-/** The memory that the pins hold. Both the changes and the buffers include the unflushed values, so the larger of the two counts. */
+/**
+ * The memory that the pins hold. Both the changes and the buffers include the unflushed values, so the larger of the
+ * two counts.
+ */
 function bytesOf(pins: Iterable<Pin>): number {
   const views = [...pins].flatMap(({ parts }) => [...parts.values()]).flatMap(({ view }) => view ?? []);
   const buffers = [...new Set(views.flatMap((view) => view.buffers))];

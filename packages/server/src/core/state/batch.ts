@@ -1,9 +1,14 @@
-/** The format of a group's log entries: the commands of one turn, and the time that has passed since the previous entry. */
+/**
+ * The format of a group's log entries: the commands of one turn, and the time that has passed since the previous entry.
+ */
 import type { Arena, CommandBlock, Version } from '@kvorum/common';
 import { decodeAll, OtherFormat, readCommandBlock, Reader, writeCommandBlock, Writer } from '@kvorum/common';
 import { AUTHOR_BYTES_MAX } from '@kvorum/common/internal';
 
-/** `principal` is the authenticated sender, who must own the session. It is absent for an anonymous client, and needs cluster version 2. */
+/**
+ * `principal` is the authenticated sender, who must own the session. It is absent for an anonymous client, and needs
+ * cluster version 2.
+ */
 export type LoggedCommand =
   | { readonly type: 'open-session'; readonly principal?: number }
   /** The commands of a session. Session 0 is the node's own. Its commands are idempotent, and are not deduplicated. */
@@ -42,7 +47,10 @@ export interface EntryHeader {
   readonly clusterVersion?: number | undefined;
   /** The group's share of memory for kept replies, at its smallest host. It needs `clusterVersion`. */
   readonly keptReplyBytesMax?: number | undefined;
-  /** Whether the entry's plain puts keep no previous values. Only a leader of release 0.4 sets it, with `clusterVersion`. */
+  /**
+   * Whether the entry's plain puts keep no previous values. Only a leader of release 0.4 sets it, with
+   * `clusterVersion`.
+   */
   readonly isBusy?: boolean | undefined;
   /** The size of the deferred previous values of the span that begins with this segment. It needs cluster version 5. */
   readonly deferred?: { readonly span: number; readonly bytes: number } | undefined;
@@ -54,9 +62,18 @@ export interface EntryHeader {
 
 export interface Batch extends Elapsed {
   readonly commands: readonly LoggedCommand[];
-  /** Bounds the tombstones of the entry's expiry and revocations. It follows the commands, and needs cluster version 3. @internal */
+  /**
+   * Bounds the tombstones of the entry's expiry and revocations. It follows the commands, and needs cluster version 3.
+   *
+   * @internal
+   */
   readonly tombstoneBytesMax?: number | undefined;
-  /** Lowers the number of keys, and of idempotency results, that the entry expires. It comes next, and needs cluster version 3. @internal */
+  /**
+   * Lowers the number of keys, and of idempotency results, that the entry expires. It comes next, and needs cluster
+   * version 3.
+   *
+   * @internal
+   */
   readonly expiredKeysMax?: number | undefined;
   /** The entry's header. It is encoded last, and needs cluster version 3. @internal */
   readonly header?: EntryHeader | undefined;
@@ -72,7 +89,10 @@ const kinds = [
   'execute-as',
   'execute-by',
 ] as const;
-/** The cap on an entry's elapsed time: longer than any cluster lives, and small enough to keep the sum of all entries a safe integer. */
+/**
+ * The cap on an entry's elapsed time: longer than any cluster lives, and small enough to keep the sum of all entries a
+ * safe integer.
+ */
 const ELAPSED_MS_MAX = 2 ** 42;
 /** The cap on `after`, whatever a node forwards. It leaves more revisions above it than a group can need. */
 const AFTER_MAX = 2 ** 52;
@@ -169,7 +189,8 @@ export function loggedCount(logged: LoggedCommand): number {
 }
 
 /**
- * Encodes the payload of an entry. `revision` is one that the group has reached. An `after` at or below it has no effect, and is omitted.
+ * Encodes the payload of an entry. `revision` is one that the group has reached. An `after` at or below it has no
+ * effect, and is omitted.
  */
 export function encodeBatch(
   { elapsedMs, outageMs, commands, tombstoneBytesMax, expiredKeysMax, header }: Batch,
@@ -257,8 +278,8 @@ export function decodeBatch(payload: Uint8Array): Batch {
 }
 
 /**
- * Throws DecodeError for an entry that no version writes. Such an entry must not be decided, because no member could apply it. An entry of
- * a newer version passes.
+ * Throws DecodeError for an entry that no version writes. Such an entry must not be decided, because no member could
+ * apply it. An entry of a newer version passes.
  *
  * @deprecated Nodes no longer use it. They reject every entry that `decodeBatch` cannot read.
  */

@@ -1,8 +1,10 @@
 /**
- * The interface through which a group's state reports its changes to watches. A replica finds its sink in `ReplicaSeat.changes`.
+ * The interface through which a group's state reports its changes to watches. A replica finds its sink in
+ * `ReplicaSeat.changes`.
  *
- * Invariants: only applied and prepared changes are reported, in the order of their revisions, and all changes of a revision within one
- * step of the replica. The sink may keep the arrays that it is given, so their bytes must never change.
+ * Invariants: only applied and prepared changes are reported, in the order of their revisions, and all changes of a
+ * revision within one step of the replica. The sink may keep the arrays that it is given, so their bytes must never
+ * change.
  */
 import type { FloorReason, KeyRange, Version } from '@kvorum/common';
 
@@ -39,7 +41,9 @@ export interface ChangeSink {
   finished(revision: Version, isCommitted: boolean): void;
   /** The changes of these keys so far must no longer be delivered. */
   purged(range: KeyRange): void;
-  /** The state jumped to `revision`, and the changes so far do not lead there. Only changes above it will be delivered. */
+  /**
+   * The state jumped to `revision`, and the changes so far do not lead there. Only changes above it will be delivered.
+   */
   reset(revision: Version, reason: Extract<FloorReason, 'snapshot' | 'fenced' | 'recovered'>): void;
 }
 

@@ -1,6 +1,7 @@
 /**
- * The state machine of a group with a log: a list of tables for keys with TTLs, restores, leases, locks, idempotency keys,
- * transactions across groups and history. executors.ts says what commands and queries do with them, and docs/internals/state.md describes the rules.
+ * The state machine of a group with a log: a list of tables for keys with TTLs, restores, leases, locks, idempotency
+ * keys, transactions across groups and history. executors.ts says what commands and queries do with them, and
+ * docs/internals/state.md describes the rules.
  */
 import type {
   Answer,
@@ -65,8 +66,8 @@ export interface MachineOptions {
 
 export interface LoadedTables extends Tables {
   /**
-   * All tables, in the order of their storage keys. They also expire in that order: leases before timers, so that no lock waits behind a
-   * backlog of keys.
+   * All tables, in the order of their storage keys. They also expire in that order: leases before timers, so that no
+   * lock waits behind a backlog of keys.
    */
   readonly all: readonly Table[];
   /** The tables that can have deadlines, which every entry visits. */
@@ -126,7 +127,9 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
   };
 }
 
-/** The work of an entry beyond which a command of this type is not executed. No other command can crowd out renewals. */
+/**
+ * The work of an entry beyond which a command of this type is not executed. No other command can crowd out renewals.
+ */
 function workBytesMax(type: Command['type']): number {
   if (isBasicType(type)) return Infinity;
   return hasPriority(type) ? 8 * ENTRY_WORK_BYTES_MAX : ENTRY_WORK_BYTES_MAX;
@@ -239,7 +242,10 @@ export class CoordinationMachine implements StateMachine {
     return this.#tables.leases.bytes;
   }
 
-  /** The stored values that the latest entry has copied into the history, or into the replies of failed compare-and-swaps. */
+  /**
+   * The stored values that the latest entry has copied into the history, or into the replies of failed
+   * compare-and-swaps.
+   */
   get copiedBytes(): number {
     return this.#tables.history.previousBytes + this.#mismatchBytes;
   }
@@ -257,7 +263,10 @@ export class CoordinationMachine implements StateMachine {
     return conflictOfRead(this.#tables, query, reply);
   }
 
-  /** Copies the unflushed keys over a pin of the storage, with the intents, commit records and overdue leases of this moment. */
+  /**
+   * Copies the unflushed keys over a pin of the storage, with the intents, commit records and overdue leases of this
+   * moment.
+   */
   pin(stored: PinnedState): PinnedTables {
     const { group, keys, intents, decisions, overdue } = this.#tables;
     const commits = [...decisions.commits].map((commit) => ({ ...commit, home: group }));

@@ -1,4 +1,7 @@
-/** What a purge leaves of a stored reply that held values: the fact that the command was executed, so that no retry executes it again. */
+/**
+ * What a purge leaves of a stored reply that held values: the fact that the command was executed, so that no retry
+ * executes it again.
+ */
 import type { CommandResult } from '@kvorum/common';
 import { valueBytesOf } from '@kvorum/common/internal';
 

@@ -26,7 +26,10 @@ export interface TagFigures {
 
 const PART_BYTES = 1 << 20;
 const LARGEST_TAGS = 10;
-/** The number of tags beyond which the smaller half is dropped. A dropped tag was small then, so a large one is rarely missed. */
+/**
+ * The number of tags beyond which the smaller half is dropped. A dropped tag was small then, so a large one is rarely
+ * missed.
+ */
 const TAGS_MAX = 100_000;
 
 /** Scans the stored state. Throws CorruptRecord for a corrupt record. */

@@ -1,9 +1,9 @@
 /**
- * The applied state of one group, as a list of tables: its log position, its sessions, and the state machine. The tables live in the state
- * storage, overlaid by the changes since the last flush.
+ * The applied state of one group, as a list of tables: its log position, its sessions, and the state machine. The
+ * tables live in the state storage, overlaid by the changes since the last flush.
  *
- * Invariants: reads see every applied command; a flush writes a prefix of the applied entries, and their count, in one transaction; log
- * time never goes back.
+ * Invariants: reads see every applied command; a flush writes a prefix of the applied entries, and their count, in one
+ * transaction; log time never goes back.
  */
 import type { Answer, CommandOutcome, GroupId, GroupReply, Metrics, Query, Settings, Version } from '@kvorum/common';
 import { CommandCursor, OtherFormat } from '@kvorum/common';
@@ -29,8 +29,8 @@ export interface Applied {
   /** The number of log entries applied. */
   readonly index: number;
   /**
-   * The last revision taken. Revisions are a Lamport clock: each command takes one above the previous revision, and above any that its
-   * client has seen in other groups.
+   * The last revision taken. Revisions are a Lamport clock: each command takes one above the previous revision, and
+   * above any that its client has seen in other groups.
    */
   readonly revision: number;
   /** Log time: the sum of the entries' elapsed times, in milliseconds. */
@@ -71,8 +71,8 @@ const proofRecord: RecordKind<Uint8Array> = {
 const nothingApplied: Applied = { index: 0, revision: 0, logMs: 0, leaseMs: 0 };
 
 /**
- * The record that marks a state as an installed replica snapshot. It stays in the storage until the log is known to agree with the state.
- * `proof` is the sender's log metadata.
+ * The record that marks a state as an installed replica snapshot. It stays in the storage until the log is known to
+ * agree with the state. `proof` is the sender's log metadata.
  */
 export function installedRecord(proof: Uint8Array): StateRecord {
   return encodeRecord(proofRecord, '', proof);
@@ -181,7 +181,8 @@ export class GroupState {
     if (batch.header?.sessionBytesMax !== undefined) this.#sessions.shrink(batch.header.sessionBytesMax, leaseMs);
     const replies = batch.commands.map((command) => this.#applyLogged(command, leaseMs));
     this.coordination?.history.end();
-    // A purge erases all kept values, because a session does not know the keys of its replies, and needs them only for seconds.
+    // A purge erases all kept values, because a session does not know the keys of its replies, and needs them only for
+    // seconds.
     if ((this.coordination?.purges.latest ?? 0) > this.applied.revision) this.#sessions.eraseValues();
     this.#position.set({ index: index + 1, revision: this.#context.revision, logMs, leaseMs });
     this.totalWorkBytes += this.#context.workBytes;
@@ -189,7 +190,10 @@ export class GroupState {
     return replies;
   }
 
-  /** Reads what the commands will read, and the expiry of `next` if that is the next entry. Changes nothing. Throws `COLD`. */
+  /**
+   * Reads what the commands will read, and the expiry of `next` if that is the next entry. Changes nothing. Throws
+   * `COLD`.
+   */
   probe(commands: readonly LoggedCommand[], next?: Batch): void {
     if (next !== undefined) {
       const { logMs, leaseMs } = this.#timeAfter(next);

@@ -38,7 +38,10 @@ export function deadlinesMaxOf(commands: CommandBlock): number {
   return count;
 }
 
-/** Whether each growing command of the request has been executed, or is in `unapplied` or `held`: by its session, or by its idempotency key. */
+/**
+ * Whether each growing command of the request has been executed, or is in `unapplied` or `held`: by its session, or by
+ * its idempotency key.
+ */
 export function isRepeat(
   request: ExecuteRequest,
   state: GroupState,

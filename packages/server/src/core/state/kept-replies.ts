@@ -1,16 +1,19 @@
 /**
- * The replies that a session keeps for retries. Consecutive writes with consecutive versions form one range, so a batch of puts of any size
- * takes only its first sequence number, its last one and a version.
+ * The replies that a session keeps for retries. Consecutive writes with consecutive versions form one range, so a batch
+ * of puts of any size takes only its first sequence number, its last one and a version.
  *
- * State: the ranges, and the run: the latest range of writes, kept in plain fields because most sessions have no other. Invariant: the
- * ranges are ordered by sequence number, do not overlap, and precede the run.
+ * State: the ranges, and the run: the latest range of writes, kept in plain fields because most sessions have no other.
+ * Invariant: the ranges are ordered by sequence number, do not overlap, and precede the run.
  */
 import type { CommandResult } from '@kvorum/common';
 import { copyBytes, decodeAll, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
 import { countBefore } from '../storage/key-order.ts';
 import { ERASED_REPLY, holdsValues } from './erased-reply.ts';
 
-/** A result with lists is kept encoded, which makes it compact, gives it a size and detaches it from the memory that it was read from. */
+/**
+ * A result with lists is kept encoded, which makes it compact, gives it a size and detaches it from the memory that it
+ * was read from.
+ */
 type Kept = CommandResult | { readonly type: 'encoded'; readonly bytes: Uint8Array };
 
 interface Range {
@@ -20,12 +23,17 @@ interface Range {
   result: Kept;
 }
 
-/** What a reply counts against limits besides its value, even within a range, so that members evict the same sessions however they keep replies. */
+/**
+ * What a reply counts against limits besides its value, even within a range, so that members evict the same sessions
+ * however they keep replies.
+ */
 const REPLY_BYTES = 32;
 
 export class KeptReplies {
   readonly #ranges: Range[] = [];
-  /** The run has the sequences from `#runFirst` up to but excluding `#runEnd`; the first was written with `#runVersion`. */
+  /**
+   * The run has the sequences from `#runFirst` up to but excluding `#runEnd`; the first was written with `#runVersion`.
+   */
   #runFirst = 0;
   #runEnd = 0;
   #runVersion = 0;

@@ -1,9 +1,10 @@
 /**
- * The keys of a group with the tables that follow them. Every change of a key passes through `#change`, which updates those tables and
- * reports the change to watches and to the history.
+ * The keys of a group with the tables that follow them. Every change of a key passes through `#change`, which updates
+ * those tables and reports the change to watches and to the history.
  *
- * Invariants: a key's own record says what ends it; a key with a deadline has a timer for that deadline, unless its expiry waits for an
- * intent. A plain put need not read, so it may leave one stale timer, which is discarded when it fires.
+ * Invariants: a key's own record says what ends it; a key with a deadline has a timer for that deadline, unless its
+ * expiry waits for an intent. A plain put need not read, so it may leave one stale timer, which is discarded when it
+ * fires.
  */
 import type { Counter, GroupId, KeyRange, Metrics, Records, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes, NO_KEY } from '@kvorum/common';
@@ -78,7 +79,10 @@ export class Keyspace implements Records {
     return this.#expiringVersionMax;
   }
 
-  /** Whether the keys of an ended lease may stay until later entries. It needs cluster version 5, which only the history stores. */
+  /**
+   * Whether the keys of an ended lease may stay until later entries. It needs cluster version 5, which only the history
+   * stores.
+   */
   get canDropLater(): boolean {
     return this.#history.defers;
   }
@@ -141,7 +145,10 @@ export class Keyspace implements Records {
     this.#change('put', version, key, keyStart, keyEnd, value, valueStart, valueEnd, undefined);
   }
 
-  /** Gives the key this record, which is a touch if its version is older than `revision`. Undefined deletes a key that exists. */
+  /**
+   * Gives the key this record, which is a touch if its version is older than `revision`. Undefined deletes a key that
+   * exists.
+   */
   write(key: Uint8Array, record: KeyRecord | undefined, revision: Version): void {
     if (record === undefined) {
       const found = this.get(key);
@@ -182,8 +189,8 @@ export class Keyspace implements Records {
   }
 
   /**
-   * Removes a key that exists. `version` is at least the key's: a removal of many keys passes its revision, and so reads none of them.
-   * `found` saves the history a read.
+   * Removes a key that exists. `version` is at least the key's: a removal of many keys passes its revision, and so
+   * reads none of them. `found` saves the history a read.
    */
   remove(
     key: Uint8Array,
@@ -197,7 +204,9 @@ export class Keyspace implements Records {
     this.#change(cause, revision, key, 0, key.length, undefined, 0, 0, NO_LIFETIME, found);
   }
 
-  /** A removal has no `value`. Only a plain put has no `lifetime`, and only its key may be a slice of a larger array. */
+  /**
+   * A removal has no `value`. Only a plain put has no `lifetime`, and only its key may be a slice of a larger array.
+   */
   #change(
     cause: Cause,
     version: Version,
@@ -253,7 +262,10 @@ export class Keyspace implements Records {
     else if (cause === 'delete' || cause === 'expired') this.changes[cause](key, version);
   }
 
-  /** Records a change before it is made. Returns whether the previous value is deferred, so that the keys' table must keep it. */
+  /**
+   * Records a change before it is made. Returns whether the previous value is deferred, so that the keys' table must
+   * keep it.
+   */
   #record(
     kind: number,
     revision: Version,
@@ -273,8 +285,8 @@ export class Keyspace implements Records {
   }
 
   /**
-   * Reads the previous value, by the rule before cluster version 5. The removal of a leased key keeps none, so that the end of a lease
-   * reads nothing.
+   * Reads the previous value, by the rule before cluster version 5. The removal of a leased key keeps none, so that the
+   * end of a lease reads nothing.
    */
   #readPrevious(
     kind: number,

@@ -1,9 +1,10 @@
 /**
- * The keys and leases whose deadline has passed, and which expiry has not removed yet. From cluster version 4 they count as absent:
- * queries skip them, and a command first removes those that it names (commands/footprints.ts).
+ * The keys and leases whose deadline has passed, and which expiry has not removed yet. From cluster version 4 they
+ * count as absent: queries skip them, and a command first removes those that it names (commands/footprints.ts).
  *
- * State: the time of the last applied entry. It is stored from the first entry of cluster version 4 on, so the rule then holds under
- * any leader. Invariants: what counts as absent never returns; what an intent has locked counts as present, because its transaction may still commit.
+ * State: the time of the last applied entry. It is stored from the first entry of cluster version 4 on, so the rule
+ * then holds under any leader. Invariants: what counts as absent never returns; what an intent has locked counts as
+ * present, because its transaction may still commit.
  */
 import { supports } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
@@ -84,7 +85,10 @@ export class OverdueTable implements Table {
   }
 }
 
-/** Tells what counts as absent at one log time. It notes in `query` if something that is present is due by the query's horizon. */
+/**
+ * Tells what counts as absent at one log time. It notes in `query` if something that is present is due by the query's
+ * horizon.
+ */
 export class Overdue {
   readonly #time: LogTime;
   readonly #leases: { get(id: number): Lease | undefined };

@@ -1,10 +1,10 @@
 /**
- * The purges of a group. A purge hides its values at once. A sweep then erases them from the stored history and from the idempotency
- * results, newest first, in steps that log time paces. It also frees the retained pages of the purged keys. Each node
- * then erases the values from its files (eraser.ts).
+ * The purges of a group. A purge hides its values at once. A sweep then erases them from the stored history and from
+ * the idempotency results, newest first, in steps that log time paces. It also frees the retained pages of the purged
+ * keys. Each node then erases the values from its files (eraser.ts).
  *
- * State: the purges whose sweep has not ended, and its cursors. Invariants: a new purge restarts the sweep, which serves all of
- * them; a purge is completed only when no live record holds one of its values.
+ * State: the purges whose sweep has not ended, and its cursors. Invariants: a new purge restarts the sweep, which
+ * serves all of them; a purge is completed only when no live record holds one of its values.
  */
 import type { GroupId, KeyRange, Version } from '@kvorum/common';
 import { copyBytes, FRAME_BYTES_MAX } from '@kvorum/common';
@@ -121,7 +121,10 @@ export class PurgeTable implements Table {
     return this.#record.value.logMs;
   }
 
-  /** Opens a purge. Without a range, the purge covers all keys and so replaces the open ones. With a range, the table must not be full. */
+  /**
+   * Opens a purge. Without a range, the purge covers all keys and so replaces the open ones. With a range, the table
+   * must not be full.
+   */
   add(range: KeyRange | undefined, revision: Version, { logMs, header }: ApplyContext): Purge {
     const { history, results } = this.#swept;
     const purge = purgeOf(range ?? { start: new Uint8Array(), end: undefined }, revision, results.end);

@@ -1,10 +1,10 @@
 /**
- * Client sessions. They are part of the replicated state, so a retried command is executed once, whichever leader gets it and whatever has
- * crashed (Ongaro, "Consensus: Bridging Theory and Practice", 2014, section 6.3).
+ * Client sessions. They are part of the replicated state, so a retried command is executed once, whichever leader gets
+ * it and whatever has crashed (Ongaro, "Consensus: Bridging Theory and Practice", 2014, section 6.3).
  *
- * Invariants: replicas that have applied the same commands hold the same sessions in the same order of use; a reply is kept until the
- * client acknowledges it; a dropped session never returns, because its id is the revision that opened it; a session is invisible to every
- * principal but its owner.
+ * Invariants: replicas that have applied the same commands hold the same sessions in the same order of use; a reply is
+ * kept until the client acknowledges it; a dropped session never returns, because its id is the revision that opened
+ * it; a session is invisible to every principal but its owner.
  */
 import type { CommandResult, Counter, Limits, Metrics, Problem, Settings, Timings } from '@kvorum/common';
 import { bytesToMapKey, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
@@ -21,7 +21,9 @@ interface Session {
   readonly id: number;
   /** The principal that opened it; 0 for an anonymous client. */
   readonly owner: number;
-  /** The number of its last use, which gives the order of eviction. It is not stored: the revisions have the same order. */
+  /**
+   * The number of its last use, which gives the order of eviction. It is not stored: the revisions have the same order.
+   */
   use: number;
   /** Revision and lease time of its last use. */
   usedRevision: number;
@@ -49,7 +51,10 @@ export type Admission =
   | { readonly type: 'beyond-window' };
 
 const execute: Admission = { type: 'execute' };
-/** The verdict on a retry whose reply was erased. Like an eviction, the loss of its reply leaves a retry with an unknown outcome. */
+/**
+ * The verdict on a retry whose reply was erased. Like an eviction, the loss of its reply leaves a retry with an unknown
+ * outcome.
+ */
 const erased: Admission = { type: 'expired' };
 
 /** A repeated reply is decoded and encoded again. At this weight, those of one entry also fit into a frame. */
@@ -81,8 +86,8 @@ export const notAdmitted: { readonly [T in Exclude<Admission['type'], 'execute' 
 export class Sessions implements Table {
   readonly #byId = new Map<number, Session>();
   /**
-   * The sessions as of the last sort, least recently used last. Keeping the order current would slow every command, so entries that were
-   * used since are skipped, and the list is sorted again when it runs out.
+   * The sessions as of the last sort, least recently used last. Keeping the order current would slow every command, so
+   * entries that were used since are skipped, and the list is sorted again when it runs out.
    */
   #byUse: { readonly session: Session; readonly use: number }[] = [];
   #lastUse = 0;
@@ -148,7 +153,10 @@ export class Sessions implements Table {
     this.#evict();
   }
 
-  /** Looks a command up before it is executed, and forgets what the client no longer waits for. A repeated reply is charged to `entry`. */
+  /**
+   * Looks a command up before it is executed, and forgets what the client no longer waits for. A repeated reply is
+   * charged to `entry`.
+   */
   admit(
     id: number,
     sequence: number,
@@ -219,8 +227,10 @@ export class Sessions implements Table {
   }
 
   /**
-   * Evicts sessions if they exceed the limit: first the idle ones, and then the largest in whole KiB, so that a greedy client cannot
-   * displace modest ones. Among equals, the least recently used goes first. @internal
+   * Evicts sessions if they exceed the limit: first the idle ones, and then the largest in whole KiB, so that a greedy
+   * client cannot displace modest ones. Among equals, the least recently used goes first.
+   *
+   * @internal
    */
   shrink(bytesMax: number, leaseMs: number): void {
     if (this.#bytes <= bytesMax) return;
@@ -306,7 +316,8 @@ export class Sessions implements Table {
   }
 
   /**
-   * Evicts large sessions, least recently used first. The session in use stays, so that its client can retry however small the share is.
+   * Evicts large sessions, least recently used first. The session in use stays, so that its client can retry however
+   * small the share is.
    */
   #evictLarge(shareBytes: number, inUse: Session): void {
     const large = [...this.#byId.values()].filter((session) => session !== inUse && isLarge(session));

@@ -1,6 +1,6 @@
 /**
- * The records that a group keeps beside the users' keys, such as timers, leases and sessions. Records of a kind share a prefix, and are
- * addressed by name: the rest of the storage key, as a map key.
+ * The records that a group keeps beside the users' keys, such as timers, leases and sessions. Records of a kind share a
+ * prefix, and are addressed by name: the rest of the storage key, as a map key.
  */
 import type { GroupId, Reader } from '@kvorum/common';
 import { bytesToMapKey, keysWith, mapKeyToBytes, Writer } from '@kvorum/common';
@@ -12,7 +12,9 @@ import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.
 import type { Table } from './state-machine.ts';
 import { MACHINE_RECORD } from './state-machine.ts';
 
-/** The first byte of the machine's own records. They sort after the users' keys, so scans and exports never reach them. */
+/**
+ * The first byte of the machine's own records. They sort after the users' keys, so scans and exports never reach them.
+ */
 export const SIDE_RECORD = MACHINE_RECORD + 1;
 
 /** The second byte. A flush writes the kinds in this order. */
@@ -112,7 +114,8 @@ export class SingleRecord<T> implements Table {
 /**
  * The records of one kind, read from the storage on demand.
  *
- * State: the changes since the last flush, and those of the flush in flight. Invariant: together they override the storage.
+ * State: the changes since the last flush, and those of the flush in flight. Invariant: together they override the
+ * storage.
  */
 export class SideRecords<T> implements Table {
   readonly #place: GroupStorage;
@@ -120,7 +123,10 @@ export class SideRecords<T> implements Table {
   /** An undefined value is a removal. */
   #changes = new Map<string, T | undefined>();
   #flushing: ReadonlyMap<string, T | undefined> | undefined;
-  /** The records that the storage has never been given. Removing one needs no tombstone, and finding it absent needs no read. */
+  /**
+   * The records that the storage has never been given. Removing one needs no tombstone, and finding it absent needs no
+   * read.
+   */
   #created = new Set<string>();
   #unflushedBytes = 0;
 

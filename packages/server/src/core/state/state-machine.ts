@@ -1,9 +1,9 @@
 /**
- * The interface between a group's replica and the meaning of its commands. The replica owns the order of commands, the sessions and the
- * applied position. The machine owns what commands do to its records, and what queries read.
+ * The interface between a group's replica and the meaning of its commands. The replica owns the order of commands, the
+ * sessions and the applied position. The machine owns what commands do to its records, and what queries read.
  *
- * A machine must be deterministic: the same commands in the same order give the same records and results on every replica. It need do
- * nothing for replica snapshots, because the node reads its flushed records from the storage.
+ * A machine must be deterministic: the same commands in the same order give the same records and results on every
+ * replica. It need do nothing for replica snapshots, because the node reads its flushed records from the storage.
  */
 import type {
   Answer,
@@ -42,7 +42,9 @@ export interface LogTime {
 
 /** A replica's estimate of the present log time, from which a query tells how long a key has left. */
 export interface QueryTime extends LogTime {
-  /** A time that the applied state has not reached yet. The answer must not show anything that is due by then. @internal */
+  /**
+   * A time that the applied state has not reached yet. The answer must not show anything that is due by then. @internal
+   */
   readonly horizon?: LogTime | undefined;
   /** Whether the answer shows something that is due by `horizon`. The machine sets it. @internal */
   needsTick?: boolean;
@@ -59,15 +61,21 @@ export interface ApplyContext extends LogTime {
   /** The last revision that was taken. @internal */
   readonly revision: Version;
   /**
-   * The work that this entry has caused beyond its size, in bytes of log that take as long to apply. The machine adds to it, by
-   * amounts that are the same on every replica.
+   * The work that this entry has caused beyond its size, in bytes of log that take as long to apply. The machine adds
+   * to it, by amounts that are the same on every replica.
    */
   workBytes: number;
-  /** What is left of the entry's limit on tombstones; Infinity if it has none. The machine deducts from it. @internal */
+  /**
+   * What is left of the entry's limit on tombstones; Infinity if it has none. The machine deducts from it. @internal
+   */
   tombstoneBytesLeft: number;
-  /** The keys that this entry has expired so far. A lease without keys counts as one. The machine adds to it. @internal */
+  /**
+   * The keys that this entry has expired so far. A lease without keys counts as one. The machine adds to it. @internal
+   */
   expiredKeys: number;
-  /** The entry's expiry stops with the lease or key that reaches this. It removes as many idempotency results. @internal */
+  /**
+   * The entry's expiry stops with the lease or key that reaches this. It removes as many idempotency results. @internal
+   */
   readonly expiredKeysMax: number;
   /** Whether a limit has stopped the entry's expiry. The machine sets it. @internal */
   isExpiryCut: boolean;
@@ -75,25 +83,38 @@ export interface ApplyContext extends LogTime {
   nextRevision(after?: Version): Version;
 }
 
-/** The highest `expiredKeysMax`, and that of an entry which names none. It is not a setting, because replicas must agree on it. */
+/**
+ * The highest `expiredKeysMax`, and that of an entry which names none. It is not a setting, because replicas must agree
+ * on it.
+ */
 export const EXPIRED_KEYS_MAX = 1000;
 /** The work of removing one key that no command names. */
 export const KEY_WORK_BYTES = 1024;
-/** A short command can cause much work. Once an entry has caused this much, its further costly commands must be sent again. */
+/**
+ * A short command can cause much work. Once an entry has caused this much, its further costly commands must be sent
+ * again.
+ */
 export const ENTRY_WORK_BYTES_MAX = 8 * 1024 * 1024;
 
 export const tooMuchWork: Problem = { code: 'busy', message: 'the group is busy with large commands; retry later' };
 
 /**
- * A part of a group's state, with its own range of stored records. Its constructor loads it, and throws CorruptRecord or UnknownFormat.
+ * A part of a group's state, with its own range of stored records. Its constructor loads it, and throws CorruptRecord
+ * or UnknownFormat.
  * Invariant: what a table does depends on the log alone, never on what a replica has flushed, cached or compacted.
  */
 export interface Table {
   /** The approximate size of the changes since the last flush began. Absent if the table's size is bounded. */
   readonly unflushedBytes?: number;
-  /** Returns the changes since the last flush, in key order. Call `flushed` once they are on disk. Reads see them throughout. */
+  /**
+   * Returns the changes since the last flush, in key order. Call `flushed` once they are on disk. Reads see them
+   * throughout.
+   */
   startFlush(): Flush;
-  /** Throws CorruptRecord for a record of this table that it could not use, and does not read when it loads. Ignores all others. */
+  /**
+   * Throws CorruptRecord for a record of this table that it could not use, and does not read when it loads. Ignores all
+   * others.
+   */
   checkRecord?(record: StateRecord): void;
   /** Called before the commands of every entry: removes what is due at the entry's time, or a bounded part of it. */
   expire?(context: ApplyContext): void;
@@ -110,15 +131,22 @@ export interface StateMachine extends Table {
   apply(command: CommandCursor, version: Version, context?: ApplyContext): Execution;
   /** Answers a query from the state after all applied commands. */
   query(query: Query, now?: QueryTime): Answer;
-  /** The group was recovered and may have lost commands: ends every lease, and reports no change. No key is newer than `revision`. */
+  /**
+   * The group was recovered and may have lost commands: ends every lease, and reports no change. No key is newer than
+   * `revision`.
+   */
   endLeases?(revision?: Version): void;
-  /** Decodes a stored record of this machine into the entry that clients see. Throws CorruptRecord if it is unreadable. */
+  /**
+   * Decodes a stored record of this machine into the entry that clients see. Throws CorruptRecord if it is unreadable.
+   */
   entryOf(record: StateRecord): PageEntry & { readonly deadlineMs?: number };
   /** Reloads the machine from the storage, after a replica snapshot has replaced the stored state. */
   restore(): void;
 }
 
-/** The first byte of the storage keys that hold the users' keys. The user's key follows it, so the order is preserved. */
+/**
+ * The first byte of the storage keys that hold the users' keys. The user's key follows it, so the order is preserved.
+ */
 export const MACHINE_RECORD = 0x6b;
 
 /** Makes the machine of a group. Its records have keys that begin with {@link MACHINE_RECORD}. */

@@ -1,10 +1,13 @@
 /**
- * How an entry's `tombstoneBytesMax` bounds expiry and revocations. Nothing here is a setting, because replicas must agree on it.
- * The removal that crosses the limit is completed, so any limit above 0 makes progress.
+ * How an entry's `tombstoneBytesMax` bounds expiry and revocations. Nothing here is a setting, because replicas must
+ * agree on it. The removal that crosses the limit is completed, so any limit above 0 makes progress.
  */
 import type { ApplyContext } from './state-machine.ts';
 
-/** Tombstones of this size are negligible. A lease with more needs more than this left of the limit, because it ends as a whole. */
+/**
+ * Tombstones of this size are negligible. A lease with more needs more than this left of the limit, because it ends as
+ * a whole.
+ */
 export const FEW_TOMBSTONE_BYTES = 4096;
 /** As in the count of unflushed bytes. */
 const RECORD_OVERHEAD_BYTES = 128;

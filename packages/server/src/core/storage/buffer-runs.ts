@@ -1,6 +1,7 @@
 /**
- * Turns views into offsets within their buffers. Successive log entries share a buffer, so an index that keeps offsets holds one object per
- * buffer. A view per request would outlive the young generation, and every full garbage collection would have to visit it.
+ * Turns views into offsets within their buffers. Successive log entries share a buffer, so an index that keeps offsets
+ * holds one object per buffer. A view per request would outlive the young generation, and every full garbage collection
+ * would have to visit it.
  */
 export class BufferRuns {
   /** The whole buffer of the current view. */

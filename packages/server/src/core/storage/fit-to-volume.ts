@@ -2,8 +2,9 @@ import type { Limits, Settings } from '@kvorum/common';
 import type { DiskSpace } from './storage-ports.ts';
 
 /**
- * Lowers the limits on log entries and unflushed state, so that the WAL cannot fill a small volume: no delete would free that space. The
- * log limits follow the free space, because a follower that falls behind the log needs a replica snapshot, which takes more space still.
+ * Lowers the limits on log entries and unflushed state, so that the WAL cannot fill a small volume: no delete would
+ * free that space. The log limits follow the free space, because a follower that falls behind the log needs a replica
+ * snapshot, which takes more space still.
  */
 export function fitToVolume(settings: Settings, space: DiskSpace | undefined, groups: number): Settings {
   if (space === undefined) return settings;

@@ -1,9 +1,9 @@
 /**
- * An index of one group's records in the write-ahead log, by segment. It holds only references to the entries, which the group's replica
- * has in memory anyway.
+ * An index of one group's records in the write-ahead log, by segment. It holds only references to the entries, which
+ * the group's replica has in memory anyway.
  *
- * State: the group's head, and its entries as parts in log order, each part within one segment. Invariant: entries below `compactedIndex`
- * are not kept.
+ * State: the group's head, and its entries as parts in log order, each part within one segment. Invariant: entries
+ * below `compactedIndex` are not kept.
  */
 import type { GroupId } from '@kvorum/common';
 import { Log } from '@kvorum/consensus';
@@ -91,7 +91,10 @@ export class GroupLog {
     last.log.append(entries);
   }
 
-  /** Moves copied entries to their new segment. They may be missing from the index, if their old segment has already been deleted. */
+  /**
+   * Moves copied entries to their new segment. They may be missing from the index, if their old segment has already
+   * been deleted.
+   */
   #copied(from: number, entries: LogRecord['entries'], segment: number): void {
     const later = this.#parts.findIndex(({ log }) => log.compactedIndex >= from);
     const place = later < 0 ? this.#parts.length : later;
@@ -106,13 +109,14 @@ export class GroupLog {
   }
 
   /**
-   * The next record to rewrite so that this group no longer needs the segment: about `bytesMax` of its entries, but at least one, or else
-   * the head. Undefined if nothing is left.
+   * The next record to rewrite so that this group no longer needs the segment: about `bytesMax` of its entries, but at
+   * least one, or else the head. Undefined if nothing is left.
    */
   copyOf(segment: number, bytesMax: number): LogRecord | undefined {
     const log = this.#parts.find((part) => part.segment === segment)?.log;
     if (log === undefined && this.#headSegment !== segment) return undefined;
-    // A spread would make a short-lived hidden class, and V8 would compile the WAL's path again after each full collection.
+    // A spread would make a short-lived hidden class, and V8 would compile the WAL's path again after each full
+    // collection.
     return {
       group: this.#group,
       hardState: this.#hardState,

@@ -5,8 +5,8 @@ import { isHidden } from '@kvorum/common/internal';
 export { keyAfter } from '@kvorum/common/internal';
 
 /**
- * Compares two keys in byte order; negative if `key` comes first. `start` and `end` select a slice of `other`, and `keyStart` and `keyEnd`
- * a slice of `key`.
+ * Compares two keys in byte order; negative if `key` comes first. `start` and `end` select a slice of `other`, and
+ * `keyStart` and `keyEnd` a slice of `key`.
  */
 export function compareKey(
   key: Uint8Array,

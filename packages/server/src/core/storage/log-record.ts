@@ -1,6 +1,6 @@
 /**
- * The stored records of replicated logs. A log that is stored by itself has a head, with the hard state and the compacted index, and one
- * record per append. A log that several groups share has `LogRecord`s.
+ * The stored records of replicated logs. A log that is stored by itself has a head, with the hard state and the
+ * compacted index, and one record per append. A log that several groups share has `LogRecord`s.
  */
 import type { GroupId, Reader, Writer } from '@kvorum/common';
 import { copyBytes, readKind } from '@kvorum/common';
@@ -72,12 +72,18 @@ export function decodeLog(group: GroupId, sealedHead: Uint8Array, sealed: Readon
   return { ...head, entries: joinAppends(head.compactedIndex, appends, what) };
 }
 
-/** One group's record in a commit of a shared log. Each record holds the group's whole head, so only the last one matters. */
+/**
+ * One group's record in a commit of a shared log. Each record holds the group's whole head, so only the last one
+ * matters.
+ */
 export interface LogRecord {
   readonly group: GroupId;
   readonly hardState: Uint8Array | undefined;
   readonly compactedIndex: number;
-  /** `append`: the log is truncated at `from`, and these entries follow. `copy`: the entries are rewritten, so their old copies can be deleted. */
+  /**
+   * `append`: the log is truncated at `from`, and these entries follow. `copy`: the entries are rewritten, so their old
+   * copies can be deleted.
+   */
   readonly kind: (typeof kinds)[number];
   readonly from: number;
   readonly entries: readonly Entry[];

@@ -1,4 +1,7 @@
-/** Reads many records for a flush. Keys and results each lie in one buffer, because they cross between threads. Stateless. */
+/**
+ * Reads many records for a flush. Keys and results each lie in one buffer, because they cross between threads.
+ * Stateless.
+ */
 import { copyBytes, Reader, Writer } from '@kvorum/common';
 import { checkSeal } from './sealed-record.ts';
 import { sortedPlaces } from './sorted-keys.ts';
@@ -10,9 +13,9 @@ export interface Seeker {
 }
 
 /**
- * Returns the records of the first keys, and of at least one, for {@link FoundRecords}. Each key comes with its length. The reads go in
- * key order, so that neighbours share their blocks. If the records exceed `bytesMax` or take too long, it starts over with fewer keys.
- * `found` is scratch memory.
+ * Returns the records of the first keys, and of at least one, for {@link FoundRecords}. Each key comes with its length.
+ * The reads go in key order, so that neighbours share their blocks. If the records exceed `bytesMax` or take too long,
+ * it starts over with fewer keys. `found` is scratch memory.
  */
 export function lookUpIn(
   startSeeking: () => Seeker,
@@ -66,7 +69,9 @@ export function lookUpSealed(
   return lookUpIn(() => ({ seek }), keys, bytesMax);
 }
 
-/** The result of `lookUpIn`, which begins with the number of records and the offsets of each. An absent record is empty. */
+/**
+ * The result of `lookUpIn`, which begins with the number of records and the offsets of each. An absent record is empty.
+ */
 export class FoundRecords {
   readonly bytes: Uint8Array;
   readonly count: number;

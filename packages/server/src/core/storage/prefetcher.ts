@@ -19,7 +19,9 @@ export class Prefetcher {
     return this.#prefetch?.isLoading === true;
   }
 
-  /** Returns the result, or undefined if the read is cold. `read` must be safe to abandon at any access to the storage. */
+  /**
+   * Returns the result, or undefined if the read is cold. `read` must be safe to abandon at any access to the storage.
+   */
   read<T extends object>(read: () => T): T | undefined {
     if (this.isLoading) return undefined;
     const prefetch = (this.#prefetch ??= this.#begin());
@@ -29,7 +31,10 @@ export class Prefetcher {
     return prefetch.isLoading ? undefined : this.#end(prefetch.complete(read));
   }
 
-  /** Returns false if `probe` is cold. Otherwise runs `work`, which finds in memory what the probe has read, and is never abandoned. */
+  /**
+   * Returns false if `probe` is cold. Otherwise runs `work`, which finds in memory what the probe has read, and is
+   * never abandoned.
+   */
   prefetch(probe: () => void, work?: () => void): boolean {
     if (this.isLoading) return false;
     const prefetch = (this.#prefetch ??= this.#begin());

@@ -7,7 +7,9 @@ export interface RebuildStorage {
   readonly capacityBytes: number;
   /** Estimates the live data of each group. A group with little data may be missing. */
   estimateSizes(done: (sizes: ReadonlyMap<GroupId, number>) => void): void;
-  /** Until `erase` is done, all writes to the logs and states complete without effect, also those that wait for space. */
+  /**
+   * Until `erase` is done, all writes to the logs and states complete without effect, also those that wait for space.
+   */
   abandonWrites(): void;
   /** Empties the logs and states and persists the records. After a crash, both have happened or neither has. */
   erase(records: readonly NodeRecord[], done: () => void, setsAside?: boolean): void;

@@ -9,8 +9,8 @@ export interface StateRecord {
 const nothing = new Uint8Array();
 
 /**
- * A record as offsets into a buffer: its key, directly followed by its value. An iteration reuses one span for all records, because
- * creating views of every key and value would cost more than processing them.
+ * A record as offsets into a buffer: its key, directly followed by its value. An iteration reuses one span for all
+ * records, because creating views of every key and value would cost more than processing them.
  */
 export class RecordSpan implements StateRecord {
   bytes: Uint8Array = nothing;
@@ -59,8 +59,10 @@ export function spansOf(records: Iterable<StateRecord>): Iterable<RecordSpan> {
 }
 
 /**
- * A storage operation that a flush asks for. A lookup is answered as `lookUpIn` does. A read is repeated until it is not cold. A write is
- * on disk before the next step. @internal
+ * A storage operation that a flush asks for. A lookup is answered as `lookUpIn` does. A read is repeated until it is
+ * not cold. A write is on disk before the next step.
+ *
+ * @internal
  */
 export type FlushStep =
   | { readonly type: 'look-up'; readonly keys: Uint8Array }
@@ -73,11 +75,14 @@ export type FlushSteps<Result = void> = Generator<FlushStep, Result, Uint8Array 
 /** The changes that a flush writes, as of its start. Call `flushed` once they are on disk. */
 export interface Flush {
   /**
-   * The steps that run to their end before `records` is read. Without that, the history lacks the values that the flush overwrites.
+   * The steps that run to their end before `records` is read. Without that, the history lacks the values that the flush
+   * overwrites.
    * @internal
    */
   readonly steps?: FlushSteps | undefined;
-  /** Whether a replica snapshot is replacing, or has replaced, the state. The flush must then not be written. @internal */
+  /**
+   * Whether a replica snapshot is replacing, or has replaced, the state. The flush must then not be written. @internal
+   */
   isVoid?(): boolean;
   /** The records, in key order. */
   readonly records: Iterable<RecordSpan>;

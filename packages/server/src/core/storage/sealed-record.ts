@@ -1,6 +1,7 @@
 /**
- * The envelope of every stored record: a checksum and a format number, followed by the body. Corruption is thus detected and never served,
- * and a record of another version is never misread. Real and simulated disks use the same envelope.
+ * The envelope of every stored record: a checksum and a format number, followed by the body. Corruption is thus
+ * detected and never served, and a record of another version is never misread. Real and simulated disks use the same
+ * envelope.
  */
 import { crc32, decodeAll, DecodeError, OtherFormat, Reader, Writer } from '@kvorum/common';
 import { CorruptRecord, UnknownFormat } from './storage-ports.ts';
@@ -58,7 +59,10 @@ export function checkSeal(record: Uint8Array, what: string): void {
   }
 }
 
-/** Decodes a sealed record. Throws {@link UnknownFormat} if it or a part of it has an unknown format, and {@link CorruptRecord} for any other fault. */
+/**
+ * Decodes a sealed record. Throws {@link UnknownFormat} if it or a part of it has an unknown format, and
+ * {@link CorruptRecord} for any other fault.
+ */
 export function readSealed<T>(
   record: Uint8Array,
   what: string,

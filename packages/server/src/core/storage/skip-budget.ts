@@ -1,5 +1,6 @@
 /**
- * Bounds the work that one turn spends on records that yield no result: tombstones, and old values that a newer record shadows.
+ * Bounds the work that one turn spends on records that yield no result: tombstones, and old values that a newer record
+ * shadows.
  */
 
 /** A few milliseconds of reading. */

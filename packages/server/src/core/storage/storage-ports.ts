@@ -1,10 +1,10 @@
 /**
- * The three storage ports of a node. `ReplicatedLogStorage` holds the durable state of the groups' protocols, `AppliedStateStorage` the
- * result of the decided commands, and `NodeRecords` the node's own metadata.
+ * The three storage ports of a node. `ReplicatedLogStorage` holds the durable state of the groups' protocols,
+ * `AppliedStateStorage` the result of the decided commands, and `NodeRecords` the node's own metadata.
  *
- * Each port writes batches in the order of their submission. A batch is atomic, except that in a batch for several logs each write is
- * atomic by itself. A failed write is never retried: the adapter reports it and the process stops. Every adapter passes the acceptance
- * suites of @kvorum/testing.
+ * Each port writes batches in the order of their submission. A batch is atomic, except that in a batch for several logs
+ * each write is atomic by itself. A failed write is never retried: the adapter reports it and the process stops. Every
+ * adapter passes the acceptance suites of @kvorum/testing.
  */
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { DecodeError } from '@kvorum/common';
@@ -51,11 +51,17 @@ export interface DiskSpace {
 export interface ReplicatedLogStorage {
   /** Undefined for a storage without a limit. */
   readonly space?: DiskSpace | undefined;
-  /** The number of durable commits since the storage was created. It only grows, unless the data is replaced by an older copy. */
+  /**
+   * The number of durable commits since the storage was created. It only grows, unless the data is replaced by an older
+   * copy.
+   */
   readonly commitCount: number;
   /** Whether a write is waiting for disk space, so that other nodes should lead. */
   readonly isFull: boolean;
-  /** Reads a group's log; undefined if it was never written. Throws {@link CorruptRecord} rather than return corrupt data. */
+  /**
+   * Reads a group's log; undefined if it was never written. Throws {@link CorruptRecord} rather than return corrupt
+   * data.
+   */
   readLog(group: GroupId): StoredLog | undefined;
   /** The records of a group whose protocol keeps some, in key order. Throws {@link CorruptRecord}, too. */
   readRecords(group: GroupId): readonly StateRecord[];
@@ -65,7 +71,10 @@ export interface ReplicatedLogStorage {
 
 export interface StateMutation {
   readonly group: GroupId;
-  /** The records in key order, each key once. The storage iterates them while it writes, and again if it retries after a full disk. */
+  /**
+   * The records in key order, each key once. The storage iterates them while it writes, and again if it retries after a
+   * full disk.
+   */
   readonly records: Iterable<RecordSpan>;
 }
 
@@ -74,8 +83,9 @@ export interface StateSnapshot {
   /**
    * The next records in order: about `maxBytes`, but at least one; empty at the end.
    *
-   * A budget bounds the work of a storage that keeps tombstones and old values. It then returns its tombstones too, as records without a
-   * value, charges the budget for each old value that it skips, and ends the part when the budget is spent. Other storages ignore it.
+   * A budget bounds the work of a storage that keeps tombstones and old values. It then returns its tombstones too, as
+   * records without a value, charges the budget for each old value that it skips, and ends the part when the budget is
+   * spent. Other storages ignore it.
    */
   next(maxBytes: number, budget?: { readonly isSpent: boolean; charge(bytes: number): void }): readonly StateRecord[];
   close(): void;
@@ -100,8 +110,9 @@ export interface StateInstall {
 export interface Prefetch {
   readonly isLoading: boolean;
   /**
-   * Runs `read`, in which the storage, its snapshots and its pins throw `COLD` instead of waiting for the disk. Returns undefined if `read`
-   * throws that too. The missing data is then loaded, unless the prefetch is full. Must not be called while it is loading.
+   * Runs `read`, in which the storage, its snapshots and its pins throw `COLD` instead of waiting for the disk. Returns
+   * undefined if `read` throws that too. The missing data is then loaded, unless the prefetch is full. Must not be
+   * called while it is loading.
    */
   attempt<T>(read: () => T): T | undefined;
   /** Runs `read` with the loaded data, and waits for any other. */
@@ -117,10 +128,15 @@ export interface AppliedStateStorage {
   /** `onLoaded` is called whenever `isLoading` turns false. A storage without it never waits. @internal */
   prefetch?(onLoaded: () => void, isUrgent: boolean): Prefetch;
   get(group: GroupId, key: Uint8Array): Uint8Array | undefined;
-  /** Like `lookUpIn` of look-up.ts, away from the event loop. It sees the commits that were submitted before. @internal */
+  /**
+   * Like `lookUpIn` of look-up.ts, away from the event loop. It sees the commits that were submitted before. @internal
+   */
   readonly lookUp?:
     ((group: GroupId, keys: Uint8Array, bytesMax: number, done: (found: Uint8Array) => void) => void) | undefined;
-  /** A consistent view of the group's records, optionally of one range or in reverse order. Records outside the range cost nothing. */
+  /**
+   * A consistent view of the group's records, optionally of one range or in reverse order. Records outside the range
+   * cost nothing.
+   */
   snapshot(group: GroupId, range?: KeyRange, reverse?: boolean): StateSnapshot;
   /** Pins the group's current state, and writes nothing. A storage without it offers no cluster snapshots. @internal */
   pin?(group: GroupId): PinnedState;

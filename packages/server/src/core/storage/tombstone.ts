@@ -1,8 +1,8 @@
 /**
  * The tombstone of a deleted replica: an empty log whose hard state belongs to no protocol. Stateless.
  *
- * Invariant: the tombstone is on disk before the applied state is deleted. A state beside a tombstone is the remainder of an interrupted
- * deletion, and is never opened.
+ * Invariant: the tombstone is on disk before the applied state is deleted. A state beside a tombstone is the remainder
+ * of an interrupted deletion, and is never opened.
  */
 import type { GroupId } from '@kvorum/common';
 import { equalBytes, Writer } from '@kvorum/common';

@@ -1,19 +1,23 @@
 /**
- * Takes one transaction across groups through two-phase commit, at the leader of its home. docs/internals/two-phase-commit.md describes the
- * protocol.
+ * Takes one transaction across groups through two-phase commit, at the leader of its home.
+ * docs/internals/two-phase-commit.md describes the protocol.
  *
  * 1. The first attempt prepares all other shares at once, and no prepare waits.
- * 2. After a conflict, an attempt prepares all shares, home's too, in the order of their groups, and each prepare waits for its locks.
- *    Only the first waits for a reservation, and briefly. If that is not enough, the last attempt waits for a gap between reservations in every group.
- *    A transaction that yields is rejected instead: the holder would fail its checks, and its client can reserve too.
+ * 2. After a conflict, an attempt prepares all shares, home's too, in the order of their groups, and each prepare waits
+ *    for its locks. Only the first waits for a reservation, and briefly. If that is not enough, the last attempt waits
+ *    for a gap between reservations in every group. A transaction that yields is rejected instead: the holder would
+ *    fail its checks, and its client can reserve too.
  * 3. `decide` goes only to this node's replica. A forwarded copy could be executed after another one was refused.
- * 4. An intent is dropped only if `decide` was never proposed, or was applied and did not commit that intent. If its outcome is unknown,
- *    the participants resolve their intents themselves.
- * 5. Before a refusal, the session and the idempotency key are looked up through the log: an earlier request may have committed.
- * 6. If a quota refuses a share, other shares may free as much. So the next attempts are netted: home alone judges their sum.
- * 7. A wide transaction has too many shares to prepare them one by one, or to start over at each conflict. All its attempts
- *    are ordered, but each prepare that waits is followed by growing strides of prepares that do not. At a conflict it
- *    drops its intents in the later groups, and waits there. So it too waits only while it holds no later group.
+ * 4. An intent is dropped only if `decide` was never proposed, or was applied and did not commit that intent. If its
+ *    outcome is unknown, the participants resolve their intents themselves.
+ * 5. Before a refusal, the session and the idempotency key are looked up through the log: an earlier request may have
+ *    committed.
+ * 6. If a quota refuses a share, other shares may free as much. So the next attempts are netted: home alone judges
+ *    their sum.
+ * 7. A wide transaction has too many shares to prepare them one by one, or to start over at each conflict. All its
+ *    attempts are ordered, but each prepare that waits is followed by growing strides of prepares that do not. At a
+ *    conflict it drops its intents in the later groups, and waits there. So it too waits only while it holds no later
+ *    group.
  *
  * State: the base and the votes of the current attempt. It is volatile, and safety does not depend on it.
  */
@@ -72,7 +76,10 @@ export interface Vote {
   readonly timeMs: number | undefined;
 }
 
-/** The most attempts at a transaction. An ordered attempt fails only at a reservation, or if the watermark or an expiry overtakes it. */
+/**
+ * The most attempts at a transaction. An ordered attempt fails only at a reservation, or if the watermark or an expiry
+ * overtakes it.
+ */
 const ATTEMPTS_MAX = 3;
 /** The shares in the first stride of rule 7, and the factor by which each further one grows. */
 const STRIDE = 12;
@@ -88,7 +95,10 @@ export class Coordination {
   #kind: 'netted' | undefined;
   #base: Version = 0;
   readonly #votes = new Map<GroupId, Vote>();
-  /** The groups in which a stride may have made an intent that is not among the votes: it is yet to be reported, or dropped. */
+  /**
+   * The groups in which a stride may have made an intent that is not among the votes: it is yet to be reported, or
+   * dropped.
+   */
   readonly #strode = new Set<GroupId>();
 
   constructor(parts: CoordinationParts, home: GroupReplica, transaction: Transaction, done: Waiter['reply']) {
@@ -286,7 +296,10 @@ export class Coordination {
     else this.attempt();
   }
 
-  /** Rejects the transaction (rule 2). The rejection goes through the log, so that no earlier request of it can commit afterwards. */
+  /**
+   * Rejects the transaction (rule 2). The rejection goes through the log, so that no earlier request of it can commit
+   * afterwards.
+   */
   #yield(): void {
     const nothing = { checks: [], operations: [] };
     const others: Verdict = { type: 'verdict', outcome: { type: 'rejected', failed: [] }, intents: [] };
@@ -351,7 +364,10 @@ export function onBehalfOf({ principal, author }: ExecuteRequest, request: Execu
   return extended(request, author === undefined ? { principal } : { principal, author });
 }
 
-/** The share's vote, or what the client is told without one. Whatever became of the prepare, the transaction was not applied. */
+/**
+ * The share's vote, or what the client is told without one. Whatever became of the prepare, the transaction was not
+ * applied.
+ */
 export function voteIn(result: CommandOutcome, { group }: Pick<Share, 'group'>): Vote | Problem {
   if (result.type === 'verdict' && result.intents[0]?.group === group)
     return { outcome: result.outcome, intent: result.intents[0], timeMs: result.timeMs };

@@ -1,9 +1,9 @@
 /**
  * The transactions across groups that this node coordinates.
  *
- * State: the running transactions and those just refused, by session and sequence number. Invariants: a client's retry joins its running
- * transaction, or keeps the age of the refused one, so that younger ones do not starve it; an intent of a running attempt is not
- * resolved, so a slow transaction is not aborted as long as its coordinator lives.
+ * State: the running transactions and those just refused, by session and sequence number. Invariants: a client's retry
+ * joins its running transaction, or keeps the age of the refused one, so that younger ones do not starve it; an intent
+ * of a running attempt is not resolved, so a slow transaction is not aborted as long as its coordinator lives.
  */
 import type { Counter, ExecuteRequest, GroupReply, Metrics, NumberedCommand } from '@kvorum/common';
 import { decodeCommands, unwrapped } from '@kvorum/common';

@@ -1,15 +1,18 @@
 /**
- * The second phase of two-phase commit: tells groups the fate of their intents, and cleans up after coordinators that could not.
+ * The second phase of two-phase commit: tells groups the fate of their intents, and cleans up after coordinators that
+ * could not.
  *
  * 1. The fates that become known in one turn go to each group in one `finish`, which is repeated while it leaves parts.
- * 2. Home deletes a commit record with `forget` after the participant has applied the intent. Nobody waits for that, so the
- *    records of many transactions share an entry.
+ * 2. Home deletes a commit record with `forget` after the participant has applied the intent. Nobody waits for that, so
+ *    the records of many transactions share an entry.
  * 3. Home's leader repeats the `finish` of a stale commit record, unless it is about to forget that record.
- * 4. A participant's leader asks home to `resolve` a stale intent, and finishes it accordingly. So an abort is never repeated.
+ * 4. A participant's leader asks home to `resolve` a stale intent, and finishes it accordingly. So an abort is never
+ *    repeated.
  * 5. The intents of a wide transaction are often stale before it ends, and rules 3 and 4 would triple its finishes. So
  *    if one turn has that many finishes, each is left to do its work until it is answered or times out.
  *
- * State: the fates to send, the commit records to forget, and the requests of rules 3 to 5 in flight. All of it is volatile.
+ * State: the fates to send, the commit records to forget, and the requests of rules 3 to 5 in flight. All of it is
+ * volatile.
  */
 import type { GroupId, GroupReply, Version } from '@kvorum/common';
 import { NO_KEY } from '@kvorum/common';
@@ -26,7 +29,10 @@ type HomeRecord = CommitRecord & { readonly home: GroupId };
 /** An intent without a commit record is dropped. */
 export type Fate = HomeRecord | IntentId;
 
-/** Applied commit records are forgotten after this many heartbeat rounds, or in the next round if there are this many of them. */
+/**
+ * Applied commit records are forgotten after this many heartbeat rounds, or in the next round if there are this many of
+ * them.
+ */
 export const FORGET_ROUNDS = 15;
 const FORGET_RECORDS = 256;
 /** From this round on, they are forgotten along with the next finishes, which saves their sync. */
@@ -133,7 +139,10 @@ export class Finisher {
     });
   }
 
-  /** `after` is the latest decision, so that later writes of the group have higher revisions than all of the transaction. */
+  /**
+   * `after` is the latest decision, so that later writes of the group have higher revisions than all of the
+   * transaction.
+   */
   #finish(
     group: GroupId,
     { commit, abort, decisions }: Fates,

@@ -1,4 +1,7 @@
-/** Asks the participants what a transaction's intents add and free under each quota, so that home can judge the sum. Stateless. */
+/**
+ * Asks the participants what a transaction's intents add and free under each quota, so that home can judge the sum.
+ * Stateless.
+ */
 import type { ExecuteRequest, Problem } from '@kvorum/common';
 import { NO_KEY } from '@kvorum/common';
 import type { GroupUse, IntentId } from '@kvorum/common/internal';

@@ -1,9 +1,10 @@
 /**
- * Takes one large transaction through two-phase commit, from leaving the queue to its last finish. docs/internals/large-transactions.md
- * has the rules.
+ * Takes one large transaction through two-phase commit, from leaving the queue to its last finish.
+ * docs/internals/large-transactions.md has the rules.
  *
- * State: the base, the intents of the parts that have succeeded, and the client's latest request. Invariants: one request runs at a time; as in
- * coordination.ts, the intents are dropped only if `decide-parts` certainly has not committed them, and never will.
+ * State: the base, the intents of the parts that have succeeded, and the client's latest request. Invariants: one
+ * request runs at a time; as in coordination.ts, the intents are dropped only if `decide-parts` certainly has not
+ * committed them, and never will.
  */
 import type { CommandResult, ExecuteRequest, GroupId, GroupReply, Problem, Served, Version } from '@kvorum/common';
 import { encodeCommands, groupOfKey, NO_KEY } from '@kvorum/common';
@@ -96,8 +97,9 @@ export class LargeCoordination {
   }
 
   /**
-   * Takes the transaction's base. Rule 1. The base is above that of all earlier parts, so resolving those does not abort this transaction.
-   * A new leader may not have applied the last base yet, so it asks for the latest revision first.
+   * Takes the transaction's base. Rule 1. The base is above that of all earlier parts, so resolving those does not
+   * abort this transaction. A new leader may not have applied the last base yet, so it asks for the latest revision
+   * first.
    */
   #begin(atLeast = 0): void {
     const reply = (answer: GroupReply): void => {

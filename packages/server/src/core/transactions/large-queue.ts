@@ -1,8 +1,9 @@
 /**
- * Runs large transactions one at a time, at the leader of their home. docs/internals/large-transactions.md has the rules.
+ * Runs large transactions one at a time, at the leader of their home. docs/internals/large-transactions.md has the
+ * rules.
  *
- * State: the running transaction, and those that wait, in order of arrival. Invariant: a transaction keeps its place only while
- * its client keeps asking.
+ * State: the running transaction, and those that wait, in order of arrival. Invariant: a transaction keeps its place
+ * only while its client keeps asking.
  */
 import type { ExecuteRequest, Version } from '@kvorum/common';
 import type { EndPartsCommand, PartCommand, Reserved } from '@kvorum/common/internal';
@@ -64,7 +65,10 @@ export class LargeQueue {
   }
 }
 
-/** Replies with the transaction's state. A quorum confirms the leader first, so that no client waits at one that is deposed. */
+/**
+ * Replies with the transaction's state. A quorum confirms the leader first, so that no client waits at one that is
+ * deposed.
+ */
 function replyState(home: GroupReplica, state: Reserved['state'], waiter: Waiter): void {
   const results = [{ type: 'reserved', state }] as const;
   home.submit(

@@ -10,7 +10,10 @@ export interface TransactionHost {
   partBytesMax(): number;
   /** Sends the request to its group's leader, which may be on another node. */
   sendToLeader(request: GroupRequest, waiter: Waiter): void;
-  /** Lets the requests that this node sends to these groups in this turn share one sync on each node. False if they cannot. */
+  /**
+   * Lets the requests that this node sends to these groups in this turn share one sync on each node. False if they
+   * cannot.
+   */
   shareSync(groups: readonly GroupId[]): boolean;
   /**
    * Lets one follower of home sync the next entry together with those of the next `shareSync`. Returns a function that

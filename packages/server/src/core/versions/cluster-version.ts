@@ -1,9 +1,9 @@
 /**
- * The cluster version: which log commands, peer messages and disk formats the nodes may use. It is a field of the layout, so the
- * metadata group decides it.
+ * The cluster version: which log commands, peer messages and disk formats the nodes may use. It is a field of the
+ * layout, so the metadata group decides it.
  *
- * Invariants: the version only grows; a node sends and stores nothing that a binary of the cluster's version cannot read. Each version
- * has its own peer protocol, so the handshake of a link proves which version the peer supports.
+ * Invariants: the version only grows; a node sends and stores nothing that a binary of the cluster's version cannot
+ * read. Each version has its own peer protocol, so the handshake of a link proves which version the peer supports.
  */
 import type { Layout } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';

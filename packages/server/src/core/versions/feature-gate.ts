@@ -1,5 +1,6 @@
 /**
- * Refuses operations that are newer than the cluster version, before they reach a log or a peer that may run an older binary.
+ * Refuses operations that are newer than the cluster version, before they reach a log or a peer that may run an older
+ * binary.
  */
 import type { Command, GroupReply, Query } from '@kvorum/common';
 import type { Feature } from '@kvorum/common/internal';

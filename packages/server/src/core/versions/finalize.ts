@@ -1,8 +1,8 @@
 /**
  * Finalizes an upgrade: raises the cluster version once every member runs a binary that supports it.
  *
- * The proposal is a compare-and-swap on the layout whose members were checked, so it fails if a member is replaced in between. A member
- * that is rolled back in between is refused by its peers until it runs the new binary again.
+ * The proposal is a compare-and-swap on the layout whose members were checked, so it fails if a member is replaced in
+ * between. A member that is rolled back in between is refused by its peers until it runs the new binary again.
  */
 import type { Layout, NodeId, NodeLayout, PeerTransport, ReplyBody } from '@kvorum/common';
 import { clusterVersionOf, EPOCH_MAX, nodeName } from '@kvorum/common';

@@ -1,10 +1,11 @@
 /**
- * The recent changes of one replica, in memory and in the order in which they were applied. A put is kept as a reference into its log
- * entry, which costs neither a copy nor an allocation; other changes are copied. The changes of an intent take their place when it is
- * prepared. They are pending until its finish, and an abort makes them void.
+ * The recent changes of one replica, in memory and in the order in which they were applied. A put is kept as a
+ * reference into its log entry, which costs neither a copy nor an allocation; other changes are copied. The changes of
+ * an intent take their place when it is prepared. They are pending until its finish, and an abort makes them void.
  *
- * State: the records at positions [start, end), and the buffers that they keep alive. Invariants: the ring has every applied change
- * above `floor`; a position is never reused; `bytes` includes the whole of each buffer that a record refers to.
+ * State: the records at positions [start, end), and the buffers that they keep alive. Invariants: the ring has every
+ * applied change above `floor`; a position is never reused; `bytes` includes the whole of each buffer that a record
+ * refers to.
  */
 import type { FloorReason, KeyRange, Version, WatchTarget, Writer } from '@kvorum/common';
 import { Arena, changeKinds } from '@kvorum/common';

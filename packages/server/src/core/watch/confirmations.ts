@@ -1,8 +1,9 @@
 /**
- * The revisions that the leader of a group has confirmed to this member. They prove how fresh a watch is, and where one starts.
+ * The revisions that the leader of a group has confirmed to this member. They prove how fresh a watch is, and where one
+ * starts.
  *
- * State: the latest answers, in the order of their queries. Invariant: an answer covers every write that was acknowledged before its
- * query was sent, and its age counts from then.
+ * State: the latest answers, in the order of their queries. Invariant: an answer covers every write that was
+ * acknowledged before its query was sent, and its age counts from then.
  */
 import type { Version } from '@kvorum/common';
 import type { Instant } from '../instant.ts';

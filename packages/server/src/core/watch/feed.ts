@@ -1,9 +1,9 @@
 /**
- * The changes of one target in one group, shared by all subscriptions to that target. The changes stay in the ring; the feed remembers
- * the revisions that matched lately, so that reading a sparse target skips the rest of the ring.
+ * The changes of one target in one group, shared by all subscriptions to that target. The changes stay in the ring; the
+ * feed remembers the revisions that matched lately, so that reading a sparse target skips the rest of the ring.
  *
- * State: those revisions, and the readers that have read all of them. Invariant: `#matches` has, in order, each revision in
- * (`#knownAbove`, the group's `matchedThrough`] that changed the target, or was prepared to.
+ * State: those revisions, and the readers that have read all of them. Invariant: `#matches` has, in order, each
+ * revision in (`#knownAbove`, the group's `matchedThrough`] that changed the target, or was prepared to.
  */
 import type { Arena, Version, WatchEnd, WatchTarget } from '@kvorum/common';
 import { Writer } from '@kvorum/common';
@@ -96,8 +96,8 @@ export class Feed {
   }
 
   /**
-   * Reads whole revisions above `from`, up to the one that reaches `bytesMax`, and stops before a pending change of the target.
-   * Returns undefined if the ring may have lost a change of the target, and the end if one is purged.
+   * Reads whole revisions above `from`, up to the one that reaches `bytesMax`, and stops before a pending change of the
+   * target. Returns undefined if the ring may have lost a change of the target, and the end if one is purged.
    */
   read(from: Version, bytesMax: number, arena: Arena): Batch | WatchEnd | undefined {
     const { ring } = this.#source;

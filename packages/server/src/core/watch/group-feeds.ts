@@ -1,9 +1,9 @@
 /**
- * The feeds of one group. Looks up each new change of the ring once, and tells the feeds whose targets it matches, so a watch on a
- * quiet target costs a write nothing.
+ * The feeds of one group. Looks up each new change of the ring once, and tells the feeds whose targets it matches, so a
+ * watch on a quiet target costs a write nothing.
  *
- * State: the feeds by target, the position of the next change to look up, and the readers that wait for an intent. Invariant: while
- * there are feeds, each has been told of its matches up to `matchedThrough`, or that it missed some.
+ * State: the feeds by target, the position of the next change to look up, and the readers that wait for an intent.
+ * Invariant: while there are feeds, each has been told of its matches up to `matchedThrough`, or that it missed some.
  */
 import type { KeyRange, Version, WatchTarget } from '@kvorum/common';
 import { bytesToMapKey, NO_KEY } from '@kvorum/common';
@@ -72,7 +72,10 @@ export class GroupFeeds implements FeedSource, KeyVisitor {
     if (feed.target.type !== 'lock') this.#ranges.delete(rangeOf(feed.target));
   }
 
-  /** The reader has read everything before this pending revision, and is to be woken when the revision is no longer pending. */
+  /**
+   * The reader has read everything before this pending revision, and is to be woken when the revision is no longer
+   * pending.
+   */
   hold(reader: FeedReader, revision: Version): void {
     this.#held.set(revision, (this.#held.get(revision) ?? new Set()).add(reader));
   }

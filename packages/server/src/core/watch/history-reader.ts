@@ -1,6 +1,7 @@
 /**
- * Reads a target's changes from a group's durable history, for the subscriptions whose cursors the ring no longer reaches. One read visits
- * one segment, so a subscription that catches up takes turns with the others, and holds nothing but its place.
+ * Reads a target's changes from a group's durable history, for the subscriptions whose cursors the ring no longer
+ * reaches. One read visits one segment, so a subscription that catches up takes turns with the others, and holds
+ * nothing but its place.
  *
  * State: one prefetch for the whole group, and the readers that wait for it.
  */
@@ -16,7 +17,10 @@ import type { Batch, FeedReader } from './feed.ts';
 import { purgedAt } from './feed.ts';
 import { CHANGE_COST, REPLY_COST } from './work.ts';
 
-/** The first change above a subscription's cursor is in a segment from `low` to `high`. Reads narrow that down by bisection. */
+/**
+ * The first change above a subscription's cursor is in a segment from `low` to `high`. Reads narrow that down by
+ * bisection.
+ */
 export interface HistoryPlace {
   low: number;
   high: number;
@@ -51,7 +55,10 @@ export class HistoryReader {
     this.#waiting.delete(reader);
   }
 
-  /** Returns undefined if the history lacks a change above `from`. A batch may end where it began, and have only moved `place`. */
+  /**
+   * Returns undefined if the history lacks a change above `from`. A batch may end where it began, and have only moved
+   * `place`.
+   */
   read(
     history: HistoryTable,
     place: HistoryPlace,
@@ -89,7 +96,10 @@ function emptyBatch(from: Version, to: Version, readBytes: number): Batch {
   return { from, to, changes: new Uint8Array(), count: 0, cost: REPLY_COST + readBytes, isHeld: false };
 }
 
-/** Whole revisions, up to the one that reaches `bytesMax`. Stops before a pending change of the target, and ends at a purged one. */
+/**
+ * Whole revisions, up to the one that reaches `bytesMax`. Stops before a pending change of the target, and ends at a
+ * purged one.
+ */
 function batchOf(segment: Segment, history: HistoryTable, read: HistoryRead, arena: Arena): Batch | WatchEnd {
   const { range, from, bytesMax } = read;
   const writer = new Writer();

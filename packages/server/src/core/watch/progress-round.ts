@@ -1,6 +1,6 @@
 /**
- * One round of progress reports. On a connection with thousands of watches, idle ones take turns, because reporting to all of them would
- * cost both sides more than their changes do. See invariant 3 in watch-protocol.ts.
+ * One round of progress reports. On a connection with thousands of watches, idle ones take turns, because reporting to
+ * all of them would cost both sides more than their changes do. See invariant 3 in watch-protocol.ts.
  *
  * State: the watches that the round has not reached, and the groups whose freshness it has proven to each connection.
  */

@@ -1,8 +1,9 @@
 /**
- * Finds the ranges that contain a key, in logarithmic time and without allocating: an interval tree on a treap (Seidel and Aragon, 1996).
+ * Finds the ranges that contain a key, in logarithmic time and without allocating: an interval tree on a treap (Seidel
+ * and Aragon, 1996).
  *
- * Invariants: nodes are in the order of (start, end), and no two have the same range; a parent's priority is at least its children's;
- * `reach` is the highest end in a node's subtree.
+ * Invariants: nodes are in the order of (start, end), and no two have the same range; a parent's priority is at least
+ * its children's; `reach` is the highest end in a node's subtree.
  */
 import type { KeyRange } from '@kvorum/common';
 import { compareEnds, compareKey } from '../storage/key-order.ts';

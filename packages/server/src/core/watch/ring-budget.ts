@@ -1,8 +1,8 @@
 /**
  * Keeps the change rings of a node within the limits for each group and for all of them.
  *
- * State: the size of each ring when it was last charged. Invariant: the node's limit is taken from the largest rings, so a busy group
- * never evicts the short history of a quiet one.
+ * State: the size of each ring when it was last charged. Invariant: the node's limit is taken from the largest rings,
+ * so a busy group never evicts the short history of a quiet one.
  */
 import type { Gauge, Limits } from '@kvorum/common';
 import type { ChangeRing } from './change-ring.ts';
@@ -37,8 +37,8 @@ export class RingBudget {
   }
 
   /**
-   * Divides the budget among the rings. Max-min fairness: what a small ring leaves of its share goes to the larger ones. A ring with
-   * prepared events goes first.
+   * Divides the budget among the rings. Max-min fairness: what a small ring leaves of its share goes to the larger
+   * ones. A ring with prepared events goes first.
    */
   #share(bytes: number): void {
     const rankOf = (ring: ChangeRing): number => (ring.hasPreparedEvents ? -1 : ring.bytes);

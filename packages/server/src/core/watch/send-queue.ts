@@ -1,8 +1,8 @@
 /**
  * The watches that have something to send. Connections take turns, and so do the watches of a connection.
  *
- * State: the ready watches by connection, and the connections that are congested. Invariants: a turn stops once it has spent its
- * budget; a congested connection is sent nothing, and costs nothing until `retryCongested`.
+ * State: the ready watches by connection, and the connections that are congested. Invariants: a turn stops once it has
+ * spent its budget; a congested connection is sent nothing, and costs nothing until `retryCongested`.
  */
 import type { Turn } from './subscription.ts';
 import type { Watch, WatchLink } from './watch.ts';

@@ -1,9 +1,9 @@
 /**
- * The part of a watch that covers one group: a cursor into a feed, or into the durable history if the feed no longer reaches it. It holds
- * no changes, so a watcher that reads nothing costs only this object.
+ * The part of a watch that covers one group: a cursor into a feed, or into the durable history if the feed no longer
+ * reaches it. It holds no changes, so a watcher that reads nothing costs only this object.
  *
- * State: `#sent`, the `to` of its last part, and `#scanned`, up to which nothing is left to send. Invariant: a subscription is idle at its
- * feed, or waits for an intent or a load, or its owner knows that it is due.
+ * State: `#sent`, the `to` of its last part, and `#scanned`, up to which nothing is left to send. Invariant: a
+ * subscription is idle at its feed, or waits for an intent or a load, or its owner knows that it is due.
  */
 import type { Arena, FloorReason, GroupId, Version, WatchEnd, WatchProgress, WatchTarget } from '@kvorum/common';
 import { isCaughtUp } from '@kvorum/common/internal';
@@ -36,7 +36,9 @@ export interface SubscribedGroup {
   readonly history: HistoryTable | undefined;
   readonly historyReader: HistoryReader;
   readonly largeCommits: CoordinationView['largeCommits'] | undefined;
-  /** Whether a replica snapshot is being installed. The storage may then hold another state than the history describes. */
+  /**
+   * Whether a replica snapshot is being installed. The storage may then hold another state than the history describes.
+   */
   readonly isBeingReplaced: boolean;
 }
 
@@ -87,7 +89,10 @@ export class Subscription implements FeedReader {
     this.#onDue(this);
   }
 
-  /** The next changes, undefined if there is nothing to report yet, or the end. Unless it is still due, it waits to be woken. */
+  /**
+   * The next changes, undefined if there is nothing to report yet, or the end. Unless it is still due, it waits to be
+   * woken.
+   */
   read(turn: Turn, bytesMax: number): WatchProgress | WatchEnd | undefined {
     const floor = this.#group.history?.endedThrough ?? 0;
     if (!this.#hasSent && this.#sent < floor && this.#feed.target.type !== 'lock')

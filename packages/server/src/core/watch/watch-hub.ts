@@ -1,9 +1,10 @@
 /**
- * Serves the watches of a node. At the end of a turn it matches the new changes, sends them, reports progress, and trims the rings.
- * docs/internals/watch.md describes the parts.
+ * Serves the watches of a node. At the end of a turn it matches the new changes, sends them, reports progress, and
+ * trims the rings. docs/internals/watch.md describes the parts.
  *
- * State: the groups, the watches, and the work that is left for the next turn. Invariants: nothing is matched or sent while a replica
- * applies entries; each of the three stages spends about `watchBytesPerTurnMax` in a turn at most; without watches no timer runs.
+ * State: the groups, the watches, and the work that is left for the next turn. Invariants: nothing is matched or sent
+ * while a replica applies entries; each of the three stages spends about `watchBytesPerTurnMax` in a turn at most;
+ * without watches no timer runs.
  */
 import type {
   CancelTimer,
@@ -47,7 +48,9 @@ import { WatchedGroup } from './watched-group.ts';
 const POLL_MS = { min: 1, max: 64 };
 /** How often a node that trails its leaders sends its watchers to other members. */
 const SHED_INTERVAL_MS = 5000;
-/** The share of a group's limit for a ring of expiries that nobody reads. It only bridges a move from another member. */
+/**
+ * The share of a group's limit for a ring of expiries that nobody reads. It only bridges a move from another member.
+ */
 const UNREAD_EXPIRIES_SHARE = 1 / 8;
 const REMEDY = 'close some, or watch a common prefix';
 
@@ -100,7 +103,10 @@ export class WatchHub implements WatchOwner {
     this.#sentChanges = metrics.counter('watch_changes_sent_total');
   }
 
-  /** Calls `create` to open the group's replica with a sink for its changes. A replica without applied state cannot be watched. */
+  /**
+   * Calls `create` to open the group's replica with a sink for its changes. A replica without applied state cannot be
+   * watched.
+   */
   openGroup<Replica extends Pick<GroupReplica, 'applied' | 'logState'>>(
     id: GroupId,
     create: (changes: ChangeSink) => Replica,
@@ -223,8 +229,8 @@ export class WatchHub implements WatchOwner {
   }
 
   /**
-   * Returns the refusal of a watch, if any. On a full node, the largest holder loses its oldest watches to a client that is below its
-   * share.
+   * Returns the refusal of a watch, if any. On a full node, the largest holder loses its oldest watches to a client
+   * that is below its share.
    */
   #admit(request: WatchRequest, responder: Responder, link: WatchLink): Refused | undefined {
     const { watchesPerConnectionMax } = this.#host.settings.limits;
@@ -250,7 +256,10 @@ export class WatchHub implements WatchOwner {
     return hasTooManyGroups ? `${subscriptionsPerNodeMax} watched groups` : undefined;
   }
 
-  /** A watch's weight in fair sharing: its share of the limit on watches or of that on subscriptions, whichever is larger. */
+  /**
+   * A watch's weight in fair sharing: its share of the limit on watches or of that on subscriptions, whichever is
+   * larger.
+   */
   #weightOf({ groups }: WatchRequest): number {
     const { watchesPerNodeMax, subscriptionsPerNodeMax } = this.#host.settings.limits;
     return Math.max(1, Math.ceil((groups.length * watchesPerNodeMax) / subscriptionsPerNodeMax));

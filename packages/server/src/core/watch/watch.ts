@@ -1,8 +1,8 @@
 /**
  * One watch request: its stream of replies, and a subscription for each of its groups.
  *
- * State: the groups that have not ended, and the subscriptions that are due, in round-robin order. Invariants: changes and
- * progress are sent only while the stream has credit; each group ends once, and the last one ends the stream.
+ * State: the groups that have not ended, and the subscriptions that are due, in round-robin order. Invariants: changes
+ * and progress are sent only while the stream has credit; each group ends once, and the last one ends the stream.
  */
 import type {
   Dialect,
@@ -87,7 +87,10 @@ export class Watch {
     this.#responder.reply(refused);
   }
 
-  /** Reports progress at once if the stream and the connection allow it, and otherwise when they do. Returns the parts sent now. */
+  /**
+   * Reports progress at once if the stream and the connection allow it, and otherwise when they do. Returns the parts
+   * sent now.
+   */
   reportProgress(turn: Turn): readonly WatchProgress[] {
     turn.cost += REPLY_COST;
     this.#owesProgress = true;
@@ -99,7 +102,10 @@ export class Watch {
     return [];
   }
 
-  /** Leaves out this round's report if the watch is idle, its groups are `proven`, and it has had a report within `rounds`. */
+  /**
+   * Leaves out this round's report if the watch is idle, its groups are `proven`, and it has had a report within
+   * `rounds`.
+   */
   skipsReport(rounds: number, proven: ReadonlySet<GroupId>): boolean {
     if (this.#reports < FIRST_REPORTS || this.#skippedReports + 1 >= rounds) return false;
     for (const [group, subscription] of this.#groups)

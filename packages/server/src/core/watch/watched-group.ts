@@ -1,9 +1,9 @@
 /**
- * One replica as watches see it. Decides where each watch starts: a cursor that the member has applied is served at once, and any
- * other start waits for the leader's revision and for the member to reach it.
+ * One replica as watches see it. Decides where each watch starts: a cursor that the member has applied is served at
+ * once, and any other start waits for the leader's revision and for the member to reach it.
  *
- * State: the group's watches, and those that wait to start. Invariants: a start is judged only by a query that was sent after its
- * request had arrived; no subscription starts at or above an open intent that writes its target.
+ * State: the group's watches, and those that wait to start. Invariants: a start is judged only by a query that was sent
+ * after its request had arrived; no subscription starts at or above an open intent that writes its target.
  */
 import type { GroupId, Version, WatchEnd, WatchTarget } from '@kvorum/common';
 import { WATCH_PROGRESS_MS } from '@kvorum/common';
@@ -132,8 +132,8 @@ export class WatchedGroup implements SubscribedGroup {
   }
 
   /**
-   * Like a read, a start waits for the intents on its target: one at or below `from` could commit later, and would never be delivered.
-   * The state knows them all, while the ring lacks those from before its floor.
+   * Like a read, a start waits for the intents on its target: one at or below `from` could commit later, and would
+   * never be delivered. The state knows them all, while the ring lacks those from before its floor.
    */
   #canStart(target: WatchTarget, from: Version): boolean {
     if (from > this.#applied.revision) return false;

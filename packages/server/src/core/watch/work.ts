@@ -1,6 +1,6 @@
 /**
- * What the steps of serving watches cost against `watchBytesPerTurnMax`, as the number of bytes that could be sent in about the same
- * time. Work is counted instead of timed, so that a simulation cuts turns as production does.
+ * What the steps of serving watches cost against `watchBytesPerTurnMax`, as the number of bytes that could be sent in
+ * about the same time. Work is counted instead of timed, so that a simulation cuts turns as production does.
  */
 
 /** The cost of examining one change for one target. */

@@ -1,6 +1,7 @@
 /**
- * Random work on a simulated directory: whatever happens to the process, the machine and single calls, and whenever, the tree has what it
- * acknowledged, and the commit that was under way as a whole or not at all; and a reader sees what there was when it began.
+ * Random work on a simulated directory: whatever happens to the process, the machine and single calls, and whenever,
+ * the tree has what it acknowledged, and the commit that was under way as a whole or not at all; and a reader sees what
+ * there was when it began.
  */
 import { setImmediate } from 'node:timers/promises';
 import { Noise } from '@kvorum/testing';
@@ -85,7 +86,10 @@ async function live(seed: number, lie?: Lie): Promise<void> {
   }
 }
 
-/** Two seeds in three use value files, from their second life on. One of them has so little space that compactions work in parts. */
+/**
+ * Two seeds in three use value files, from their second life on. One of them has so little space that compactions work
+ * in parts.
+ */
 function valueOptions(seed: number, life: number): Pick<TreeOptions, 'separatedBytesMin' | 'space'> {
   if (seed % 3 === 0 || life === 0) return {};
   const space = { scratchBytes: 300, reserveBytes: Infinity, headroomBytes: 0, measure: () => Promise.resolve() };

@@ -18,7 +18,10 @@ const options = {
   },
 };
 
-/** Changes a file: some of its bits or pages, by others that stand there or in another file, or its length. Returns what undoes it. */
+/**
+ * Changes a file: some of its bits or pages, by others that stand there or in another file, or its length. Returns what
+ * undoes it.
+ */
 function damage(noise: Noise, directory: SimulatedDirectory): () => void {
   const names = [...directory.names.keys()];
   const [file, other] = [names[noise.below(names.length)] ?? '', names[noise.below(names.length)] ?? ''];

@@ -1,6 +1,6 @@
 /**
- * The tree against a Map while compactions take as long as the test wants: flushes, deletes, open snapshots and power failures all
- * fall between the start of a compaction and its end.
+ * The tree against a Map while compactions take as long as the test wants: flushes, deletes, open snapshots and power
+ * failures all fall between the start of a compaction and its end.
  */
 import { setImmediate } from 'node:timers/promises';
 import { Noise } from '@kvorum/testing';
@@ -18,7 +18,10 @@ import { allKeys, contentOf } from './tree-model.ts';
 
 const KEYS = 300;
 
-/** Pauses every table, of a flush or a compaction, before its fsync. Rejects reads of a closed table, as a real file does. */
+/**
+ * Pauses every table, of a flush or a compaction, before its fsync. Rejects reads of a closed table, as a real file
+ * does.
+ */
 class PausingFiles extends SimulatedFiles {
   /** Resume the paused tables, oldest first. */
   readonly paused: (() => void)[] = [];

@@ -1,4 +1,7 @@
-/** The network side of a node with certificates, in this process. It knows one token, and requires a credential once it requires TLS. */
+/**
+ * The network side of a node with certificates, in this process. It knows one token, and requires a credential once it
+ * requires TLS.
+ */
 import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

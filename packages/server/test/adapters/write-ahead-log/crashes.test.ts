@@ -1,6 +1,7 @@
 /**
- * Random work on a simulated directory: whatever happens to the process, the machine and single calls, and whenever, what was
- * acknowledged is there, the commit that was under way is there as a whole or not at all, and what was read once stays.
+ * Random work on a simulated directory: whatever happens to the process, the machine and single calls, and whenever,
+ * what was acknowledged is there, the commit that was under way is there as a whole or not at all, and what was read
+ * once stays.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

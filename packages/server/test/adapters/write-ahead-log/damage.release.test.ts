@@ -1,6 +1,6 @@
 /**
- * Random damage to the files of a log: it is refused, or the log has all that it is known to have had, and goes on from there. What was written
- * after that was noted may be missing, as if it had been under way.
+ * Random damage to the files of a log: it is refused, or the log has all that it is known to have had, and goes on from
+ * there. What was written after that was noted may be missing, as if it had been under way.
  */
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';

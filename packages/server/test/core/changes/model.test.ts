@@ -1,4 +1,7 @@
-/** Drives changes and the coordinator with random commands and failures, checks every layout, and then lets the cluster settle. */
+/**
+ * Drives changes and the coordinator with random commands and failures, checks every layout, and then lets the cluster
+ * settle.
+ */
 import type { Layout, NodeId } from '@kvorum/common';
 import { decodeAll, hostsOf, readLayout } from '@kvorum/common';
 import { newcomersOf } from '@kvorum/common/internal';

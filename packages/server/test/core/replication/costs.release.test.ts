@@ -1,4 +1,7 @@
-/** What a put costs a node with the history on, in counts that do not depend on the machine. benchmarks/micro.js counts allocations. */
+/**
+ * What a put costs a node with the history on, in counts that do not depend on the machine. benchmarks/micro.js counts
+ * allocations.
+ */
 import { encodeCommands } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { expect, it, vi } from 'vitest';

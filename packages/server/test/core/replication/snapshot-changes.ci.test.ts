@@ -37,7 +37,10 @@ const event = fc.oneof(
 const linesOf = (records: readonly StateRecord[]): string[] =>
   records.filter(({ value }) => value?.length !== 0).map(({ key, value }) => `${key.join()}=${value?.join()}`);
 
-/** Yields an empty value as a tombstone, as the LSM tree does for a deleted key. While it is cold, a read waits for `load`. */
+/**
+ * Yields an empty value as a tombstone, as the LSM tree does for a deleted key. While it is cold, a read waits for
+ * `load`.
+ */
 class SenderStorage extends MemoryStateStorage {
   isSlow = false;
   load = (): void => undefined;

@@ -1,6 +1,6 @@
 /**
- * A snapshot transfer is interrupted after every part in turn. The receiver must install exactly the state of one log position,
- * although keys are prefixes of each other and differ only in their lowest and highest bytes.
+ * A snapshot transfer is interrupted after every part in turn. The receiver must install exactly the state of one log
+ * position, although keys are prefixes of each other and differ only in their lowest and highest bytes.
  */
 import type { GroupId, KeyRange, NodeId } from '@kvorum/common';
 import { defaultSettings, MetricsRegistry } from '@kvorum/common';

@@ -12,7 +12,10 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 const ROUND_MS = 100;
 
-/** Copies a group in virtual time. Rates are in MiB/s. The link is a queue, and the disk takes `syncMs` more for each write. */
+/**
+ * Copies a group in virtual time. Rates are in MiB/s. The link is a queue, and the disk takes `syncMs` more for each
+ * write.
+ */
 function copy({
   mib = 50,
   valueBytes = 64 * KIB,

@@ -416,7 +416,8 @@ describe('log time', () => {
     expect(rig.call(session, 2, put('a', '2'))).toMatchObject({ code: 'session-expired' });
   });
 
-  // With wall-clock stamps one entry of a leader whose clock was an hour ahead expired every session, then time stood still.
+  // With wall-clock stamps one entry of a leader whose clock was an hour ahead expired every session, then time stood
+  // still.
   it('advances and expires sessions normally after a gap of an hour', () => {
     const rig = new Rig(settingsWith({ timings: { sessionIdleMs: 1000 } }));
     rig.apply([], time(3_600_000));

@@ -1,4 +1,7 @@
-/** Three groups, each with one real replica, and a real coordinator whose requests a test can hold back, repeat and refuse. */
+/**
+ * Three groups, each with one real replica, and a real coordinator whose requests a test can hold back, repeat and
+ * refuse.
+ */
 import type {
   Command,
   CommandOutcome,

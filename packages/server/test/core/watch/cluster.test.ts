@@ -220,7 +220,10 @@ describe('a watch', () => {
 });
 
 describe('an intent', () => {
-  /** Executes a command of two-phase commit, which no client may send, and returns the revision of the intent that it has stored. */
+  /**
+   * Executes a command of two-phase commit, which no client may send, and returns the revision of the intent that it
+   * has stored.
+   */
   function submit(cluster: MemoryCluster, leader: number, command: Command): Version {
     let revision = 0;
     (cluster.server(leader).node.group(1) as GroupReplica).submit(nodeRequest(1, command), {

@@ -113,7 +113,9 @@ describe('a range tree', () => {
   });
 });
 
-/** Writes, intents, watches, credits, stalls and resets in random order, under limits so small that every path is taken. */
+/**
+ * Writes, intents, watches, credits, stalls and resets in random order, under limits so small that every path is taken.
+ */
 class Run {
   readonly rig: HubRig;
   readonly logs = new Map<GroupId, Change[]>([1, 2].map((group) => [group, []]));

@@ -1,12 +1,13 @@
 /**
  * Caches table blocks and the values of value files, within a byte limit.
  *
- * Admission: an entry is cached only when it is missed for the second time. If the data far exceeds the cache, most blocks would be
- * evicted before their next use, and allocating memory for each costs more than reading it. So a first miss is read into a scratch
- * buffer. An entry that is too large for that buffer is cached at once.
+ * Admission: an entry is cached only when it is missed for the second time. If the data far exceeds the cache, most
+ * blocks would be evicted before their next use, and allocating memory for each costs more than reading it. So a first
+ * miss is read into a scratch buffer. An entry that is too large for that buffer is cached at once.
  *
- * Eviction: two generations approximate LRU. New entries go to the present generation, and a hit in the past one copies the entry
- * there. When the present generation reaches half of the limit, it becomes the past one, and the former past one is dropped.
+ * Eviction: two generations approximate LRU. New entries go to the present generation, and a hit in the past one copies
+ * the entry there. When the present generation reaches half of the limit, it becomes the past one, and the former past
+ * one is dropped.
  *
  * State: the two generations, and a hash table of recent misses.
  */
@@ -17,7 +18,9 @@ import type { ValueReference } from './value-reference.ts';
 
 /** An upper bound on the number of blocks in a table. */
 const PLACES_MAX = 2 ** 26;
-/** The size of the buffers that cached blocks share. Allocating one per block would cost more than reading the block. */
+/**
+ * The size of the buffers that cached blocks share. Allocating one per block would cost more than reading the block.
+ */
 const PIECE_BYTES = 256 * 1024;
 /** The bytes of cache per slot in the table of misses. That is about one slot per block of a generation. */
 const BYTES_PER_MISS = 8 * 1024;
@@ -44,13 +47,17 @@ export class BlockCache {
     this.#missed = new Float64Array(Math.ceil(bytesMax / BYTES_PER_MISS) + 1);
   }
 
-  /** Looks up the key in block `place` of the table, whose size is `bytes`. On a miss, `read` fills the buffer that it is given. */
+  /**
+   * Looks up the key in block `place` of the table, whose size is `bytes`. On a miss, `read` fills the buffer that it
+   * is given.
+   */
   find(table: number, place: number, bytes: number, key: Uint8Array, read: (into: Uint8Array) => Block): Found {
     const cached = this.get(table, place);
     if (cached !== undefined) return cached.find(key);
     const name = table * PLACES_MAX + place;
     if (bytes > this.#scratch.length) return new Block(this.#add(name, read(new Uint8Array(bytes)).bytes)).find(key);
-    // The miss is recorded before the read. A `COLD` read is repeated, so a block that was slow to fetch is always admitted.
+    // The miss is recorded before the read. A `COLD` read is repeated, so a block that was slow to fetch is always
+    // admitted.
     const isAdmitted = this.#admits(table, place);
     const block = read(this.#scratch.subarray(0, bytes));
     if (isAdmitted) return new Block(this.#addCopy(name, block.bytes)).find(key);

@@ -1,7 +1,8 @@
 /**
- * A block is a sorted run of records: either the unit in which a table is read and verified, or records in memory. It holds the
- * records, then the offset of each, then their count (four bytes each). A record is the length of its key (two bytes), the key and the
- * value. The highest bit of the length marks a tombstone, and the next bit marks a reference in place of the value.
+ * A block is a sorted run of records: either the unit in which a table is read and verified, or records in memory. It
+ * holds the records, then the offset of each, then their count (four bytes each). A record is the length of its key
+ * (two bytes), the key and the value. The highest bit of the length marks a tombstone, and the next bit marks a
+ * reference in place of the value.
  */
 import type { KeyRange } from '@kvorum/common';
 import { Writer } from '@kvorum/common';
@@ -112,7 +113,10 @@ export class Block implements SortedTable {
     return place < 0 ? ~place : place;
   }
 
-  /** Returns the index of the last record whose key is at most `key`, or -1. It checks the ends first, since most keys lie outside a table. */
+  /**
+   * Returns the index of the last record whose key is at most `key`, or -1. It checks the ends first, since most keys
+   * lie outside a table.
+   */
   floorOf(key: Uint8Array): number {
     if (this.length === 0 || this.#compare(key, 0) < 0) return -1;
     if (this.#compare(key, this.length - 1) >= 0) return this.length - 1;
@@ -129,8 +133,8 @@ export class Block implements SortedTable {
     const { bytes } = this;
     let low = 0;
     let high = this.length;
-    // A prefix that the key shares with both bounds is shared by all records between them, so comparisons skip it (Manber and Myers,
-    // "Suffix Arrays", 1993, section 2).
+    // A prefix that the key shares with both bounds is shared by all records between them, so comparisons skip it
+    // (Manber and Myers, "Suffix Arrays", 1993, section 2).
     let sameAsLow = 0;
     let sameAsHigh = 0;
     while (low < high) {

@@ -1,6 +1,6 @@
 /**
- * A Bloom filter rules out most absent keys without a read of their block (Bloom, "Space/Time Trade-offs in Hash Coding with Allowable
- * Errors", 1970). With ten bits per key, the false positive rate is about 1 %.
+ * A Bloom filter rules out most absent keys without a read of their block (Bloom, "Space/Time Trade-offs in Hash Coding
+ * with Allowable Errors", 1970). With ten bits per key, the false positive rate is about 1 %.
  */
 const BITS_PER_KEY = 10;
 const HASHES = 6;
@@ -26,7 +26,10 @@ export function mayHave(hash: number, bytes: Uint8Array, start: number, end: num
   return true;
 }
 
-/** The `nth` bit of a key in the filter. All are derived from two hashes (Kirsch and Mitzenmacher, "Less Hashing, Same Performance", 2006). */
+/**
+ * The `nth` bit of a key in the filter. All are derived from two hashes (Kirsch and Mitzenmacher, "Less Hashing, Same
+ * Performance", 2006).
+ */
 function bitOf(hash: number, nth: number, bytes: number): number {
   const step = (hash >>> 17) | (hash << 15) | 1;
   // With all three numbers unsigned, V8 divides integers, which takes half the time.

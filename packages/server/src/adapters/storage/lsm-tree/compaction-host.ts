@@ -21,7 +21,10 @@ export interface CompactionHost {
   write(write: (writer: TableWriter) => Promise<void>): Promise<DiskTable>;
   open(summary: TableSummary): DiskTable;
   discard(table: DiskTable): Promise<void>;
-  /** Begins a journal with the files that `change` makes of the current ones. Rejects with NoRoom if nothing has changed. */
+  /**
+   * Begins a journal with the files that `change` makes of the current ones. Rejects with NoRoom if nothing has
+   * changed.
+   */
   change(change: (version: TreeVersion) => TreeFiles): Promise<void>;
   /** Waits for the readers of a file, such as a backup: its bytes must not change under them. */
   awaitReaders(closed: Promise<void>): Promise<void>;

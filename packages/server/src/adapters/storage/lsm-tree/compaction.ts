@@ -1,6 +1,6 @@
 /**
- * Merges several tables into one. A block that overlaps no other table is copied whole. That is the common case, because groups are
- * flushed one after the other, so most tables have disjoint key ranges.
+ * Merges several tables into one. A block that overlaps no other table is copied whole. That is the common case,
+ * because groups are flushed one after the other, so most tables have disjoint key ranges.
  */
 import { setImmediate } from 'node:timers/promises';
 import { RecordSpan } from '../../../core/index.ts';
@@ -18,11 +18,13 @@ const STEPS_PER_TURN = 1000;
 const BYTES_PER_TURN = 1024 * 1024;
 
 /**
- * Returns how many of the newest tables to merge, or 0. `sizes` lists the tables from newest to oldest. A run starts at the newest
- * table, and takes each older one that is no larger than the run so far. It is merged once it has `WIDTH_MIN` tables.
+ * Returns how many of the newest tables to merge, or 0. `sizes` lists the tables from newest to oldest. A run starts at
+ * the newest table, and takes each older one that is no larger than the run so far. It is merged once it has
+ * `WIDTH_MIN` tables.
  *
- * So a record is rewritten about as often as the tree doubles in size, and the tables stay few. With random keys and a tree of 32
- * flushes, a change is written about twice and there are nine tables. With 320 flushes, it is written 3.5 times and there are eleven.
+ * So a record is rewritten about as often as the tree doubles in size, and the tables stay few. With random keys and a
+ * tree of 32 flushes, a change is written about twice and there are nine tables. With 320 flushes, it is written 3.5
+ * times and there are eleven.
  */
 export function tablesToMerge(sizes: readonly number[]): number {
   let count = 0;
@@ -117,7 +119,9 @@ function compareSources(one: OpenSource, other: OpenSource): number {
   return compareRecords(one.record, other.record) || one.age - other.age;
 }
 
-/** Moves a source that has advanced to its new place. Few tables overlap, so that is seldom more than one place away. */
+/**
+ * Moves a source that has advanced to its new place. Few tables overlap, so that is seldom more than one place away.
+ */
 function reorder(queue: OpenSource[], place: number): void {
   const source = queue[place] as Source;
   if (!hasRecord(source)) return void queue.splice(place, 1);
@@ -126,7 +130,9 @@ function reorder(queue: OpenSource[], place: number): void {
   queue[place] = source;
 }
 
-/** Judges a block by its ends if they are in one key space. Otherwise a whole obsolete key space may lie between them. */
+/**
+ * Judges a block by its ends if they are in one key space. Otherwise a whole obsolete key space may lie between them.
+ */
 function areAllNeeded(indexed: IndexedBlock, isNeeded: (record: RecordSpan) => boolean): boolean {
   const { block } = indexed;
   const [first, last] = [block.show(0, new RecordSpan()), lastOf(indexed)];

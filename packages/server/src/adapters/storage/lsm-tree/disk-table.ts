@@ -52,7 +52,10 @@ export class DiskTable extends SharedFile implements SortedTable {
     if (directory !== undefined) this.#index.adopt(directory);
   }
 
-  /** Verifies the index over several turns, so that the first read does not block the event loop with it. Rejects with CorruptRecord. */
+  /**
+   * Verifies the index over several turns, so that the first read does not block the event loop with it. Rejects with
+   * CorruptRecord.
+   */
   async loadIndex(): Promise<void> {
     for (const steps = this.#index.load(); steps.next().done !== true;) await setImmediate();
   }

@@ -1,6 +1,6 @@
 /**
- * Estimates how much of a tree a full compaction would drop, by checking a sample of its records. The estimate needs no stored
- * statistics, so it is as good after a restart, and for tables that any version wrote.
+ * Estimates how much of a tree a full compaction would drop, by checking a sample of its records. The estimate needs no
+ * stored statistics, so it is as good after a restart, and for tables that any version wrote.
  */
 import { fnv1a } from '@kvorum/common';
 import { setImmediate } from 'node:timers/promises';
@@ -20,8 +20,8 @@ export interface Garbage {
 export const GARBAGE_SHARE_MIN = 1 / 128;
 
 /**
- * The number of samples per estimate. The samples are divided among the tables by size. The standard error of the garbage share is then at
- * most 4.5 percentage points.
+ * The number of samples per estimate. The samples are divided among the tables by size. The standard error of the
+ * garbage share is then at most 4.5 percentage points.
  */
 const SAMPLES = 128;
 /** A small table may hold all the tombstones. */
@@ -31,7 +31,10 @@ const LARGE_BLOCK_BYTES = 64 * 1024;
 /** Its multiples modulo 1 spread evenly, and do not fall in step with a regular pattern of deletes. */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
-/** `tables`: the newest first. Checks one record per turn; `onLive` gets each live one, with the bytes that it represents. Rejects with CorruptRecord. */
+/**
+ * `tables`: the newest first. Checks one record per turn; `onLive` gets each live one, with the bytes that it
+ * represents. Rejects with CorruptRecord.
+ */
 export async function estimateGarbage(
   tables: readonly SortedTable[],
   isObsolete: (record: RecordSpan) => boolean,

@@ -1,9 +1,9 @@
 /**
- * Collects the index of a table that is being written. The index follows the blocks in the file, so a large one waits in a temporary file
- * instead of in memory. A file that a crash leaves behind is removed when the tree is opened.
+ * Collects the index of a table that is being written. The index follows the blocks in the file, so a large one waits
+ * in a temporary file instead of in memory. A file that a crash leaves behind is removed when the tree is opened.
  *
- * State: the entries in that file, those since, and the offsets of all. Invariant: the checksum covers the bytes as they were added, so
- * corruption of the temporary file is detected.
+ * State: the entries in that file, those since, and the offsets of all. Invariant: the checksum covers the bytes as
+ * they were added, so corruption of the temporary file is detected.
  */
 import { crc32 } from 'node:zlib';
 import { Writer } from '@kvorum/common';

@@ -1,7 +1,7 @@
 /**
- * The journal holds the part of a tree that is not in its tables. Its first frame has the list of tables, the records that are in none
- * of them, the journal's own size, and the list of value files if there are any. Each later frame has the records of one commit. The
- * file is preallocated, and has one write in flight at a time.
+ * The journal holds the part of a tree that is not in its tables. Its first frame has the list of tables, the records
+ * that are in none of them, the journal's own size, and the list of value files if there are any. Each later frame has
+ * the records of one commit. The file is preallocated, and has one write in flight at a time.
  */
 import type { Reader } from '@kvorum/common';
 import { decodeAll, DecodeError, Writer } from '@kvorum/common';
@@ -62,8 +62,8 @@ export class Journal {
   }
 
   /**
-   * Creates a journal of at least `bytesMin` bytes. Once this resolves, older journals no longer count. `log` must be random, so that
-   * no stored value can be crafted to look like a commit.
+   * Creates a journal of at least `bytesMin` bytes. Once this resolves, older journals no longer count. `log` must be
+   * random, so that no stored value can be crafted to look like a commit.
    */
   static async begin(
     files: StorageFiles,
@@ -135,7 +135,10 @@ export async function secureJournal(files: StorageFiles, number: number): Promis
   return name;
 }
 
-/** Throws CorruptRecord unless the journal is intact. A last commit that was torn by a crash or a power failure is ignored. */
+/**
+ * Throws CorruptRecord unless the journal is intact. A last commit that was torn by a crash or a power failure is
+ * ignored.
+ */
 export function readJournal(files: StorageFiles, number: number): Promise<StoredJournal> {
   return readJournalFile(files, journalName(number));
 }

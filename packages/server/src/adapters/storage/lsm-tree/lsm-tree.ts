@@ -1,11 +1,12 @@
 /**
- * An ordered key-value store on disk: a log-structured merge-tree (O'Neil, Cheng, Gawlick and O'Neil, 1996). Recent writes are in
- * memory and in the journal. The rest is in immutable tables, which are merged into larger ones in the background. A large value is
- * written once, to a value file, and merges copy a reference to it (Lu et al., "WiscKey", 2016).
+ * An ordered key-value store on disk: a log-structured merge-tree (O'Neil, Cheng, Gawlick and O'Neil, 1996). Recent
+ * writes are in memory and in the journal. The rest is in immutable tables, which are merged into larger ones in the
+ * background. A large value is written once, to a value file, and merges copy a reference to it (Lu et al., "WiscKey",
+ * 2016).
  *
- * State: the tables, the newest first, the value files, and the journal, which names both. Invariants: a commit is on disk as a whole
- * before any read sees it; a reader keeps seeing the version that it started with; a file that the journal does not name is not
- * needed.
+ * State: the tables, the newest first, the value files, and the journal, which names both. Invariants: a commit is on
+ * disk as a whole before any read sees it; a reader keeps seeing the version that it started with; a file that the
+ * journal does not name is not needed.
  */
 import type { KeyRange } from '@kvorum/common';
 import type { RecordSpan, StateRecord, StateSnapshot } from '../../../core/index.ts';
@@ -63,7 +64,10 @@ export interface TreeOptions {
   readonly separatedBytesMin?: (() => number) | undefined;
   /** Whether a truncated value file fails only the reads of its lost values. Default: the tree does not open. */
   readonly allowsTruncatedValues?: boolean | undefined;
-  /** Gets each version, from the first one on. Until it resolves, the tree makes no other version and removes no file of this one. */
+  /**
+   * Gets each version, from the first one on. Until it resolves, the tree makes no other version and removes no file of
+   * this one.
+   */
   readonly onVersion?: (version: TreeVersion) => Promise<void>;
 }
 
@@ -71,12 +75,18 @@ export interface TreeOptions {
 const WAITING_TABLES_MAX = 26;
 /** The size ratio from which the previous block in memory is too large to be merged with a commit's block. */
 const MEMORY_RATIO = 4;
-/** The minimum size of a journal, as a share of `memoryBytesMax`. Replacing a smaller one every few records would amplify writes. */
+/**
+ * The minimum size of a journal, as a share of `memoryBytesMax`. Replacing a smaller one every few records would
+ * amplify writes.
+ */
 const JOURNAL_PART_MIN = 1 / 16;
 /** The share of `memoryBytesMax` above which a sorted commit skips the journal, and is written directly as a table. */
 const JOURNAL_PART_MAX = 1 / 4;
 
-/** Flushes append to a value file until it reaches this multiple of `memoryBytesMax` and this share of all values. That keeps the files few. */
+/**
+ * Flushes append to a value file until it reaches this multiple of `memoryBytesMax` and this share of all values. That
+ * keeps the files few.
+ */
 const VALUE_FILE_MIN = { ofMemory: 32, ofValues: 1 / 8 };
 
 /** With more tables, a compaction in parts ends by merging neighbours. */
@@ -104,7 +114,9 @@ export class LsmTree {
   readonly #unmergeable = new WeakSet<DiskTable>();
   readonly #compactions = new Serial();
   readonly #host: CompactionHost;
-  /** While tables are compacted in parts or values are collected: the number of a table. Merges take only newer ones. */
+  /**
+   * While tables are compacted in parts or values are collected: the number of a table. Merges take only newer ones.
+   */
   #fence: number | undefined;
   /** The writer of the value file that flushes append to. */
   #valueWriter: ValueWriter | undefined;
@@ -209,15 +221,17 @@ export class LsmTree {
   }
 
   /**
-   * Commits the records atomically, after all earlier commits. They are on disk when this resolves. After NoRoom, nothing has changed,
-   * and the commit can be retried.
+   * Commits the records atomically, after all earlier commits. They are on disk when this resolves. After NoRoom,
+   * nothing has changed, and the commit can be retried.
    */
   async commit(records: readonly StateRecord[]): Promise<void> {
     // An empty commit writes nothing. Callers submit one to learn that their earlier commits are done.
     if (records.length > 0) await this.#commits.run(() => this.#commit(blockOf(records)));
   }
 
-  /** Like `commit`, for records that are sorted by key, without duplicates. They are iterated while they are written. */
+  /**
+   * Like `commit`, for records that are sorted by key, without duplicates. They are iterated while they are written.
+   */
   commitInOrder(records: Iterable<RecordSpan>): Promise<void> {
     return this.#commits.run(() => this.#commitInOrder(records));
   }
@@ -278,9 +292,9 @@ export class LsmTree {
   }
 
   /**
-   * Rewrites everything committed so far without garbage: as one table if there is space for `liveBytes`, otherwise in parts. A value file
-   * stays unless it has more than `garbageShareMax` of garbage. A compaction in parts skips the tables with little garbage, unless it
-   * `isThorough`. Reads and commits go on meanwhile. May reject with NoRoom.
+   * Rewrites everything committed so far without garbage: as one table if there is space for `liveBytes`, otherwise in
+   * parts. A value file stays unless it has more than `garbageShareMax` of garbage. A compaction in parts skips the
+   * tables with little garbage, unless it `isThorough`. Reads and commits go on meanwhile. May reject with NoRoom.
    */
   compact(liveBytes = this.bytes, garbageShareMax = 0, isThorough = false): Promise<void> {
     const compactTables = (): Promise<void> =>
@@ -470,7 +484,9 @@ export class LsmTree {
     await this.#joinNeighbours();
   }
 
-  /** Runs work that sets the fence, and clears the fence afterwards. Closing the tree aborts the work without an error. */
+  /**
+   * Runs work that sets the fence, and clears the fence afterwards. Closing the tree aborts the work without an error.
+   */
   async #behindFence(work: () => Promise<void>): Promise<void> {
     try {
       await work();
@@ -596,8 +612,8 @@ export class LsmTree {
   }
 
   /**
-   * Runs a write of the journal after the earlier ones. After a failure it is unknown which journal the next start will read, so every
-   * later write fails too.
+   * Runs a write of the journal after the earlier ones. After a failure it is unknown which journal the next start will
+   * read, so every later write fails too.
    */
   #writeJournal(write: () => Promise<unknown>): Promise<void> {
     return this.#journalWrites.run(async () => {

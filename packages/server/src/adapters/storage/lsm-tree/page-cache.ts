@@ -1,7 +1,9 @@
 /**
- * Bounds the index pages that the tables of a tree keep in memory. A table holds its pages in an array, so a lookup costs no hashing.
+ * Bounds the index pages that the tables of a tree keep in memory. A table holds its pages in an array, so a lookup
+ * costs no hashing.
  *
- * State: the slots that were filled, oldest first. Invariant: apart from the newest page, they total at most `bytesMax`.
+ * State: the slots that were filled, oldest first. Invariant: apart from the newest page, they total at most
+ * `bytesMax`.
  */
 import type { Block } from './block.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Reads the blocks of a file for one reader that goes through them in order, in either direction. Each read is larger than the one before, so
- * a short scan reads little and a long one needs few reads.
+ * Reads the blocks of a file for one reader that goes through them in order, in either direction. Each read is larger
+ * than the one before, so a short scan reads little and a long one needs few reads.
  */
 import type { StorageView } from '../storage-files.ts';
 
@@ -15,7 +15,10 @@ export class ReadAhead {
   #bytes = new Uint8Array();
   #at = 0;
 
-  /** Nothing is read beyond `end`. `isReusing`: for a reader that is done with each block before the next, and stops at an error. */
+  /**
+   * Nothing is read beyond `end`. `isReusing`: for a reader that is done with each block before the next, and stops at
+   * an error.
+   */
   constructor(view: StorageView, end: number, { isReusing = false } = {}) {
     this.#isReusing = isReusing;
     this.#view = view;

@@ -1,7 +1,8 @@
 /**
- * Decides when a tree is compacted to drop its garbage. Compaction by table size alone never does that once writes stop, and
- * deletes add almost no size. Under write load the threshold is high, so that little is rewritten for each byte reclaimed.
- * On a volume that is filling up, garbage is dropped as soon as it exceeds the space that is left above the reserve.
+ * Decides when a tree is compacted to drop its garbage. Compaction by table size alone never does that once writes
+ * stop, and deletes add almost no size. Under write load the threshold is high, so that little is rewritten for each
+ * byte reclaimed. On a volume that is filling up, garbage is dropped as soon as it exceeds the space that is left above
+ * the reserve.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { CorruptRecord } from '../../../core/index.ts';
@@ -15,21 +16,27 @@ import type { LsmTree } from './lsm-tree.ts';
 export const RECLAIM_INTERVAL_MS = 5000;
 
 const MIB = 1024 * 1024;
-/** The bytes received per interval below which a tree counts as idle. A trickle of writes must not keep garbage on disk. */
+/**
+ * The bytes received per interval below which a tree counts as idle. A trickle of writes must not keep garbage on disk.
+ */
 const IDLE_BYTES_MAX = MIB / 4;
 /** The garbage that is worth a compaction: both this share of the tree and this size. */
 const WHEN_IDLE = { share: 1 / 5, bytes: 4 * MIB };
 const WHEN_BUSY = { share: 2 / 3, bytes: 256 * MIB };
 /**
- * The thresholds of a sweep. Value files that are almost all garbage, like those of a trimmed history, are cheap to drop. So under write
- * load a sweep drops them once both the garbage and the writes since the last compaction reach all of these: a share of the tree, a size,
- * and a multiple of the tables, which the sweep must rewrite.
+ * The thresholds of a sweep. Value files that are almost all garbage, like those of a trimmed history, are cheap to
+ * drop. So under write load a sweep drops them once both the garbage and the writes since the last compaction reach all
+ * of these: a share of the tree, a size, and a multiple of the tables, which the sweep must rewrite.
  */
 const SWEEP = { share: 1 / 16, bytes: 32 * MIB, timesTables: 4, toleratedShare: 7 / 8 };
-/** The share of garbage up to which a compaction leaves a value file alone, as a fraction of the `WHEN_IDLE` or `WHEN_BUSY` share. */
+/**
+ * The share of garbage up to which a compaction leaves a value file alone, as a fraction of the `WHEN_IDLE` or
+ * `WHEN_BUSY` share.
+ */
 const TOLERATED_OF_THRESHOLD = 3 / 4;
 /**
- * The number of tombstones from which each justifies rewriting `BYTES_PER_TOMBSTONE` of an idle tree. They are small, but slow scans down.
+ * The number of tombstones from which each justifies rewriting `BYTES_PER_TOMBSTONE` of an idle tree. They are small,
+ * but slow scans down.
  */
 const TOMBSTONES_MIN = 256;
 const BYTES_PER_TOMBSTONE = 4096;
@@ -43,7 +50,10 @@ const IDLE_HEADROOM_SHARE = 1 / 4;
 const RESERVE_SHARE_MIN = 1 / 16;
 /** Below the reserve, tombstones that wait for a compaction may take this share of the free space. */
 const TOMBSTONE_SHARE_MAX = 1 / 4;
-/** The number of retries for which deletes wait if a compaction found no space. Then they continue, because more garbage may let it fit. */
+/**
+ * The number of retries for which deletes wait if a compaction found no space. Then they continue, because more garbage
+ * may let it fit.
+ */
 const PROTECTED_RETRIES = 2;
 const BACKLOG_POLL_MS = 25;
 

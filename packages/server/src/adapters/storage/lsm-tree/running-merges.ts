@@ -1,8 +1,9 @@
 /**
- * The compactions of a tree that are in progress. A large one takes minutes, so newer tables are compacted beside it. Otherwise they would
- * pile up until flushes had to wait, and the unflushed state would fill the memory.
+ * The compactions of a tree that are in progress. A large one takes minutes, so newer tables are compacted beside it.
+ * Otherwise they would pile up until flushes had to wait, and the unflushed state would fill the memory.
  *
- * State: each compaction with its tables. Invariant: a new one takes only tables that are newer than those of all others.
+ * State: each compaction with its tables. Invariant: a new one takes only tables that are newer than those of all
+ * others.
  */
 const RUNNING_MAX = 3;
 

@@ -1,4 +1,7 @@
-/** A reference-counted file, which stays open while it has readers, even after a compaction has removed it. The creator holds the first reference. */
+/**
+ * A reference-counted file, which stays open while it has readers, even after a compaction has removed it. The creator
+ * holds the first reference.
+ */
 export abstract class SharedFile {
   #users = 1;
   #onClosed = (): void => undefined;

@@ -34,9 +34,9 @@ export function compareRecords(one: RecordSpan, other: RecordSpan): number {
 }
 
 /**
- * Merges sorted sources. Of records with equal keys it yields that of the first source, and passes the others to `onShadowed`
- * beforehand. Each source must use a span of its own. This is not a generator, because it must stay usable after a source throws
- * `COLD`.
+ * Merges sorted sources. Of records with equal keys it yields that of the first source, and passes the others to
+ * `onShadowed` beforehand. Each source must use a span of its own. This is not a generator, because it must stay usable
+ * after a source throws `COLD`.
  */
 export function merged(
   sources: readonly Iterable<RecordSpan>[],

@@ -1,6 +1,6 @@
 /**
- * Looks up keys of one table in ascending order. Neighbours mostly share a block, so it searches the index and reads a block only once
- * for them.
+ * Looks up keys of one table in ascending order. Neighbours mostly share a block, so it searches the index and reads a
+ * block only once for them.
  *
  * State: the block that may hold the last key, with its filter, and the first key of the next block.
  */

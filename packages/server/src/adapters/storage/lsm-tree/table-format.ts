@@ -1,8 +1,9 @@
 /**
- * A table file has blocks, and then an index of them, which is a block itself. Under the first key of each block, the index stores the
- * block's offset (six bytes), its length and checksum (four each), flags (one), and a Bloom filter of its keys. From the first block
- * with a reference to a value file on, each entry ends with the size of the values that the table has referred to so far (six). The
- * checksum of the index is in the journal, so any other bytes than those that were written are detected on read.
+ * A table file has blocks, and then an index of them, which is a block itself. Under the first key of each block, the
+ * index stores the block's offset (six bytes), its length and checksum (four each), flags (one), and a Bloom filter of
+ * its keys. From the first block with a reference to a value file on, each entry ends with the size of the values that
+ * the table has referred to so far (six). The checksum of the index is in the journal, so any other bytes than those
+ * that were written are detected on read.
  */
 import type { Writer } from '@kvorum/common';
 import { numberedName } from '../storage-files.ts';

@@ -1,9 +1,10 @@
 /**
- * The index of a table, which has an entry for each block. On disk it is one block with one checksum, and takes 2 % of the table, or more with long keys.
- * It is read in pages, so that memory does not grow with the data.
+ * The index of a table, which has an entry for each block. On disk it is one block with one checksum, and takes 2 % of
+ * the table, or more with long keys. It is read in pages, so that memory does not grow with the data.
  *
- * State: the directory, with the first key of each page, where its entries begin, and the running checksum before its entries and before
- * their offsets. Invariants: the directory comes from a pass that verified the whole index; each page is verified again when it is read.
+ * State: the directory, with the first key of each page, where its entries begin, and the running checksum before its
+ * entries and before their offsets. Invariants: the directory comes from a pass that verified the whole index; each
+ * page is verified again when it is read.
  */
 import { crc32 } from 'node:zlib';
 import { Writer } from '@kvorum/common';
@@ -101,7 +102,10 @@ export class TableIndex {
     this.#pages.fill(undefined);
   }
 
-  /** Verifies the index and builds the directory, with pauses. Otherwise the first use does that at once. Throws CorruptRecord. */
+  /**
+   * Verifies the index and builds the directory, with pauses. Otherwise the first use does that at once. Throws
+   * CorruptRecord.
+   */
   *load(): Generator<void, void, void> {
     const { indexBytes, indexChecksum } = this.#summary;
     const length = u32At(this.#fill(new Uint8Array(4), indexBytes - 4), 0);

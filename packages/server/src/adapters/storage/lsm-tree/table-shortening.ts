@@ -1,4 +1,7 @@
-/** Drops the garbage of one table where there is no space for a copy of it: part by part, from its end. No merge may take the table meanwhile. */
+/**
+ * Drops the garbage of one table where there is no space for a copy of it: part by part, from its end. No merge may
+ * take the table meanwhile.
+ */
 import { fnv1a } from '@kvorum/common';
 import type { RecordSpan } from '../../../core/index.ts';
 import { NoRoom } from '../disk-room.ts';
@@ -39,7 +42,10 @@ function isNeeded(tree: CompactionHost, record: RecordSpan, table: DiskTable): b
   return !isRemoved || all.some((other, place) => place > own && isIn(other));
 }
 
-/** Moves the needed records of the last blocks to a new table. The old one gets an index without those blocks, at the end of its file. */
+/**
+ * Moves the needed records of the last blocks to a new table. The old one gets an index without those blocks, at the
+ * end of its file.
+ */
 async function moveTail(tree: CompactionHost, table: DiskTable, movesAll: boolean): Promise<void> {
   const { summary, recordBytes } = table;
   // The other half of the free space is for the index, unless that is larger.
@@ -72,7 +78,10 @@ async function closeHole(tree: CompactionHost, table: DiskTable): Promise<void> 
   await trimTable(tree.files, rest);
 }
 
-/** Puts the shortened table and its parts in the place of the table. They have no key in common, so their order does not matter. */
+/**
+ * Puts the shortened table and its parts in the place of the table. They have no key in common, so their order does not
+ * matter.
+ */
 async function replace(
   tree: CompactionHost,
   table: DiskTable,

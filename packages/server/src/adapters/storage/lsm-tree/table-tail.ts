@@ -1,6 +1,6 @@
 /**
- * The file operations of a compaction in parts, which shortens a table from its end. Such a table stays in the format of table-format.ts:
- * it gets a new index that lists only its first blocks.
+ * The file operations of a compaction in parts, which shortens a table from its end. Such a table stays in the format
+ * of table-format.ts: it gets a new index that lists only its first blocks.
  */
 import { setImmediate } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
@@ -35,7 +35,10 @@ export async function copyTail(
   }
 }
 
-/** Durably writes an index of the first `blocks` blocks into the table's own file, where no reader looks. May reject with NoRoom. */
+/**
+ * Durably writes an index of the first `blocks` blocks into the table's own file, where no reader looks. May reject
+ * with NoRoom.
+ */
 export async function writeIndexAt(
   files: StorageFiles,
   table: DiskTable,

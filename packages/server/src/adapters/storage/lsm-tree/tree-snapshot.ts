@@ -1,5 +1,6 @@
 /**
- * Reads a range of one version of a tree, part by part. Values in value files are read only for the records that it returns.
+ * Reads a range of one version of a tree, part by part. Values in value files are read only for the records that it
+ * returns.
  *
  * State: the records that were taken from the tables and not returned yet. A `COLD` read leaves them for the next call.
  */
@@ -11,7 +12,9 @@ import { merged } from './sorted-table.ts';
 import type { ValueFiles } from './value-files.ts';
 import { ValueReference } from './value-reference.ts';
 
-/** How far a scan reads ahead while it waits for a value: `growth` times the bytes that it has taken, up to `bytesMax`. */
+/**
+ * How far a scan reads ahead while it waits for a value: `growth` times the bytes that it has taken, up to `bytesMax`.
+ */
 const READ_AHEAD = { growth: 8, bytesMax: 256 * 1024 };
 
 type Budget = Parameters<StateSnapshot['next']>[1];

@@ -1,6 +1,6 @@
 /**
- * The tables of a tree at one moment, and the reads of them. A version never changes: each commit and compaction makes a new one.
- * Reads throw CorruptRecord, and may throw `COLD`; a snapshot that has thrown `COLD` can be read on.
+ * The tables of a tree at one moment, and the reads of them. A version never changes: each commit and compaction makes
+ * a new one. Reads throw CorruptRecord, and may throw `COLD`; a snapshot that has thrown `COLD` can be read on.
  */
 import type { KeyRange } from '@kvorum/common';
 import { fnv1a, keysWith } from '@kvorum/common';

@@ -1,10 +1,10 @@
 /**
- * Frees the garbage of value files, in steps. A step copies the live values of some files to a new one, and writes a table of their new references.
- * That table shadows the former references, so no other table has to be rewritten. A file whose live values do not fit into the free space is
- * shortened from its end.
+ * Frees the garbage of value files, in steps. A step copies the live values of some files to a new one, and writes a
+ * table of their new references. That table shadows the former references, so no other table has to be rewritten. A
+ * file whose live values do not fit into the free space is shortened from its end.
  *
- * Invariants: only a shadowed or obsolete record refers to bytes that are gone, and neither is ever read. The new table lies directly above the
- * tables that the collection began with, so it shadows no later commit.
+ * Invariants: only a shadowed or obsolete record refers to bytes that are gone, and neither is ever read. The new table
+ * lies directly above the tables that the collection began with, so it shadows no later commit.
  */
 import { setImmediate } from 'node:timers/promises';
 import type { RecordSpan } from '../../../core/index.ts';
@@ -19,7 +19,10 @@ import { valueFileName, withLengths } from './value-files.ts';
 import { ValueReference } from './value-reference.ts';
 import type { ValueWriter } from './value-writer.ts';
 
-/** The number of value files at which a collection merges all but the `VALUE_FILES_KEPT` largest. Each file takes a descriptor. */
+/**
+ * The number of value files at which a collection merges all but the `VALUE_FILES_KEPT` largest. Each file takes a
+ * descriptor.
+ */
 export const VALUE_FILES_MAX = 32;
 const VALUE_FILES_KEPT = 24;
 /** The most steps in which a file is moved. Each step reads all tables. */
@@ -76,7 +79,10 @@ export class ValueCollection {
     this.#output = output;
   }
 
-  /** Empties the files that have more than this share of garbage. No flush may append to any of `files`. May reject with NoRoom. */
+  /**
+   * Empties the files that have more than this share of garbage. No flush may append to any of `files`. May reject with
+   * NoRoom.
+   */
   async run(files: readonly ValueFileSummary[], garbageShareMax: number): Promise<void> {
     const uses = usesOf(files);
     await this.#eachLive((reference) => void uses.get(reference.file)?.count(reference));
@@ -124,7 +130,10 @@ export class ValueCollection {
     return [...rests.values()].filter(({ number, bytes }) => bytes > 0 || !cuts.has(number));
   }
 
-  /** Takes as many of the first files as there is space for, or else the end of the first. Returns, per file, the offset beyond which values move. */
+  /**
+   * Takes as many of the first files as there is space for, or else the end of the first. Returns, per file, the offset
+   * beyond which values move.
+   */
   async #plan(files: readonly FileUse[]): Promise<ReadonlyMap<number, number>> {
     const cuts = new Map<number, number>();
     let spaceBytes = VALUE_SHARE_OF_STEP * (await this.#tree.measureScratchBytes());

@@ -1,7 +1,9 @@
 /**
- * The value files of one version of a tree, open for reading. A set never changes; successive sets share their descriptors.
+ * The value files of one version of a tree, open for reading. A set never changes; successive sets share their
+ * descriptors.
  *
- * Invariants: the bytes of a file never change below the length that an open set has for it. A file that was shortened never grows again.
+ * Invariants: the bytes of a file never change below the length that an open set has for it. A file that was shortened
+ * never grows again.
  */
 import { crc32 } from 'node:zlib';
 import { CorruptRecord } from '../../../core/index.ts';
@@ -31,7 +33,10 @@ export function withLengths(
   return [...lengths].flatMap(([number, bytes]) => (bytes > 0 ? [{ number, bytes }] : []));
 }
 
-/** Finds a truncated file at the start, rather than when a client first reads one of its values. Rejects with CorruptRecord. */
+/**
+ * Finds a truncated file at the start, rather than when a client first reads one of its values. Rejects with
+ * CorruptRecord.
+ */
 export async function checkLengths(files: StorageFiles, summaries: readonly ValueFileSummary[]): Promise<void> {
   const names = await files.names();
   for (const { number, bytes } of summaries) {
@@ -80,7 +85,10 @@ export class ValueFiles extends SharedFile {
     return this.#summaries.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** The set that follows this one. A file that became shorter is opened again, so that `fileClosed` can tell its readers apart. Throws CorruptRecord. */
+  /**
+   * The set that follows this one. A file that became shorter is opened again, so that `fileClosed` can tell its
+   * readers apart. Throws CorruptRecord.
+   */
   with(summaries: readonly ValueFileSummary[]): ValueFiles {
     const next = new ValueFiles(this.#files, this.#cache);
     next.#summaries = summaries;

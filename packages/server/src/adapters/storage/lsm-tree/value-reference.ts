@@ -1,6 +1,7 @@
 /**
- * What a table holds in place of a value that is in a value file: the value's checksum (four bytes), then its length, the number of the file
- * and the offset (`uint` each). A value file has nothing but values, so each checksum is stored apart from the bytes that it covers.
+ * What a table holds in place of a value that is in a value file: the value's checksum (four bytes), then its length,
+ * the number of the file and the offset (`uint` each). A value file has nothing but values, so each checksum is stored
+ * apart from the bytes that it covers.
  */
 import type { Writer } from '@kvorum/common';
 import { Reader } from '@kvorum/common';

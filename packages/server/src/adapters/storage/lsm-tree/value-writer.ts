@@ -86,7 +86,10 @@ export class ValueWriter {
     if (this.#partAt - this.#syncedTo >= SYNC_BYTES) await this.sync();
   }
 
-  /** Syncs the file. All values are on disk when this resolves. The file's directory entry is synced together with that of the table. */
+  /**
+   * Syncs the file. All values are on disk when this resolves. The file's directory entry is synced together with that
+   * of the table.
+   */
   async sync(): Promise<void> {
     await this.writePart();
     if (this.#syncedTo === this.#partAt) return;

@@ -1,6 +1,7 @@
 /**
- * File system calls that block the calling thread. The thread pool of libuv has four threads for the whole process, and a WAL write must never
- * queue behind the writes and fsyncs of tables. Each call first yields to the event loop, so that flushes, compactions and messages take turns.
+ * File system calls that block the calling thread. The thread pool of libuv has four threads for the whole process, and
+ * a WAL write must never queue behind the writes and fsyncs of tables. Each call first yields to the event loop, so
+ * that flushes, compactions and messages take turns.
  */
 import * as fs from 'node:fs';
 import { setImmediate } from 'node:timers/promises';

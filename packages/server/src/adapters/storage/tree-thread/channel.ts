@@ -1,8 +1,8 @@
 /**
  * One end of the calls between two threads, in both directions.
  *
- * State: the calls that await their reply. Invariants: calls begin in the order they were made; every message carries the state of its sender,
- * which the receiver takes before it acts on the message.
+ * State: the calls that await their reply. Invariants: calls begin in the order they were made; every message carries
+ * the state of its sender, which the receiver takes before it acts on the message.
  */
 import type { MessagePort, Worker } from 'node:worker_threads';
 import type { SentError } from './sent-error.ts';

@@ -14,7 +14,10 @@ export interface TreeCalls {
   open(directory: string, options: Pick<TreeOptions, 'memoryBytesMax'>, garbageBytesMax: number): Promise<void>;
   /** Adds blocks of records to the next commit. They need not be sorted. */
   stage(blocks: readonly Uint8Array[]): void;
-  /** Both calls commit the staged records, followed by these blocks. The staged records are consumed even if the call rejects. */
+  /**
+   * Both calls commit the staged records, followed by these blocks. The staged records are consumed even if the call
+   * rejects.
+   */
   commit(blocks: readonly Uint8Array[]): Promise<void>;
   commitInOrder(blocks: readonly Uint8Array[]): Promise<void>;
   /** Like `lookUpIn`, for keys that all lack this prefix. */
@@ -38,8 +41,8 @@ export interface HostCalls {
 }
 
 /**
- * Goes with every message of the main thread. Stale generations only make a compaction keep more: a generation that is obsolete never
- * becomes live, and the records of a new one arrive together with a state that has it.
+ * Goes with every message of the main thread. Stale generations only make a compaction keep more: a generation that is
+ * obsolete never becomes live, and the records of a new one arrive together with a state that has it.
  */
 export interface HostState {
   readonly generations: Generations;
@@ -62,7 +65,10 @@ export interface LiveSample {
   readonly bytes: number;
 }
 
-/** Each part has an id of its own, because a shortened table keeps its number. A part that the previous version had is only its id. */
+/**
+ * Each part has an id of its own, because a shortened table keeps its number. A part that the previous version had is
+ * only its id.
+ */
 export interface PublishedVersion {
   readonly recent: readonly PublishedPart<Uint8Array>[];
   readonly tables: readonly PublishedPart<PublishedTable>[];

@@ -1,4 +1,7 @@
-/** Carries an error between threads. A structured clone would lose its class and its system error code, which decide what a node does. */
+/**
+ * Carries an error between threads. A structured clone would lose its class and its system error code, which decide
+ * what a node does.
+ */
 import { CorruptRecord } from '../../../core/index.ts';
 import { NoRoom } from '../disk-room.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Carries the records of a commit to the tree's thread, as blocks in shared memory that every commit reuses. Buffers in messages would
- * cost two more copies, and tens of MiB until the thread collects them.
+ * Carries the records of a commit to the tree's thread, as blocks in shared memory that every commit reuses. Buffers in
+ * messages would cost two more copies, and tens of MiB until the thread collects them.
  *
  * Invariant: the sender overwrites a block only after the call that carried it has ended.
  */
@@ -9,15 +9,27 @@ import { copyBytes, Writer } from '@kvorum/common';
 import { RecordSpan } from '../../../core/index.ts';
 import { Block, BlockWriter, storedBytes } from '../lsm-tree/block.ts';
 
-/** The size of the buffer that both threads use, enough for a typical flush. The system allocates only the pages that are used. */
+/**
+ * The size of the buffer that both threads use, enough for a typical flush. The system allocates only the pages that
+ * are used.
+ */
 const SHARED_BYTES = 12 * 1024 * 1024;
-/** The size of a block of staged records. The main thread makes one block per turn, unless other work makes the turns long. */
+/**
+ * The size of a block of staged records. The main thread makes one block per turn, unless other work makes the turns
+ * long.
+ */
 const BLOCK_BYTES = 256 * 1024;
-/** The time after which the main thread also yields, unless its last pause took longer. Small records make a block slow to fill. */
+/**
+ * The time after which the main thread also yields, unless its last pause took longer. Small records make a block slow
+ * to fill.
+ */
 const TURN_MS_MIN = 2;
 const LONG_TURN_MS = 20;
 const RECORDS_PER_CHECK = 64;
-/** V8 copies to and from shared memory byte by byte unless both ends are aligned alike. So records are never copied there one by one. */
+/**
+ * V8 copies to and from shared memory byte by byte unless both ends are aligned alike. So records are never copied
+ * there one by one.
+ */
 const ALIGNMENT = 8;
 
 /** Records whose keys get a common prefix. The block writer adds it, which saves a copy of each record. */
@@ -32,8 +44,8 @@ export class RecordSender {
   readonly #shared = new Uint8Array(new SharedArrayBuffer(SHARED_BYTES));
 
   /**
-   * Packs the runs into blocks, and returns the last of them. Whenever the shared memory fills up, `stage` gets the blocks so far.
-   * Calls must not overlap.
+   * Packs the runs into blocks, and returns the last of them. Whenever the shared memory fills up, `stage` gets the
+   * blocks so far. Calls must not overlap.
    */
   async pack(runs: readonly RecordRun[], stage: (blocks: Uint8Array[]) => Promise<void>): Promise<Uint8Array[]> {
     const blocks: Uint8Array[] = [];

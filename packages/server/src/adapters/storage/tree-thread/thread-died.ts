@@ -1,4 +1,7 @@
-/** The thread that writes the state tree has ended unexpectedly. The files are in the same state as after a crash of the process. */
+/**
+ * The thread that writes the state tree has ended unexpectedly. The files are in the same state as after a crash of the
+ * process.
+ */
 export class ThreadDied extends Error {
   override readonly name = 'ThreadDied';
 

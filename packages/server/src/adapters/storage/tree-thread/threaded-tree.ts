@@ -1,8 +1,10 @@
 /**
- * An LSM tree whose writes run on a worker thread (tree-thread.ts), while reads stay on the calling thread and use a mirror.
+ * An LSM tree whose writes run on a worker thread (tree-thread.ts), while reads stay on the calling thread and use a
+ * mirror.
  *
- * State: the thread, the mirror, and the calls in flight. Invariants: the mirror has a commit before the commit resolves; the
- * thread keeps the process alive only during a call; after the thread's death every call rejects with ThreadDied.
+ * State: the thread, the mirror, and the calls in flight. Invariants: the mirror has a commit before the commit
+ * resolves; the thread keeps the process alive only during a call; after the thread's death every call rejects with
+ * ThreadDied.
  */
 import type { Worker } from 'node:worker_threads';
 import type { KeyRange } from '@kvorum/common';
@@ -34,7 +36,10 @@ export interface ThreadedTreeOptions extends Omit<TreeOptions, 'newId' | 'isObso
   readonly garbageBytesMax?: number | undefined;
 }
 
-/** The longest interval at which the two threads exchange the free space and the compaction state, while the tree's thread works. */
+/**
+ * The longest interval at which the two threads exchange the free space and the compaction state, while the tree's
+ * thread works.
+ */
 const POLL_INTERVAL_MS = 100;
 
 function startThread(): Worker {
@@ -100,7 +105,10 @@ export class ThreadedTree implements Tree {
     this.#worker.on('error', onEnd).on('exit', onEnd);
   }
 
-  /** The mirror reads through `files`; the thread opens the same directory. Rejects with CorruptRecord, NoRoom or ThreadDied. */
+  /**
+   * The mirror reads through `files`; the thread opens the same directory. Rejects with CorruptRecord, NoRoom or
+   * ThreadDied.
+   */
   static async open(files: StorageFiles, options: ThreadedTreeOptions): Promise<ThreadedTree> {
     const tree = new ThreadedTree(files, options);
     try {

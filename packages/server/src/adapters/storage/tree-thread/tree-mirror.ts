@@ -1,7 +1,9 @@
 /**
- * The main thread's read-only copy of a tree that another thread writes. It has files and caches of its own, so a read never involves that thread.
+ * The main thread's read-only copy of a tree that another thread writes. It has files and caches of its own, so a read
+ * never involves that thread.
  *
- * State: the latest version, and its parts by id. Invariant: a table stays open until it has left the version and its last reader is done.
+ * State: the latest version, and its parts by id. Invariant: a table stays open until it has left the version and its
+ * last reader is done.
  */
 import { Block } from '../lsm-tree/block.ts';
 import { BlockCache } from '../lsm-tree/block-cache.ts';

@@ -1,6 +1,6 @@
 /**
- * The program of the thread that writes the state tree: journal, flushes, compactions and garbage estimates. It runs only as the
- * bundle that scripts/bundle/threads.js makes. threaded-tree.ts is its counterpart on the main thread.
+ * The program of the thread that writes the state tree: journal, flushes, compactions and garbage estimates. It runs
+ * only as the bundle that scripts/bundle/threads.js makes. threaded-tree.ts is its counterpart on the main thread.
  *
  * State: the tree, and the records of the next commit.
  */
@@ -24,7 +24,8 @@ import { RecordReceiver } from './staging.ts';
 import { VersionPublisher } from './version-publisher.ts';
 
 /**
- * The size of the thread's block cache. Only garbage estimates and compactions in parts use the cache here, and the latter read in order.
+ * The size of the thread's block cache. Only garbage estimates and compactions in parts use the cache here, and the
+ * latter read in order.
  */
 const CACHE_BYTES = 4 * 1024 * 1024;
 

@@ -1,8 +1,8 @@
 /**
  * Describes the versions of a tree for its mirror on the main thread.
  *
- * State: the ids of the parts that were published, and the files that the mirror has open. Invariant: the mirror counts as a reader of each
- * such file, so that the tree does not shorten it.
+ * State: the ids of the parts that were published, and the files that the mirror has open. Invariant: the mirror counts
+ * as a reader of each such file, so that the tree does not shorten it.
  */
 import type { DiskTable } from '../lsm-tree/disk-table.ts';
 import type { TreeVersion } from '../lsm-tree/tree-version.ts';

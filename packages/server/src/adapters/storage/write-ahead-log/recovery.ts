@@ -1,6 +1,6 @@
 /**
- * Replays the WAL, starting at the oldest needed segment. The log ends at the last complete commit: a commit that was torn by a power
- * failure is ignored, as if it had never been submitted. Any other failed check is corruption.
+ * Replays the WAL, starting at the oldest needed segment. The log ends at the last complete commit: a commit that was
+ * torn by a power failure is ignored, as if it had never been submitted. Any other failed check is corruption.
  */
 import { setImmediate } from 'node:timers/promises';
 import type { GroupId } from '@kvorum/common';
@@ -214,8 +214,8 @@ function checkEnd(
 }
 
 /**
- * Makes the recovered log durable. If the process was killed during a write, the bytes just read may exist only in the page cache, yet
- * the node is about to rely on them. Only the last commit and the header can be affected.
+ * Makes the recovered log durable. If the process was killed during a write, the bytes just read may exist only in the
+ * page cache, yet the node is about to rely on them. Only the last commit and the header can be affected.
  */
 async function secure(files: StorageFiles, { header, bytes }: Segment, { last, end }: Replayed): Promise<void> {
   const file = await files.open(segmentName(header.segment));

@@ -1,14 +1,14 @@
 /**
- * Decides which segments the WAL keeps. A segment is free once no group needs it or an older one. A group that rarely writes would pin
- * old segments forever. So the live records of the oldest segment are copied to the end of the log if they are very few, or if the log
- * has grown long in relation to its live data.
+ * Decides which segments the WAL keeps. A segment is free once no group needs it or an older one. A group that rarely
+ * writes would pin old segments forever. So the live records of the oldest segment are copied to the end of the log if
+ * they are very few, or if the log has grown long in relation to its live data.
  */
 
 /** The number of segments up to which a log never counts as long. */
 const SEGMENTS_MIN = 4;
 /**
- * The multiple of its live bytes that a long log's segments beyond `SEGMENTS_MIN` exceed. Copying then costs no more than the writes in
- * between.
+ * The multiple of its live bytes that a long log's segments beyond `SEGMENTS_MIN` exceed. Copying then costs no more
+ * than the writes in between.
  */
 const SLACK = 2;
 /** The share of live data up to which a segment counts as nearly free. */

@@ -1,5 +1,6 @@
 /**
- * The bytes of the log's segment files, as docs/reference/disk-format.md describes them: a header, then commits, each in a frame.
+ * The bytes of the log's segment files, as docs/reference/disk-format.md describes them: a header, then commits, each
+ * in a frame.
  */
 import type { Writer } from '@kvorum/common';
 import { copyBytes, decodeAll } from '@kvorum/common';
@@ -54,6 +55,7 @@ export function writeCommit(writer: Writer, log: number, sequence: number, recor
 
 /** Throws DecodeError. */
 export function recordsOf({ content }: Frame): LogRecord[] {
-  // The segment's buffer is reused, so the commit is copied once. The copy lives until the last of its entries is dropped.
+  // The segment's buffer is reused, so the commit is copied once. The copy lives until the last of its entries is
+  // dropped.
   return decodeAll(copyBytes(content), (reader) => reader.list(content.length, viewLogRecord));
 }

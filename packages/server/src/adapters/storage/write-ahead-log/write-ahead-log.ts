@@ -1,9 +1,10 @@
 /**
- * The write-ahead log (WAL) of a node: the entries and hard states of all its groups, in segment files of a fixed size. A commit is
- * one write, which is on disk when it resolves. Segments are preallocated, so that a commit changes no file metadata.
+ * The write-ahead log (WAL) of a node: the entries and hard states of all its groups, in segment files of a fixed size.
+ * A commit is one write, which is on disk when it resolves. Segments are preallocated, so that a commit changes no file
+ * metadata.
  *
- * State: each group's log as of the last completed commit, the active segment, and spare files. Invariants: one commit is in flight at
- * a time; nothing is written after a failure, because the file's contents are then unknown.
+ * State: each group's log as of the last completed commit, the active segment, and spare files. Invariants: one commit
+ * is in flight at a time; nothing is written after a failure, because the file's contents are then unknown.
  */
 import type { GroupId } from '@kvorum/common';
 import { copyBytes, Writer } from '@kvorum/common';
@@ -20,7 +21,10 @@ import { encodeHeader, HEADER_BYTES, writeCommit } from './segment-format.ts';
 /** The name of a segment while it is being preallocated. A crash may leave such a file behind. */
 const FRESH_NAME = 'fresh';
 
-/** The minimum that a commit copies from the oldest segment, as a share of a segment. A few hundred kilobytes cause no noticeable delay. */
+/**
+ * The minimum that a commit copies from the oldest segment, as a share of a segment. A few hundred kilobytes cause no
+ * noticeable delay.
+ */
 const COPIED_PART_MIN = 1 / 8;
 
 export interface LogOptions {
@@ -114,8 +118,8 @@ export class WriteAheadLog {
   }
 
   /**
-   * Returns a check for each segment in use, which resolves to the bytes that it has verified. A check that runs beside a
-   * commit may fail without cause, because the commit may recycle its file.
+   * Returns a check for each segment in use, which resolves to the bytes that it has verified. A check that runs beside
+   * a commit may fail without cause, because the commit may recycle its file.
    */
   segmentChecks(): { segment: number; check: () => Promise<number> }[] {
     const reader = new SegmentReader(this.#files);
@@ -132,8 +136,8 @@ export class WriteAheadLog {
   }
 
   /**
-   * Resolves to the number of bytes written, once they are on disk. After NoRoom, nothing has changed, and the commit can be retried.
-   * After any other error the commit may or may not be on disk, and nothing more may be written.
+   * Resolves to the number of bytes written, once they are on disk. After NoRoom, nothing has changed, and the commit
+   * can be retried. After any other error the commit may or may not be on disk, and nothing more may be written.
    */
   async commit(writes: readonly LogWrite[]): Promise<number> {
     const own = this.#recordsOf(writes);
@@ -154,8 +158,8 @@ export class WriteAheadLog {
   }
 
   /**
-   * Begins to replace all files, which may hold entries that their groups have dropped. Commits may come between the steps of a purge.
-   * Each step counts as a commit, and rejects like one.
+   * Begins to replace all files, which may hold entries that their groups have dropped. Commits may come between the
+   * steps of a purge. Each step counts as a commit, and rejects like one.
    */
   async beginPurge(): Promise<void> {
     this.#purgedThrough = this.#segment;
@@ -175,7 +179,10 @@ export class WriteAheadLog {
     return false;
   }
 
-  /** Shrinks the files to little more than their live records, on a volume that is filling up. Counts as a commit, and rejects like one. */
+  /**
+   * Shrinks the files to little more than their live records, on a volume that is filling up. Counts as a commit, and
+   * rejects like one.
+   */
   async shrink(): Promise<void> {
     for (const name of this.#free.splice(0)) await this.#files.remove(name);
     for (const last = this.#segment; ;) {
@@ -197,7 +204,10 @@ export class WriteAheadLog {
     }
   }
 
-  /** Removes the segments that have become free since the current one began. That takes no space: its header is rewritten in place. */
+  /**
+   * Removes the segments that have become free since the current one began. That takes no space: its header is
+   * rewritten in place.
+   */
   async #dropUnneeded(): Promise<void> {
     const { oldest } = this.#retention();
     if (oldest <= this.#oldest) return;
@@ -231,7 +241,10 @@ export class WriteAheadLog {
     });
   }
 
-  /** Copies live records of the oldest segment, so that it becomes free: as many bytes as the commit writes, and at least a minimum. */
+  /**
+   * Copies live records of the oldest segment, so that it becomes free: as many bytes as the commit writes, and at
+   * least a minimum.
+   */
   #copies(own: readonly LogRecord[]): LogRecord[] {
     if (!this.#copiesOldest) return [];
     const { oldest } = this.#retention();
@@ -286,7 +299,8 @@ export class WriteAheadLog {
   /** Preallocates the next segment once the active one is half full. */
   #prepareFile(): void {
     if (this.#free.length > 0 || this.#fresh !== undefined || this.#end < this.#fileBytes / 2) return;
-    // The file gets zeros, not a hole, so that its space is allocated before a commit needs it, and commits change no metadata.
+    // The file gets zeros, not a hole, so that its space is allocated before a commit needs it, and commits change no
+    // metadata.
     this.#fresh = this.#files.create(FRESH_NAME, this.#segmentBytes).then(
       () => true,
       () => false,

@@ -1,17 +1,20 @@
 /**
  * Erases purged values from this node's files, once its replicas have dropped them from their states (purge-table.ts).
  *
- * 1. An erasure is due when a replica has completed a newer purge than the last erasure covered, or when a replica, which may have missed a
- *    purge, was deleted since. The erasure rewrites the files of all groups, so it waits a while for the other groups. It also waits
- *    several times as long as the last rewrite took, so that consecutive purges share one.
- * 2. The node flushes its states, and compacts the log of each purged group up to what the group has applied. A leader first waits a while
- *    for its live followers, which would otherwise need replica snapshots.
+ * 1. An erasure is due when a replica has completed a newer purge than the last erasure covered, or when a replica,
+ *    which may have missed a purge, was deleted since. The erasure rewrites the files of all groups, so it waits a
+ *    while for the other groups. It also waits several times as long as the last rewrite took, so that consecutive
+ *    purges share one.
+ * 2. The node flushes its states, and compacts the log of each purged group up to what the group has applied. A leader
+ *    first waits a while for its live followers, which would otherwise need replica snapshots.
  * 3. The storages rewrite their files without garbage.
  * 4. A node record notes the purges that the erasure has covered.
- * 5. After a minute without purges, moves or unhealthy replicas, the node confirms the record: no replica has missed those purges. Every
- *    purge goes to all groups, so a recorded replica will reveal the next one. While the node has such a replica, moves need no erasure.
+ * 5. After a minute without purges, moves or unhealthy replicas, the node confirms the record: no replica has missed
+ *    those purges. Every purge goes to all groups, so a recorded replica will reveal the next one. While the node has
+ *    such a replica, moves need no erasure.
  *
- * State: that record, and the erasure in progress. Invariant: an erasure stays due until step 4, so an interrupted one starts over.
+ * State: that record, and the erasure in progress. Invariant: an erasure stays due until step 4, so an interrupted one
+ * starts over.
  */
 import type { GroupId, Layout, Logger, NodeId, Version } from '@kvorum/common';
 import { METADATA_GROUP, PARTITIONS_MAX } from '@kvorum/common';
@@ -41,7 +44,10 @@ interface EraserHost {
   isFetching(): boolean;
   isAlive(node: NodeId): boolean;
   whenCommitted(done: () => void): void;
-  /** Names the open cluster snapshots, exports and outgoing transfers. Each keeps the files open that existed when it began. */
+  /**
+   * Names the open cluster snapshots, exports and outgoing transfers. Each keeps the files open that existed when it
+   * began.
+   */
   readers(): readonly string[];
 }
 
@@ -60,8 +66,8 @@ const RECORD_FORMAT = 1;
 /** How long a due erasure waits at most for other purges and for moves, and then for followers. */
 const WAIT_ROUNDS_MAX = 300;
 /**
- * The age from which a purge is old, and the longest wait of its erasure. Nobody waits for an old purge, and every replica that a rebalance
- * moves carries its record, so its erasure may wait longer.
+ * The age from which a purge is old, and the longest wait of its erasure. Nobody waits for an old purge, and every
+ * replica that a rebalance moves carries its record, so its erasure may wait longer.
  */
 const OLD_PURGE = { ageMs: 3_600_000, waitRoundsMax: 36_000 };
 const CONFIRM_ROUNDS = 600;
@@ -79,7 +85,9 @@ export class Eraser {
   /** Counts up to `CONFIRM_ROUNDS`, which confirms `#erased`. */
   #calmRounds = 0;
   #targets: ReadonlyMap<GroupId, Target> | undefined;
-  /** The data groups that awaited deletion when the targets were taken. The erasure leaves their records in the files. */
+  /**
+   * The data groups that awaited deletion when the targets were taken. The erasure leaves their records in the files.
+   */
   #spared: readonly GroupId[] = [];
   #isRewriting = false;
   /** The rounds that the current step has waited. */
@@ -170,7 +178,10 @@ export class Eraser {
     return this.#calmRounds === CONFIRM_ROUNDS && this.#replicas.some(({ group }) => this.#erased.has(group));
   }
 
-  /** The latest purge whose values are absent from the files. A replica that was received long after its purge never held them. */
+  /**
+   * The latest purge whose values are absent from the files. A replica that was received long after its purge never
+   * held them.
+   */
   #erasedPurgeOf(replica: GroupReplica): Version {
     return (
       this.#erased.get(replica.group) ?? (this.#isConfirmed && hasOnlyOldPurges(replica) ? completedBy(replica) : 0)
@@ -206,7 +217,10 @@ export class Eraser {
     host.flusher.flushAll(() => undefined);
   }
 
-  /** Compacts the logs of the targets. A log is compacted only after the flush, and not while a replica snapshot needs its entries. */
+  /**
+   * Compacts the logs of the targets. A log is compacted only after the flush, and not while a replica snapshot needs
+   * its entries.
+   */
   #compactLogs(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles): void {
     const host = this.#host;
     this.#waitedRounds += 1;
@@ -232,7 +246,8 @@ export class Eraser {
   }
 
   /**
-   * Repeats a failed rewrite after its pause. A new purge starts over at once, because an operator who has freed space repeats the purge.
+   * Repeats a failed rewrite after its pause. A new purge starts over at once, because an operator who has freed space
+   * repeats the purge.
    */
   #retry(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles): void {
     this.#waitedRounds += 1;

@@ -10,7 +10,9 @@ export interface StepHost {
   readonly storage: AppliedStateStorage;
   /** The most that one lookup returns, unless a single record is larger. */
   readonly bytesMax: number;
-  /** Called before each step. False ends the run, because the stored state is no longer the one that is being flushed. */
+  /**
+   * Called before each step. False ends the run, because the stored state is no longer the one that is being flushed.
+   */
   mayGoOn(): boolean;
   onWritten(mutation: StateMutation): void;
 }

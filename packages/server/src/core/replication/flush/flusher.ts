@@ -1,12 +1,13 @@
 /**
- * Flushes applied state to the state storage in the background. Waiting longer lets more overwrites cancel out, but makes a restart replay
- * more of the log. Flushes are therefore driven by the _cost_ of a group's unflushed changes: their size without the history, which adds
- * nothing to a replay. History still takes memory, so the cost is at least half of the full size.
+ * Flushes applied state to the state storage in the background. Waiting longer lets more overwrites cancel out, but
+ * makes a restart replay more of the log. Flushes are therefore driven by the _cost_ of a group's unflushed changes:
+ * their size without the history, which adds nothing to a replay. History still takes memory, so the cost is at least
+ * half of the full size.
  *
  * A group is due for a flush:
- * 1. when its cost exceeds `flushBytes`, when it has applied nothing for `flushIntervalMs`, or when its changes reach about
- *    `flushAgeMsMax`. So that a light load does not pay a flush for each write, few changes wait until the whole node is idle. The ticks
- *    before a near deadline wait for the age limit;
+ * 1. when its cost exceeds `flushBytes`, when it has applied nothing for `flushIntervalMs`, or when its changes reach
+ *    about `flushAgeMsMax`. So that a light load does not pay a flush for each write, few changes wait until the whole
+ *    node is idle. The ticks before a near deadline wait for the age limit;
  * 2. when the cost of all groups exceeds `flushBytesPerNode` and it is among the costliest;
  * 3. when its stored state predates its configuration, or a caller of `flushAll` waits for it.
  *
@@ -39,7 +40,10 @@ interface Started {
   readonly flush: Flush;
 }
 
-/** The multiple of a WAL write's limit after which a flush counts as stalled. A flush is larger, and may wait for a compaction. */
+/**
+ * The multiple of a WAL write's limit after which a flush counts as stalled. A flush is larger, and may wait for a
+ * compaction.
+ */
 const STALL_FACTOR = 5;
 /** Changes are few below this share of the cost that justifies a transaction. */
 const FEW_SHARE = 1 / 32;
@@ -141,8 +145,8 @@ export class Flusher {
   }
 
   /**
-   * Marks the costliest groups as due, enough to justify a transaction. Does nothing while a replica has a backlog to apply, because
-   * clients wait for that.
+   * Marks the costliest groups as due, enough to justify a transaction. Does nothing while a replica has a backlog to
+   * apply, because clients wait for that.
    */
   #addLargest(): void {
     if ([...this.#host.replicas.values()].some(({ applied }) => applied?.isBehind === true)) return;
@@ -159,7 +163,10 @@ export class Flusher {
     this.#stopped = true;
   }
 
-  /** Calls back once everything applied so far is on disk, in all groups or `only` in one. No flush of that group is in flight then. */
+  /**
+   * Calls back once everything applied so far is on disk, in all groups or `only` in one. No flush of that group is in
+   * flight then.
+   */
   flushAll(done: () => void, only?: GroupId): void {
     const groups = new Set(this.#unflushed().filter((group) => group === (only ?? group)));
     if (groups.size === 0) done();
@@ -211,8 +218,8 @@ export class Flusher {
   }
 
   /**
-   * Marks the groups with old changes as due. Busy groups often reach the age limit together and have clients waiting, so their flushes are
-   * spread over several intervals.
+   * Marks the groups with old changes as due. Busy groups often reach the age limit together and have clients waiting,
+   * so their flushes are spread over several intervals.
    */
   #addOldest(nowMs: number): void {
     let bytes = 0;
@@ -268,7 +275,9 @@ export class Flusher {
     });
   }
 
-  /** Runs the steps of the flushes from this one on. Each step restarts the time after which the disk counts as stalled. */
+  /**
+   * Runs the steps of the flushes from this one on. Each step restarts the time after which the disk counts as stalled.
+   */
   #prepare(started: readonly Started[], from: number, done: () => void): void {
     const place = started.findIndex(({ flush }, at) => at >= from && flush.steps !== undefined);
     const one = started[place];

@@ -1,9 +1,10 @@
 /**
- * Decides which inputs of a log replica need a step of their own, and whether a follower may apply entries later. The rules are under
- * "When a group is stepped" in docs/internals/architecture.md. Delaying an input is always safe; heartbeat rounds bound the delay.
+ * Decides which inputs of a log replica need a step of their own, and whether a follower may apply entries later. The
+ * rules are under "When a group is stepped" in docs/internals/architecture.md. Delaying an input is always safe;
+ * heartbeat rounds bound the delay.
  *
- * State: the replica's role after its last step. Invariant: whatever changes the role causes a step, a new watch too, so a
- * follower judges an input without visiting its log.
+ * State: the replica's role after its last step. Invariant: whatever changes the role causes a step, a new watch too,
+ * so a follower judges an input without visiting its log.
  */
 import { DecodeError, Reader } from '@kvorum/common';
 import type { LogCodec, LogTypes, ReplicatedLog } from '@kvorum/consensus';

@@ -1,6 +1,7 @@
 /**
- * Backpressure from a follower whose disk cannot keep up with the entries that it accepts. It delays its leader's messages, as a slow link
- * would, so the leader's window stops further entries. Otherwise its unapplied or unflushed entries would fill the memory and slow down a failover.
+ * Backpressure from a follower whose disk cannot keep up with the entries that it accepts. It delays its leader's
+ * messages, as a slow link would, so the leader's window stops further entries. Otherwise its unapplied or unflushed
+ * entries would fill the memory and slow down a failover.
  *
  * State: the delayed messages, in order.
  */
@@ -10,8 +11,8 @@ import type { ReplicaInput } from '../replication-protocol.ts';
 type Message = Extract<ReplicaInput, { type: 'message' }>;
 
 /**
- * The most messages that are held. Further messages, and those beyond the group's share of memory, are dropped, and the leader sends their
- * entries again.
+ * The most messages that are held. Further messages, and those beyond the group's share of memory, are dropped, and the
+ * leader sends their entries again.
  */
 const MESSAGES_MAX = 256;
 const NONE: readonly never[] = [];

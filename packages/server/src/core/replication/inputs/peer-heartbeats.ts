@@ -1,4 +1,7 @@
-/** Decodes the heartbeats of a group's members. State: each member's last heartbeat, so that an unchanged one is not decoded again. */
+/**
+ * Decodes the heartbeats of a group's members. State: each member's last heartbeat, so that an unchanged one is not
+ * decoded again.
+ */
 import type { NodeId } from '@kvorum/common';
 import { decodeAll } from '@kvorum/common';
 import { tryDecode } from '@kvorum/common/internal';

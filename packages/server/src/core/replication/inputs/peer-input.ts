@@ -1,8 +1,9 @@
 /**
  * Checks the log entries and snapshots that peers send, before they are stored. Stateless.
  *
- * Invariant: whatever passes can be applied, flushed and loaded again. An entry or a snapshot that cannot would stop the node at every
- * start. No honest peer sends one: the cluster version keeps out the commands and records of newer releases.
+ * Invariant: whatever passes can be applied, flushed and loaded again. An entry or a snapshot that cannot would stop
+ * the node at every start. No honest peer sends one: the cluster version keeps out the commands and records of newer
+ * releases.
  */
 import type { Command, GroupId } from '@kvorum/common';
 import {
@@ -26,11 +27,14 @@ import type { ReplicaSeat } from '../replication-protocol.ts';
 const KEY_BYTES_MAX = 2 ** 14 - 64;
 /** The largest key and value that are accepted. Larger ones could not be sent to another peer. */
 const BYTES_MAX = FRAME_BYTES_MAX / 2;
-/** The leader's limits may differ from this node's. The index records of timers, leases and locks add some bytes to a key. */
+/**
+ * The leader's limits may differ from this node's. The index records of timers, leases and locks add some bytes to a
+ * key.
+ */
 const STORABLE = { keyBytesMax: KEY_BYTES_MAX - 64, valueBytesMax: BYTES_MAX };
 /**
- * The highest accepted log position. A replica snapshot must leave its counters room to grow: positions are stored with 48 bits, revisions
- * and times with 53.
+ * The highest accepted log position. A replica snapshot must leave its counters room to grow: positions are stored with
+ * 48 bits, revisions and times with 53.
  */
 const INDEX_MAX = 2 ** 47;
 const COUNTER_MAX = 2 ** 52 + 2 ** 51;
@@ -71,7 +75,10 @@ export function areStorable(records: readonly StateRecord[], check: (record: Sta
   });
 }
 
-/** Loads a trial state from the records that a replica reads when it opens. Returns whether it is a valid state at `index`. */
+/**
+ * Loads a trial state from the records that a replica reads when it opens. Returns whether it is a valid state at
+ * `index`.
+ */
 export function canLoad(seat: ReplicaSeat, index: number, records: readonly StateRecord[]): boolean {
   const { group } = seat;
   const storage = storageOf(records);

@@ -1,11 +1,14 @@
 /**
- * Lets a replica skip heartbeat rounds that would change nothing. With many partitions, rounds would otherwise be a quarter of all steps.
+ * Lets a replica skip heartbeat rounds that would change nothing. With many partitions, rounds would otherwise be a
+ * quarter of all steps.
  *
  * 1. Idle: a round without effects is a fixed point, so the same answers would have none again.
- * 2. Busy: a replica that has decided entries since the last round has nothing to repair, if its members vote as before.
+ * 2. Busy: a replica that has decided entries since the last round has nothing to repair, if its members vote as
+ *    before.
  *
- * State: the last round that was stepped, until something disturbs the group. Invariants: a replica skips for at most `idleMsMax` after a step,
- * so that its `LogClock` can tell an idle node from a paused one; a busy one for `BUSY_ROUNDS_MAX`, so that its leader finds a stalled follower.
+ * State: the last round that was stepped, until something disturbs the group. Invariants: a replica skips for at most
+ * `idleMsMax` after a step, so that its `LogClock` can tell an idle node from a paused one; a busy one for
+ * `BUSY_ROUNDS_MAX`, so that its leader finds a stalled follower.
  */
 import type { NodeId, Timings } from '@kvorum/common';
 import type { ReplicaEffects, ReplicaInput } from '../replication-protocol.ts';

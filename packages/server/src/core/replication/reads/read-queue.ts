@@ -1,11 +1,14 @@
 /**
- * The pending reads of a log replica. Linearizable reads are batched: the log confirms one read index for each batch, and the batch is
- * served once that index is applied. A local read needs no leader and waits only for its minimum revision. A read that is ready goes to the
- * scheduler, which may run it after the step, on the then current state. A linearizable read may return to wait for a tick (rule 4 of ticker.ts).
+ * The pending reads of a log replica. Linearizable reads are batched: the log confirms one read index for each batch,
+ * and the batch is served once that index is applied. A local read needs no leader and waits only for its minimum
+ * revision. A read that is ready goes to the scheduler, which may run it after the step, on the then current state. A
+ * linearizable read may return to wait for a tick (rule 4 of ticker.ts).
  *
- * State: the open batch, batches that await their read index, confirmed batches, local reads, and reads that wait for a tick or a snapshot.
- * Invariants: a read is never served from a state older than its read index or minimum revision; an admitted read counts against
- * `pendingReadsPerGroupMax` until it finishes, which it does once; a read whose destination is over budget is refused without being read.
+ * State: the open batch, batches that await their read index, confirmed batches, local reads, and reads that wait for a
+ * tick or a snapshot.
+ * Invariants: a read is never served from a state older than its read index or minimum revision; an admitted read
+ * counts against `pendingReadsPerGroupMax` until it finishes, which it does once; a read whose destination is over
+ * budget is refused without being read.
  */
 import type {
   GetBlock,
@@ -244,7 +247,8 @@ export class ReadQueue {
         return false;
       }
       if (roundsLeft > 0) return true;
-      // A query for the revision shows no key, so cluster snapshots and weak reads continue while the group cannot write.
+      // A query for the revision shows no key, so cluster snapshots and weak reads continue while the group cannot
+      // write.
       const message = `group ${this.#seat.group} has not yet committed the expiry of data that this read needs; retry later`;
       const isRevision = this.#seat.awaited(read.ticket)?.type === 'revision';
       this.#finish(read, isRevision ? { type: 'revision', served } : refusal('unavailable', message));
@@ -298,7 +302,9 @@ export class ReadQueue {
     return 0;
   }
 
-  /** An intent may have committed already, so only an `eventual` read, which has no floor, may return what it replaces. */
+  /**
+   * An intent may have committed already, so only an `eventual` read, which has no floor, may return what it replaces.
+   */
   #blockedReply(request: Extract<GroupRequest, { query: unknown }>, reply: ReadReply): GroupReply | undefined {
     const { coordination } = this.#state;
     if (coordination === undefined || coordination.intents.size === 0) return undefined;

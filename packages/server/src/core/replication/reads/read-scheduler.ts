@@ -1,19 +1,22 @@
 /**
- * Shares a node's time among the reads of all its groups, pins and exports. A read is charged the time that it took, so no type of query
- * needs a price.
+ * Shares a node's time among the reads of all its groups, pins and exports. A read is charged the time that it took, so
+ * no type of query needs a price.
  *
- * 1. A read runs at once, unless the turn's time or bytes are spent, or others are parked. A read of single keys passes parked ranges.
- * 2. Parked reads run in slices between turns. The next is the oldest read of the holder that has lately used the least time. A program's
- *    ranges and its single keys are separate holders, so its gets do not wait for its own scans.
- * 3. A cold read is parked again once its data is loaded. It then goes first within its holder, because it holds memory.
- * 4. The disk serves loads in order of arrival, so a range does not start while many others are cold. While many keys are
- *    cold, a holder below its share loads a few ahead of them.
+ * 1. A read runs at once, unless the turn's time or bytes are spent, or others are parked. A read of single keys passes
+ *    parked ranges.
+ * 2. Parked reads run in slices between turns. The next is the oldest read of the holder that has lately used the least
+ *    time. A program's ranges and its single keys are separate holders, so its gets do not wait for its own scans.
+ * 3. A cold read is parked again once its data is loaded. It then goes first within its holder, because it holds
+ *    memory.
+ * 4. The disk serves loads in order of arrival, so a range does not start while many others are cold. While many keys
+ *    are cold, a holder below its share loads a few ahead of them.
  * 5. A read that is parked for `readWaitMsMax` is refused if the node has a backlog, because its client is about to
  *    send it again. One count or scan reads every group at once, so a few reads per group are no backlog: they are
  *    late because the node is slow, and a refusal would only send them to the end of the queue. As many are
  *    spared in the backlog of another holder.
  *
- * State: the parked reads, the recent time of each holder, and what this turn has spent. Invariant: a slice runs at least one read.
+ * State: the parked reads, the recent time of each holder, and what this turn has spent. Invariant: a slice runs at
+ * least one read.
  */
 import type { Clock, GetBlock, GroupReply, Query, Settings } from '@kvorum/common';
 import type { Holder } from '@kvorum/common/internal';
@@ -56,9 +59,15 @@ const HALF_LIFE_US = 200_000;
 const COLD_RANGES_MAX = 32;
 /** The cold keys that a read may have to wait for, and the most that a token loads ahead of others. */
 const FEW_COLD_KEYS = 64;
-/** The most reads that are refused at once. A refusal is work too, and thousands would hold up the replies to other clients. */
+/**
+ * The most reads that are refused at once. A refusal is work too, and thousands would hold up the replies to other
+ * clients.
+ */
 const REFUSALS_AT_ONCE_MAX = 128;
-/** More parked reads than this per group are a backlog. It allows for one call beside the key counts and page collectors of a Redis port. */
+/**
+ * More parked reads than this per group are a backlog. It allows for one call beside the key counts and page collectors
+ * of a Redis port.
+ */
 const FEW_READS_PER_GROUP = 4;
 const KEY_QUERIES: readonly (Query | GetBlock)['type'][] = [
   'get',
@@ -258,7 +267,10 @@ export class ReadScheduler {
     this.#spentMs += this.#clock.monotonicMs() - startedMs;
   }
 
-  /** Adds a read's time to its holder. A pause of the process can make any read look long, so none is charged more than a turn. */
+  /**
+   * Adds a read's time to its holder. A pause of the process can make any read look long, so none is charged more than
+   * a turn.
+   */
   #charge(holder: Holder, ms: number): void {
     this.#usedUs.add(holder.join(), holder, 1 + Math.floor(1000 * Math.min(ms, this.#settings.timings.turnSliceMs)));
     if (this.#usedUs.total >= 2 * HALF_LIFE_US) this.#usedUs.halve();

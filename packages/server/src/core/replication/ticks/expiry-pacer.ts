@@ -1,17 +1,20 @@
 /**
- * Paces expiry at a group's leader. It yields the two limits of each entry, and the time between the ticks that expire overdue keys. The
- * limits are in the entry, so all replicas expire the same keys, whatever their speed and their disk space.
+ * Paces expiry at a group's leader. It yields the two limits of each entry, and the time between the ticks that expire
+ * overdue keys. The limits are in the entry, so all replicas expire the same keys, whatever their speed and their disk
+ * space.
  *
  * `expiredKeysMax` bounds the CPU time of expiry:
  * 1. A full entry expires `expiriesPerTurnMax` keys, or fewer where they are slow to apply.
- * 2. A group with overdue keys earns one full entry per interval, however many entries it has. The node's overdue groups share one rate,
- *    which is higher while the node has no requests.
+ * 2. A group with overdue keys earns one full entry per interval, however many entries it has. The node's overdue
+ *    groups share one rate, which is higher while the node has no requests.
  * 3. Where a round trip is longer than the interval, entries grow beyond full ones.
- * 4. An entry may expire as many more keys as its commands can set deadlines, so that expiry keeps up with any rate of writes.
+ * 4. An entry may expire as many more keys as its commands can set deadlines, so that expiry keeps up with any rate of
+ *    writes.
  *
  * `tombstoneBytesMax` bounds the disk space of expiry and revocations while a member is short of it:
  * 5. One entry at a time gets the full limit, and only if it has a use for it. The others get 0.
- * 6. While the disks need a pause, one entry a second gets a small limit, so that a few keys and small leases still expire.
+ * 6. While the disks need a pause, one entry a second gets a small limit, so that a few keys and small leases still
+ *    expire.
  *
  * State: the tombstone limit that the disk guard has set, and the last entry that got one above 0.
  */
@@ -24,7 +27,10 @@ import { dueAfterMs } from './ticker.ts';
 
 /** Rule 1. A much smaller entry would cost more to replicate than to apply. */
 const FULL_ENTRY = { ms: 1.5, shareMin: 1 / 8 };
-/** Rule 2: the node expires `expiriesPerTurnMax` keys per period, which is this many times as long as applying them takes. */
+/**
+ * Rule 2: the node expires `expiriesPerTurnMax` keys per period, which is this many times as long as applying them
+ * takes.
+ */
 const PERIOD = { factor: 8, factorWhileIdle: 1, msMin: 2 };
 /** Rule 3 has a longer period, so that short delays do not enlarge entries. */
 const GROWTH_PERIOD_MS_MIN = 32;

@@ -1,23 +1,30 @@
 /**
- * Measures log time: the time between the entries of a group's log, on the proposer's monotonic clock. Log time depends on no wall clock,
- * so a clock jump cannot expire anything.
+ * Measures log time: the time between the entries of a group's log, on the proposer's monotonic clock. Log time depends
+ * on no wall clock, so a clock jump cannot expire anything.
  *
- * A replica measures from when it proposed or received its last entry, or from its restart. An entry is received after it was proposed, so
- * log time never runs ahead of real time, under any leader. Time in which no request could be served counts as outage: the group had no leader
- * with a majority, or this node was paused. Followers measure outages too, so an election extends leases only by the real outage.
+ * A replica measures from when it proposed or received its last entry, or from its restart. An entry is received after
+ * it was proposed, so log time never runs ahead of real time, under any leader. Time in which no request could be
+ * served counts as outage: the group had no leader with a majority, or this node was paused. Followers measure outages
+ * too, so an election extends leases only by the real outage.
  */
 import type { Timings } from '@kvorum/common';
 import type { Elapsed } from '../../state/batch.ts';
 
 export class LogClock {
-  /** The longest normal interval between turns. More means that this node was paused. redundant-rounds.ts keeps intervals shorter. */
+  /**
+   * The longest normal interval between turns. More means that this node was paused. redundant-rounds.ts keeps
+   * intervals shorter.
+   */
   readonly #stoodStillMs: number;
   #lastEntryMs: number;
   #lastTurnMs: number;
   #outageMs = 0;
   /** Whether requests could be served when the last turn ended. */
   #served = false;
-  /** The members have changed since the last entry. A new member measures from when it caught up, so as leader it would lose time. */
+  /**
+   * The members have changed since the last entry. A new member measures from when it caught up, so as leader it would
+   * lose time.
+   */
   isUnshared = false;
 
   constructor(timings: Timings, nowMs: number) {
@@ -33,7 +40,10 @@ export class LogClock {
     this.#lastTurnMs = nowMs;
   }
 
-  /** Called at the end of a turn. `serves` says whether the group has a leader with a majority, as far as this replica can tell. */
+  /**
+   * Called at the end of a turn. `serves` says whether the group has a leader with a majority, as far as this replica
+   * can tell.
+   */
   onTurnEnd(serves: boolean): void {
     this.#served = serves;
   }
@@ -51,7 +61,10 @@ export class LogClock {
     return { elapsedMs, outageMs: Math.min(elapsedMs, Math.floor(this.#outageMs)) };
   }
 
-  /** Like `peek`, for an entry that is appended now. A remaining fraction of a millisecond carries over to the next entry. */
+  /**
+   * Like `peek`, for an entry that is appended now. A remaining fraction of a millisecond carries over to the next
+   * entry.
+   */
   take(nowMs: number): Elapsed {
     const elapsed = this.peek(nowMs);
     this.#lastEntryMs += elapsed.elapsedMs;

@@ -1,6 +1,6 @@
 /**
- * Log time at one replica: the elapsed time that its next entry carries, the limits on that entry's expiry, and when a leader must tick.
- * ticker.ts has the rules.
+ * Log time at one replica: the elapsed time that its next entry carries, the limits on that entry's expiry, and when a
+ * leader must tick. ticker.ts has the rules.
  *
  * State: the replica's clock, and its estimate of the present log time.
  */
@@ -35,7 +35,10 @@ export class TickSchedule<T extends LogTypes> {
     this.expiryPacer = new ExpiryPacer(seat, log, state);
   }
 
-  /** Whether the group's steps must keep measuring outages, which extend leases. Any deadline of a custom state machine may be a lease. */
+  /**
+   * Whether the group's steps must keep measuring outages, which extend leases. Any deadline of a custom state machine
+   * may be a lease.
+   */
   get measuresOutages(): boolean {
     const { coordination } = this.#state;
     return coordination === undefined ? this.hasDeadlines : coordination.leases.size > 0;
@@ -46,8 +49,8 @@ export class TickSchedule<T extends LogTypes> {
   }
 
   /**
-   * The elapsed time for the next entry. A replica that becomes leader in this step reports none, because it may adopt entries that already
-   * cover that time.
+   * The elapsed time for the next entry. A replica that becomes leader in this step reports none, because it may adopt
+   * entries that already cover that time.
    */
   passed(nowMs: number): Elapsed {
     return this.#log.leading ? this.clock.peek(nowMs) : noTime;
@@ -95,7 +98,10 @@ export class TickSchedule<T extends LogTypes> {
     return this.#state.applied.leaseMs + elapsedMs - outageMs;
   }
 
-  /** Restarts the clock if the log got an entry that carries elapsed time. A refused proposal leaves its time to the next one. */
+  /**
+   * Restarts the clock if the log got an entry that carries elapsed time. A refused proposal leaves its time to the
+   * next one.
+   */
   onEffects({ proposals, persist }: Effects<T>, nowMs: number): void {
     if (proposals.some((outcome) => 'index' in outcome)) this.clock.take(nowMs);
     else if (persist?.append?.entries.some((entry) => this.#tellsTime(entry)) === true) this.clock.onReceived(nowMs);
@@ -107,7 +113,10 @@ export class TickSchedule<T extends LogTypes> {
     this.estimate.update(this.#state.applied, nowMs);
   }
 
-  /** Sums the elapsed time in all unapplied entries, including those of earlier leaders, and the time since the last entry. */
+  /**
+   * Sums the elapsed time in all unapplied entries, including those of earlier leaders, and the time since the last
+   * entry.
+   */
   #sinceApplied(nowMs: number): Elapsed {
     let { elapsedMs, outageMs } = this.passed(nowMs);
     for (const { kind, payload } of entriesAfter(this.#log, this.#state.applied.index)) {
@@ -119,8 +128,8 @@ export class TickSchedule<T extends LogTypes> {
   }
 
   /**
-   * Whether the entry carries elapsed time. Stop-signs carry no time, and neither does the blank entry with which the leaders of some
-   * protocols begin their term.
+   * Whether the entry carries elapsed time. Stop-signs carry no time, and neither does the blank entry with which the
+   * leaders of some protocols begin their term.
    */
   #tellsTime({ kind, payload }: Entry): boolean {
     return kind === 'command' && !(this.#log.leading && isBlank(payload));

@@ -1,12 +1,13 @@
 /**
- * Decides when a leader proposes a tick: an entry without commands, which only advances log time. Expiry happens when an entry is
- * applied, so without ticks nothing would expire in an idle group. Stateless.
+ * Decides when a leader proposes a tick: an entry without commands, which only advances log time. Expiry happens when
+ * an entry is applied, so without ticks nothing would expire in an idle group. Stateless.
  *
  * 1. A group without deadlines ticks only for its history, which has a schedule of its own.
  * 2. The leader ticks when a deadline has passed, and at the pace of expiry if the last entry left overdue ones behind.
  * 3. It also ticks at an interval, which bounds the log time that a restart or an election can lose. It may tick
  *    earlier, so that the ticks of all groups share a sync (sync-waves.ts).
- * 4. A linearizable read waits for a tick if it would show something whose deadline passed more than `READ_GRACE_MS` before it arrived.
+ * 4. A linearizable read waits for a tick if it would show something whose deadline passed more than `READ_GRACE_MS`
+ *    before it arrived.
  */
 import type { Elapsed } from '../../state/batch.ts';
 import type { LogTime, StateMachine } from '../../state/state-machine.ts';
@@ -20,7 +21,10 @@ const READ_GRACE_MS = 50;
 const NEAR_MS = 60_000;
 const NEAR_INTERVAL_MS = 1000;
 const FAR_INTERVAL_MS = 10_000;
-/** The share of its interval after which a group ticks along with others. Below a half, so that any two groups fall into step. */
+/**
+ * The share of its interval after which a group ticks along with others. Below a half, so that any two groups fall into
+ * step.
+ */
 const JOINING_SHARE = 0.4;
 
 /** Rule 3: whether a group has no use for a tick, could join those of others, or must tick. */
@@ -34,7 +38,10 @@ interface Pace {
   intervalMs(): number;
 }
 
-/** The time until the next tick or the next check of a pause: at most 0 if a tick is due, or Infinity. `applied` is the time of the last entry. */
+/**
+ * The time until the next tick or the next check of a pause: at most 0 if a tick is due, or Infinity. `applied` is the
+ * time of the last entry.
+ */
 export function tickInMs(machine: StateMachine, applied: LogTime, passed: Elapsed, pace: Pace): number {
   const { elapsedMs } = passed;
   const dueAfterEntryMs = machine.dueInMs?.(applied) ?? Infinity;
@@ -60,13 +67,17 @@ export function dueAfterMs(machine: StateMachine, applied: LogTime, { elapsedMs,
   );
 }
 
-/** Rule 4: the log time that a read must see, if that is beyond `applied`. `passed` is the time since the applied entry. */
+/**
+ * Rule 4: the log time that a read must see, if that is beyond `applied`. `passed` is the time since the applied entry.
+ */
 export function readHorizon(applied: LogTime, { elapsedMs, outageMs }: Elapsed): LogTime | undefined {
   const aheadMs = elapsedMs - READ_GRACE_MS;
   return aheadMs > 0 ? { logMs: applied.logMs + aheadMs, leaseMs: applied.leaseMs + aheadMs - outageMs } : undefined;
 }
 
-/** How long after an entry a follower still assumes that its leader serves. A serving leader would have ticked by then. */
+/**
+ * How long after an entry a follower still assumes that its leader serves. A serving leader would have ticked by then.
+ */
 export function silenceMsMax(machine: StateMachine, applied: LogTime): number {
   const dueInMs = machine.dueInMs?.(applied) ?? Infinity;
   return dueInMs === Infinity ? 0 : intervalMs(dueInMs);

@@ -1,6 +1,6 @@
 /**
- * A replica's estimate of the present log time: that of the applied state, plus the time since it last advanced. Queries use it to tell
- * how long a key has left. Nothing that is replicated depends on it.
+ * A replica's estimate of the present log time: that of the applied state, plus the time since it last advanced.
+ * Queries use it to tell how long a key has left. Nothing that is replicated depends on it.
  */
 import type { Applied } from '../../state/group-state.ts';
 import type { LogTime } from '../../state/state-machine.ts';

@@ -1,8 +1,8 @@
 /**
- * Fetches a replica snapshot: a group's applied state, for a replica that cannot catch up from the log. The receiver pulls a window of
- * parts, so it simply requests a lost part again. It prefers followers, because the leader has clients to serve. If a sender fails, the
- * next member resumes after the last key if its state has the same log position, and otherwise starts over. Parts with changes raise the
- * position (snapshot-source.ts).
+ * Fetches a replica snapshot: a group's applied state, for a replica that cannot catch up from the log. The receiver
+ * pulls a window of parts, so it simply requests a lost part again. It prefers followers, because the leader has
+ * clients to serve. If a sender fails, the next member resumes after the last key if its state has the same log
+ * position, and otherwise starts over. Parts with changes raise the position (snapshot-source.ts).
  *
  * State: the fetches in flight, at most one per group, their pace, and the size of each sender's parts. Invariants: an
  * installed state belongs to one log position; the old state stays in force until the last part has been checked and
@@ -57,7 +57,10 @@ interface Fetch {
   install: StateInstall;
   /** What `install` has received; undefined before the first records. */
   progress: SnapshotProgress | undefined;
-  /** The last part had changes, and more may be due before that position is reached. No other transfer can resume from here. */
+  /**
+   * The last part had changes, and more may be due before that position is reached. No other transfer can resume from
+   * here.
+   */
   isAmidChanges: boolean;
   /** The received records that a replica reads when it opens: all but the users' keys and their timers. */
   loaded: TrialRecords;
@@ -66,8 +69,8 @@ interface Fetch {
   /** Whether a part is being written, or the rate limit delays the next one. */
   isWriting: boolean;
   /**
-   * Ends the pause of the rate limit once the last part has arrived. The sender then follows no more flushes, so pausing would only
-   * lengthen the log. The next fetch makes up for it.
+   * Ends the pause of the rate limit once the last part has arrived. The sender then follows no more flushes, so
+   * pausing would only lengthen the log. The next fetch makes up for it.
    */
   endPause?: (() => void) | undefined;
 }
@@ -99,8 +102,8 @@ const DEMAND_ROUNDS = 10;
 const isLast = ({ records, isChanges }: Part): boolean => records.length === 0 && isChanges !== true;
 
 /**
- * The point from which another transfer can resume, if any. Previous values may be written ahead of a flush, so two states of one position
- * are equal only before them.
+ * The point from which another transfer can resume, if any. Previous values may be written ahead of a flush, so two
+ * states of one position are equal only before them.
  */
 function resumePointOf({ progress, isAmidChanges }: Fetch): SnapshotProgress | undefined {
   return progress !== undefined && !isAmidChanges && precedesParts(progress.lastKey) ? progress : undefined;
@@ -163,8 +166,8 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Starts fetching a state of at least `atLeast` entries. Returns false if the group is already being fetched, or too many others are. The
-   * leader repeats its offer.
+   * Starts fetching a state of at least `atLeast` entries. Returns false if the group is already being fetched, or too
+   * many others are. The leader repeats its offer.
    */
   fetch(group: GroupId, offeredBy: NodeId, atLeast: number): boolean {
     const current = this.#fetches.get(group);
@@ -291,7 +294,8 @@ export class SnapshotReceiver {
       return;
     }
     const parts = this.#withFollowing(fetch, part);
-    // The next parts travel during the write. The first part's pause may make up for an earlier fetch, so it comes first.
+    // The next parts travel during the write. The first part's pause may make up for an earlier fetch, so it comes
+    // first.
     if (part.part > 0) this.#ask(fetch);
     this.#write(fetch, parts);
   }
@@ -403,7 +407,9 @@ export class SnapshotReceiver {
     if (fetch !== undefined && !fetch.isWriting) this.#askAnother(fetch);
   }
 
-  /** Starts a new transfer. A sender that has delivered a part may be chosen again, and probably has the same position. */
+  /**
+   * Starts a new transfer. A sender that has delivered a part may be chosen again, and probably has the same position.
+   */
   #askAnother(fetch: Fetch): void {
     if (fetch.transfer.part === 0) fetch.failed = [...fetch.failed, fetch.transfer.from];
     const from = this.#senderFor(fetch);
@@ -430,7 +436,8 @@ export class SnapshotReceiver {
       transfer.idleRounds += 1;
       const isForgotten =
         this.#host.incarnationOf(transfer.from) !== transfer.incarnation || transfer.idleRounds > snapshotIdleRoundsMax;
-      // If no other sender is reachable, this node may be the one that is cut off, so it keeps the transfer and the sender keeps its view.
+      // If no other sender is reachable, this node may be the one that is cut off, so it keeps the transfer and the
+      // sender keeps its view.
       if (isForgotten || (this.#isCutOff(fetch) && this.#senderFor(fetch) !== undefined)) {
         this.#askAnother(fetch);
       } else if (transfer.idleRounds % snapshotRepeatRounds === 0) {

@@ -1,10 +1,11 @@
 /**
- * Sends replica snapshots: a group's applied state, for a replica that cannot catch up from the log. Any member can send one, part by part
- * as the receiver requests them (snapshot-source.ts). All members keep their logs from the transfer's position on, because any of them may
- * be the leader when it ends.
+ * Sends replica snapshots: a group's applied state, for a replica that cannot catch up from the log. Any member can
+ * send one, part by part as the receiver requests them (snapshot-source.ts). All members keep their logs from the
+ * transfer's position on, because any of them may be the leader when it ends.
  *
- * State: by receiver and group, the transfer in flight and the position from which the log is kept. Invariants: only a part with changes
- * raises the position of a transfer; the changes that all transfers have queued stay within `flushBytesPerNode`.
+ * State: by receiver and group, the transfer in flight and the position from which the log is kept. Invariants: only a
+ * part with changes raises the position of a transfer; the changes that all transfers have queued stay within
+ * `flushBytesPerNode`.
  */
 import type { Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
 import { crc32, fnv1a, nodeName } from '@kvorum/common';
@@ -105,7 +106,10 @@ export class SnapshotSender {
     this.#sendWanted(sending);
   }
 
-  /** A flush is on disk, and the group's replica has not been told yet. The group's transfers follow it, which needs cluster version 3. */
+  /**
+   * A flush is on disk, and the group's replica has not been told yet. The group's transfers follow it, which needs
+   * cluster version 3.
+   */
   onFlushed({ group, records }: StateMutation): void {
     const all = [...this.#sending.values()];
     for (const sending of all) {
@@ -119,7 +123,9 @@ export class SnapshotSender {
     }
   }
 
-  /** Damage ends only the transfer. Its receiver cannot vote, so stopping this node could cost the group its majority. */
+  /**
+   * Damage ends only the transfer. Its receiver cannot vote, so stopping this node could cost the group its majority.
+   */
   #sendWanted(sending: Sending): void {
     try {
       this.#sendParts(sending);
@@ -180,8 +186,9 @@ export class SnapshotSender {
     const { index, proof } = source.position;
     const live = read.filter(({ value }) => value !== undefined);
     for (const record of live) applied.checkSnapshotRecord(record);
-    // An empty part ends the transfer, and silence times it out, so a run of tombstones is answered with the installed record. The receiver
-    // writes that record itself at the end, and no key is lower, so a transfer that resumes after it misses nothing.
+    // An empty part ends the transfer, and silence times it out, so a run of tombstones is answered with the installed
+    // record. The receiver writes that record itself at the end, and no key is lower, so a transfer that resumes after
+    // it misses nothing.
     const isAllDeleted = live.length === 0 && read.length > 0;
     const records = isAllDeleted ? [installedRecord(proof)] : live.filter((record) => !isInstalledRecord(record));
     // An empty part would be mistaken for the last one.

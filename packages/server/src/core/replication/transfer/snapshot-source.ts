@@ -1,7 +1,7 @@
 /**
- * What one transfer of a replica snapshot sends: the stored records of a group in key order, and between them the changes that later
- * flushes make to the records already sent. The transfer thus follows the sender's stored state, and no member has to keep the log of the
- * whole copy.
+ * What one transfer of a replica snapshot sends: the stored records of a group in key order, and between them the
+ * changes that later flushes make to the records already sent. The transfer thus follows the sender's stored state, and
+ * no member has to keep the log of the whole copy.
  *
  * State: a view of the records from the next key on, its log position, the chunks that were read from it for the next
  * part, and the queued changes. Invariants: the records that were taken and the queued changes together are the state
@@ -16,7 +16,10 @@ import { SkipBudget } from '../../storage/skip-budget.ts';
 import type { AppliedStateStorage, StateRecord, StateSnapshot } from '../../storage/storage-ports.ts';
 import type { AppliedState } from '../replication-protocol.ts';
 
-/** Changes come in parts of this many times a chunk's size, so that a receiver writes them faster than a busy group makes them. */
+/**
+ * Changes come in parts of this many times a chunk's size, so that a receiver writes them faster than a busy group
+ * makes them.
+ */
 const CHANGES_FACTOR = 8;
 /** The approximate memory of a queued record, besides its key and value. */
 const RECORD_OVERHEAD_BYTES = 256;
@@ -54,7 +57,8 @@ export class SnapshotSource {
   #chunks: Chunk[] = [];
   readonly #changes: Changes[] = [];
   /**
-   * Whether the source has missed a change. The position does not show every miss, because the writes ahead of a flush leave it unchanged.
+   * Whether the source has missed a change. The position does not show every miss, because the writes ahead of a flush
+   * leave it unchanged.
    */
   #hasMissed = false;
 
@@ -107,7 +111,9 @@ export class SnapshotSource {
     return this.#chunks.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** The next records, tombstones included; none at the end. A last chunk that exceeds `bytesMax` begins the next part. */
+  /**
+   * The next records, tombstones included; none at the end. A last chunk that exceeds `bytesMax` begins the next part.
+   */
   takeRecords(bytesMax: number): readonly StateRecord[] {
     const count = this.#readBytes() > bytesMax ? Math.max(1, this.#chunks.length - 1) : this.#chunks.length;
     const records = this.#chunks.splice(0, count).flatMap((chunk) => chunk.records);
@@ -117,8 +123,8 @@ export class SnapshotSource {
   }
 
   /**
-   * Advances to the state that a flush has just stored on top of `durableIndex`, and queues its changes. Returns false, and stays
-   * where it is, if an earlier flush was missed or the changes exceed `bytesMax`.
+   * Advances to the state that a flush has just stored on top of `durableIndex`, and queues its changes. Returns false,
+   * and stays where it is, if an earlier flush was missed or the changes exceed `bytesMax`.
    */
   follow(flushed: Iterable<RecordSpan>, durableIndex: number | undefined, bytesMax: number): boolean {
     this.#hasMissed ||= !this.#advance(flushed, durableIndex, bytesMax);

@@ -1,8 +1,10 @@
 /**
- * The records of a replica snapshot from which its receiver loads a trial state: those that a replica reads when it opens. The names of
- * leased keys can take most of a node's memory, and the trial only checks that their leases exist, so one key stands in for all of a lease.
+ * The records of a replica snapshot from which its receiver loads a trial state: those that a replica reads when it
+ * opens. The names of leased keys can take most of a node's memory, and the trial only checks that their leases exist,
+ * so one key stands in for all of a lease.
  *
- * State: the records by key, and the lease of each leased key by the key's hash. Invariant: a collision can hide a lease, but never add one.
+ * State: the records by key, and the lease of each leased key by the key's hash. Invariant: a collision can hide a
+ * lease, but never add one.
  */
 import { bytesToMapKey, copyBytes, fnv1a, mapKeyToBytes } from '@kvorum/common';
 import { SIDE_RECORD, sideKinds } from '../../state/side-records.ts';

@@ -1,5 +1,6 @@
 /**
- * The locks that transactions and reads need, and the refusal of a command or read that meets an intent. Only `prepare` keeps its locks. Stateless.
+ * The locks that transactions and reads need, and the refusal of a command or read that meets an intent. Only `prepare`
+ * keeps its locks. Stateless.
  *
  * A step on a leased key and a guard also lock the lease, shared. So whatever ends a lease needs only that one lock.
  */
@@ -40,8 +41,8 @@ export function conflictOfRead(tables: Tables, query: Query | GetBlock, reply: R
 }
 
 /**
- * The locks of a transaction's steps. If its checks fail, it locks only what the checks read, so the losers of a race on one key do not
- * wait for each other. Without `mayRead`, the checks count as passed.
+ * The locks of a transaction's steps. If its checks fail, it locks only what the checks read, so the losers of a race
+ * on one key do not wait for each other. Without `mayRead`, the checks count as passed.
  */
 export function locksOfSteps({ keys, leases }: Tables, steps: Steps, entry?: Work, mayRead = true): NamedLocks {
   const shared: string[] = [];

@@ -1,7 +1,8 @@
 /**
  * One execution of an `idempotent` command. Stateless.
  *
- * 1. If the sender has a result for the key, the command gets that result, or `idempotency-conflict` if the fingerprints differ.
+ * 1. If the sender has a result for the key, the command gets that result, or `idempotency-conflict` if the
+ *    fingerprints differ.
  * 2. Otherwise the wrapped command is executed and its result is stored, also if it is a mismatch or a failure.
  * 3. Nothing is stored for a command that was not executed, or for a claim that does not hold its lock.
  * 4. A repeat is refused if a purge has erased its result, and waits while a purge may still do so.
@@ -57,8 +58,8 @@ export function executeOnce(
 }
 
 /**
- * The keys whose values the result may hold. Undefined for a `decide` that does not name the keys of the other groups, because it returns
- * their values too.
+ * The keys whose values the result may hold. Undefined for a `decide` that does not name the keys of the other groups,
+ * because it returns their values too.
  */
 function keysOf(command: WrappedCommand): Uint8Array[] | undefined {
   const keys =

@@ -1,4 +1,6 @@
-/** What each command and query does with the tables of a group. The compiler demands an entry for every type. Stateless. */
+/**
+ * What each command and query does with the tables of a group. The compiler demands an entry for every type. Stateless.
+ */
 import type { Answer, Command, FenceCommand, KeyLifetime, Query, Version } from '@kvorum/common';
 import { answerQuery, applyCommand, FENCE_REVISION_JUMP } from '@kvorum/common';
 import { needsAliases, supports } from '@kvorum/common/internal';

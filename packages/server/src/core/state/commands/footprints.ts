@@ -1,6 +1,6 @@
 /**
- * What each kind of command touches besides its own effect: the locks that it needs, the stored records that it reads, and the keys and
- * leases that must expire before it. executors.ts gives every command one of these. Stateless.
+ * What each kind of command touches besides its own effect: the locks that it needs, the stored records that it reads,
+ * and the keys and leases that must expire before it. executors.ts gives every command one of these. Stateless.
  */
 import type { BasicCommand, Command, DeleteRangeCommand, LeaseCommand, LockCommand } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
@@ -20,11 +20,15 @@ import { isBlind } from './transaction.ts';
 export interface Footprint<C> {
   /** What no intent may hold while the command runs. The values that this reads count as work of `entry`. */
   locks?(tables: Tables, command: C, entry: Work): Locks | undefined;
-  /** Reads the stored records that the command will read. One that is missing here is still read correctly, but on the event loop. */
+  /**
+   * Reads the stored records that the command will read. One that is missing here is still read correctly, but on the
+   * event loop.
+   */
   probe?(tables: Tables, command: C, probe: ReadProbe, principal: number): void;
   /**
-   * Expires the overdue keys, leases and claims that the command names, each at a revision of its own, before the command takes its
-   * revision. Watches thus get the expiry first. A command that can cover too much for that skips what is overdue instead.
+   * Expires the overdue keys, leases and claims that the command names, each at a revision of its own, before the
+   * command takes its revision. Watches thus get the expiry first. A command that can cover too much for that skips
+   * what is overdue instead.
    */
   expire?(tables: Tables, command: C, context: ApplyContext): void;
 }
@@ -106,7 +110,10 @@ export const onIntents: Footprint<FinishCommand> = {
   },
 };
 
-/** Expires only this key, not the rest of its overdue lease, so that a short command cannot cause the work of many large leases. */
+/**
+ * Expires only this key, not the rest of its overdue lease, so that a short command cannot cause the work of many large
+ * leases.
+ */
 function expireKey({ keys, leases }: Tables, key: Uint8Array, context: ApplyContext): void {
   const { revision } = context;
   const lease = keys.leased.leaseOf(bytesToMapKey(key));

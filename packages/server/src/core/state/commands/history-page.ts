@@ -1,4 +1,6 @@
-/** Answers the query for a page of a group's history, by reading its segments from the newest to the oldest. Stateless. */
+/**
+ * Answers the query for a page of a group's history, by reading its segments from the newest to the oldest. Stateless.
+ */
 import { copyBytes, PAGE_BYTES_MAX, PAGE_BYTES_READ_MAX } from '@kvorum/common';
 import type { HistoryAnswer, HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
 import { pastChangeBytes } from '@kvorum/common/internal';
@@ -86,8 +88,8 @@ function withPrevious(change: PastChange, found: Previous): PastChange {
 }
 
 /**
- * Returns the segment's matching changes before the position. With a version, it also returns the changes whose deferred previous value may
- * have that version.
+ * Returns the segment's matching changes before the position. With a version, it also returns the changes whose
+ * deferred previous value may have that version.
  */
 function matchesBefore(
   { segment, offset }: HistoryPosition,
@@ -112,8 +114,8 @@ function matchesBefore(
 }
 
 /**
- * A purged change without its values. Without this trace, the revert of a prefix would take a later change for the first one after its
- * moment.
+ * A purged change without its values. Without this trace, the revert of a prefix would take a later change for the
+ * first one after its moment.
  */
 function traceOf(change: SegmentCursor, segment: number): PastChange {
   const details = { ...change.details, isPurged: true } as const;

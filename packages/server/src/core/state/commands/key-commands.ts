@@ -12,7 +12,10 @@ import type { Keyspace } from '../keyspace.ts';
 
 type Update = Extract<BasicCommand, { type: 'add' | 'delete' }>;
 
-/** Runs `add` or `delete`, as @kvorum/common defines them, on the record `found`. `write` gets the new value; undefined for a delete. */
+/**
+ * Runs `add` or `delete`, as @kvorum/common defines them, on the record `found`. `write` gets the new value; undefined
+ * for a delete.
+ */
 export function applyUpdate(
   found: Versioned | undefined,
   command: Update,

@@ -1,4 +1,7 @@
-/** The commands on leases, which leases.ts in @kvorum/common describes. Stateless. Invariant: no command moves a deadline closer. */
+/**
+ * The commands on leases, which leases.ts in @kvorum/common describes. Stateless. Invariant: no command moves a
+ * deadline closer.
+ */
 import type { CommandResult, GroupId, LeaseCommand, LeasePart, LeaseStatus, Version } from '@kvorum/common';
 import { homeOfLease, LEASES_PER_COMMAND_MAX, LEASES_PER_GROUP_MAX } from '@kvorum/common';
 import { LEASE_PARTS_PER_REPLY_MAX, widthLimitsOf } from '@kvorum/common/internal';
@@ -27,7 +30,10 @@ export function grant(
   return { type: 'lease', ...statusOf(leases, lease, context) };
 }
 
-/** The part as a grant would leave it, with at least `remainingMs` to live; or the reason for a refusal. Changes nothing. */
+/**
+ * The part as a grant would leave it, with at least `remainingMs` to live; or the reason for a refusal. Changes
+ * nothing.
+ */
 export function granted(
   leases: LeaseTable,
   { lease: id, ttlMs }: { readonly lease: number; readonly ttlMs: number },

@@ -11,7 +11,9 @@ import type { Claim } from '../leases/lease-record.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
 import { stateIn } from '../leases/lock-table.ts';
 
-/** A command that is repeated with the same lease, for instance in a new session, finds its claim and keeps its place. */
+/**
+ * A command that is repeated with the same lease, for instance in a new session, finds its claim and keeps its place.
+ */
 export function claimLock(
   leases: LeaseTable,
   command: LockCommand,

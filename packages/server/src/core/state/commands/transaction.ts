@@ -3,7 +3,8 @@
  *
  * 1. A guard whose claim does not hold its lock fails the command.
  * 2. All other checks are evaluated. If any fails, the command is rejected.
- * 3. The operations run in order on a draft. The first one that fails ends the command, as does a draft that exceeds a limit of leases.
+ * 3. The operations run in order on a draft. The first one that fails ends the command, as does a draft that exceeds a
+ *    limit of leases.
  * 4. The draft is written to the keyspace, with at most one event per key.
  */
 import type {

@@ -1,6 +1,6 @@
 /**
- * A priority queue of deadlines, at most one for each id: a binary heap with an index. Equal deadlines are ordered by id, so the
- * order does not depend on the history of the queue.
+ * A priority queue of deadlines, at most one for each id: a binary heap with an index. Equal deadlines are ordered by
+ * id, so the order does not depend on the history of the queue.
  */
 
 export interface Deadline<Id> {

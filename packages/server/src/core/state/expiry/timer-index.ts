@@ -1,9 +1,11 @@
 /**
- * The timers of the keys with a TTL, in the order in which they fire. They live in the storage; only the earliest are in memory.
+ * The timers of the keys with a TTL, in the order in which they fire. They live in the storage; only the earliest are
+ * in memory.
  *
- * State: the stored records, a queue of timers, and the horizon up to which the storage has been read into the queue. Invariants: a
- * key has at most one timer; the queue holds every timer that is before the horizon or not flushed yet, so its first timer is the
- * first of all if it is before the horizon; which timers fire never depends on the queue or the horizon.
+ * State: the stored records, a queue of timers, and the horizon up to which the storage has been read into the queue.
+ * Invariants: a key has at most one timer; the queue holds every timer that is before the horizon or not flushed yet,
+ * so its first timer is the first of all if it is before the horizon; which timers fire never depends on the queue or
+ * the horizon.
  */
 import type { Flush } from '../../storage/record-span.ts';
 import { SkipBudget } from '../../storage/skip-budget.ts';
@@ -100,7 +102,10 @@ export class TimerIndex implements Table {
     context.isExpiryCut = true;
   }
 
-  /** The timers that `expire` may fire in this entry. Reads them into the queue, so that `expire` reads no more of the index. */
+  /**
+   * The timers that `expire` may fire in this entry. Reads them into the queue, so that `expire` reads no more of the
+   * index.
+   */
   peekDue({ logMs, expiredKeysMax }: Pick<ApplyContext, 'logMs' | 'expiredKeysMax'>): readonly Timer[] {
     for (; ; this.#readOn()) {
       const due = this.#knownDue(logMs, expiredKeysMax);
@@ -131,7 +136,10 @@ export class TimerIndex implements Table {
     return undefined;
   }
 
-  /** The time until the next timer is due. It reads nothing, so it may be too early until an entry has moved the horizon. */
+  /**
+   * The time until the next timer is due. It reads nothing, so it may be too early until an entry has moved the
+   * horizon.
+   */
   dueInMs({ logMs }: LogTime): number {
     return Math.min(this.#queue.first?.atMs ?? Infinity, this.#horizon.atMs) - logMs;
   }

@@ -9,7 +9,10 @@ export type Timer = Deadline<string>;
 
 export interface TimerSummary {
   readonly count: number;
-  /** A lower bound on all timers. A replica that opens starts reading here, after the tombstones of the timers that have fired. */
+  /**
+   * A lower bound on all timers. A replica that opens starts reading here, after the tombstones of the timers that have
+   * fired.
+   */
   readonly floorMs: number;
 }
 

@@ -1,8 +1,9 @@
 /**
  * The past changes of a group's keys, in numbered segments. docs/internals/history.md describes the design.
  *
- * State: the summary, and the closed segments. Invariants: changes are in the order of their revisions, and a revision lies within one
- * segment; segment numbers are never reused; only the log decides what is recorded and trimmed, and trimming reads nothing.
+ * State: the summary, and the closed segments. Invariants: changes are in the order of their revisions, and a revision
+ * lies within one segment; segment numbers are never reused; only the log decides what is recorded and trimmed, and
+ * trimming reads nothing.
  */
 import type { FloorReason, GroupId, KeyRange, LogFields, Version } from '@kvorum/common';
 import { copyBytes, Writer } from '@kvorum/common';
@@ -51,12 +52,15 @@ import { Timeline } from './timeline.ts';
 const SEGMENT_MS = 10_000;
 /** What a segment costs in the storage besides its changes. */
 const SEGMENT_HEAD_BYTES = 64;
-/** The number of spans in a full history. A span is closed once it covers 1 / SPANS of the budget, or of the maximum age. */
+/**
+ * The number of spans in a full history. A span is closed once it covers 1 / SPANS of the budget, or of the maximum
+ * age.
+ */
 const SPANS = 64;
 /**
- * The size limit of a segment with previous values. A previous value is deferred, or before cluster version 5 left out, if its segment
- * would exceed this. Only a transaction that replaces several large values can: a batch of a delete by prefix has less than 2 MiB, and the
- * segment a little before it.
+ * The size limit of a segment with previous values. A previous value is deferred, or before cluster version 5 left out,
+ * if its segment would exceed this. Only a transaction that replaces several large values can: a batch of a delete by
+ * prefix has less than 2 MiB, and the segment a little before it.
  */
 const PREVIOUS_BYTES_MAX = 2.25 * 1024 * 1024;
 const OPEN_BYTES_KEPT = 4 * SEGMENT_BYTES;
@@ -88,7 +92,9 @@ export class HistoryTable implements Table {
   #bytes: number;
   /** The number of changes in the open segment that do not say what they replaced. */
   #deferredCount: number;
-  /** Where each pending revision begins in its segment. It is lost at a restart, and a finish then scans the segment. */
+  /**
+   * Where each pending revision begins in its segment. It is lost at a restart, and a finish then scans the segment.
+   */
   readonly #pendingAt = new Map<Version, number>();
 
   // These fields describe the entry that is being applied.
@@ -127,7 +133,10 @@ export class HistoryTable implements Table {
     return this.#summary.floorReason;
   }
 
-  /** The revision up to which changes were purged or aged out since the state was loaded. No new watch may get them from memory. */
+  /**
+   * The revision up to which changes were purged or aged out since the state was loaded. No new watch may get them from
+   * memory.
+   */
   get endedThrough(): Version {
     return this.#endedThrough;
   }
@@ -202,7 +211,10 @@ export class HistoryTable implements Table {
     return this.#summary.openNumber;
   }
 
-  /** Returns a segment. The bytes are valid until any group applies an entry. Undefined if the segment is trimmed. Throws `COLD`. */
+  /**
+   * Returns a segment. The bytes are valid until any group applies an entry. Undefined if the segment is trimmed.
+   * Throws `COLD`.
+   */
   segment(number: number): Segment | undefined {
     const { openNumber, open, spans } = this.#summary;
     if (number < (spans[0]?.first ?? Infinity) || number > openNumber) return undefined;
@@ -239,9 +251,9 @@ export class HistoryTable implements Table {
   }
 
   /**
-   * The time until the group needs an entry for its history: at most 0 if it does now. The last entry was `elapsedMs` ago, at `logMs`, and
-   * the next would have `spareBytes` and `shares` in its header. Entries also come at an interval, which bounds the log time that a
-   * restart loses.
+   * The time until the group needs an entry for its history: at most 0 if it does now. The last entry was `elapsedMs`
+   * ago, at `logMs`, and the next would have `spareBytes` and `shares` in its header. Entries also come at an interval,
+   * which bounds the log time that a restart loses.
    */
   tickInMs(logMs: number, elapsedMs: number, spareBytes: number | undefined, shares: number): number {
     const { spans, header, firstStored, openNumber, holds, isRecording } = this.#summary;
@@ -302,12 +314,18 @@ export class HistoryTable implements Table {
     this.#bytes += added;
   }
 
-  /** Called after the commands of an entry. A large open segment would stay in memory, and be written again by every flush. */
+  /**
+   * Called after the commands of an entry. A large open segment would stay in memory, and be written again by every
+   * flush.
+   */
   end(): void {
     if (this.#summary.open.length > OPEN_BYTES_KEPT && this.#summary.timeline !== undefined) this.closeSegment();
   }
 
-  /** Returns whether a change of the key is to be added. Notes an omission if the key is hidden or its prefix is excluded. */
+  /**
+   * Returns whether a change of the key is to be added. Notes an omission if the key is hidden or its prefix is
+   * excluded.
+   */
   admit(revision: Version, key: Uint8Array, start: number, end: number): boolean {
     const { isRecording, policy } = this.#summary;
     if (!isRecording) return false;
@@ -325,8 +343,8 @@ export class HistoryTable implements Table {
   }
 
   /**
-   * Records a change. The key and the value lie between the given offsets. `previous` is undefined if it was not read. Returns whether it
-   * is deferred.
+   * Records a change. The key and the value lie between the given offsets. `previous` is undefined if it was not read.
+   * Returns whether it is deferred.
    */
   add(
     kind: number,
@@ -416,7 +434,10 @@ export class HistoryTable implements Table {
     if (bytes !== undefined) voidRevision(bytes, revision);
   }
 
-  /** The changes so far stay readable, but they do not lead to the state at `revision`, so no watch may resume from them. */
+  /**
+   * The changes so far stay readable, but they do not lead to the state at `revision`, so no watch may resume from
+   * them.
+   */
   reset(revision: Version, reason: FloorReason, timeMs = Infinity): void {
     // Nothing is stored before the first header, so a replica that restarts would forget it.
     if (this.#summary.header.shares === 0) return;
@@ -426,7 +447,10 @@ export class HistoryTable implements Table {
     if (revision > 0) this.#summary.timeline?.onLost(timeMs);
   }
 
-  /** Begins, renews or ends a hold, which delays trimming. Holds that do not fit share the empty name, so they only lapse. */
+  /**
+   * Begins, renews or ends a hold, which delays trimming. Holds that do not fit share the empty name, so they only
+   * lapse.
+   */
   hold(name: string, isHeld: boolean): void {
     const { holds, timeline } = this.#summary;
     holds.delete(name);
@@ -474,7 +498,10 @@ export class HistoryTable implements Table {
     return true;
   }
 
-  /** Makes the next change write its origin again. Before cluster version 4, an origin depends only on the entry and the author. */
+  /**
+   * Makes the next change write its origin again. Before cluster version 4, an origin depends only on the entry and the
+   * author.
+   */
   #endOrigin(): void {
     if (this.#summary.timeline !== undefined) this.#writtenAuthor = undefined;
   }
@@ -553,8 +580,8 @@ export class HistoryTable implements Table {
   }
 
   /**
-   * Whether the oldest span must be dropped. A span cannot end at values whose size is not known yet, so one span may hold most of the
-   * history. That span may exceed the budget.
+   * Whether the oldest span must be dropped. A span cannot end at values whose size is not known yet, so one span may
+   * hold most of the history. That span may exceed the budget.
    */
   #mustTrim(budget: number, spareBytes: number | undefined): boolean {
     if (this.#bytes <= budget) return false;

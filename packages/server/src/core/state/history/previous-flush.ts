@@ -1,9 +1,9 @@
 /**
- * Prepares the records of deferred previous values for one flush: it looks up the stored records that the flush will overwrite, erases
- * purged values, and removes those of trimmed segments.
+ * Prepares the records of deferred previous values for one flush: it looks up the stored records that the flush will
+ * overwrite, erases purged values, and removes those of trimmed segments.
  *
- * One byte can replace a mebibyte, so records beyond a bound are written ahead of the flush. After a crash they are found again, and
- * kept. State: the records that are not written yet, and the size of each span's values.
+ * One byte can replace a mebibyte, so records beyond a bound are written ahead of the flush. After a crash they are
+ * found again, and kept. State: the records that are not written yet, and the size of each span's values.
  */
 import type { GroupId } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, Writer } from '@kvorum/common';
@@ -56,7 +56,10 @@ export interface FlushLimits {
   readonly heldBytesMax: number;
 }
 
-/** The size of a span whose values exceed the budget, so that some replica may lack them. It makes the leader trim the span. */
+/**
+ * The size of a span whose values exceed the budget, so that some replica may lack them. It makes the leader trim the
+ * span.
+ */
 const OVERFLOWED = DEFERRED_BYTES_MAX;
 /** Values up to this size are stored under any budget. */
 const BUDGET_MIN = 256 * 1024;
@@ -116,7 +119,10 @@ export class PreviousFlush {
     yield* this.#remove(removed);
   }
 
-  /** Marks the spans that did not fit before a rise: a replica that flushed then lacks their values. `sizes` has the newest first. */
+  /**
+   * Marks the spans that did not fit before a rise: a replica that flushed then lacks their values. `sizes` has the
+   * newest first.
+   */
   #applyFormerCeilings(sizes: readonly Size[]): void {
     for (const [end, ceiling] of this.#pending.ceilings) {
       let bytesLeft = Math.max(ceiling, BUDGET_MIN);

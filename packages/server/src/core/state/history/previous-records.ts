@@ -1,8 +1,9 @@
 /**
  * The stored form of a segment's deferred previous values. docs/reference/disk-format.md specifies it.
  *
- * The values are entries in the order of their changes. Full parts come first, and the head has the rest, with the number of entries in
- * each part. Invariant: the records depend only on the entries, not on the flushes that wrote them.
+ * The values are entries in the order of their changes. Full parts come first, and the head has the rest, with the
+ * number of entries in each part. Invariant: the records depend only on the entries, not on the flushes that wrote
+ * them.
  */
 import type { GroupId } from '@kvorum/common';
 import { bytesToMapKey, decodeAll, DecodeError, mapKeyToBytes, Reader, Writer } from '@kvorum/common';
@@ -39,7 +40,10 @@ export interface PackedRecord {
   readonly valueStart: number;
 }
 
-/** The storage key of a part. The parts follow their segment, so that a replica snapshot passes both at once and chases neither. */
+/**
+ * The storage key of a part. The parts follow their segment, so that a replica snapshot passes both at once and chases
+ * neither.
+ */
 export function partKey(segment: number, part: number): Uint8Array {
   return mapKeyToBytes(
     PREFIX +

@@ -1,9 +1,11 @@
 /**
- * The previous values that changes have deferred. From cluster version 5, a change that has not read its key stores no previous value
- * in its segment; the flush that overwrites the key stores it here. docs/internals/history.md describes the design.
+ * The previous values that changes have deferred. From cluster version 5, a change that has not read its key stores no
+ * previous value in its segment; the flush that overwrites the key stores it here. docs/internals/history.md describes
+ * the design.
  *
- * State: what has happened since the last flush, the same for the flush in flight, and the size of each span's values. Invariant: a
- * deferred change's previous value is stored here no later than the change itself; until then the keys' table still has it.
+ * State: what has happened since the last flush, the same for the flush in flight, and the size of each span's values.
+ * Invariant: a deferred change's previous value is stored here no later than the change itself; until then the keys'
+ * table still has it.
  */
 import { FRAME_BYTES_MAX } from '@kvorum/common';
 import type { Flush, RecordSpan } from '../../storage/record-span.ts';
@@ -27,7 +29,9 @@ export interface PreviousReader {
   get(ordinal: number): Previous;
 }
 
-/** The limit on the previous values that a flush carries: `factor` times the size of its keys, but at least `bytesMin`. */
+/**
+ * The limit on the previous values that a flush carries: `factor` times the size of its keys, but at least `bytesMin`.
+ */
 const HELD = { factor: 1.5, bytesMin: 512 * 1024 };
 
 const sizesRecord: RecordKind<ReadonlyMap<number, number>> = {

@@ -1,4 +1,7 @@
-/** Which changes a group's history is guaranteed to have: all above its floor, except for those in its omissions. Stateless. */
+/**
+ * Which changes a group's history is guaranteed to have: all above its floor, except for those in its omissions.
+ * Stateless.
+ */
 import type { KeyRange, Version } from '@kvorum/common';
 import { equalBytes } from '@kvorum/common';
 import type { HistoryReach } from '@kvorum/common/internal';
@@ -39,7 +42,10 @@ export function reachOf(summary: Summary, range: KeyRange): HistoryReach {
   return { floor, sinceMs: isRecording ? sinceMs : NEVER, bornMs, nowMs, gaps: omissions };
 }
 
-/** The first timeline of an upgraded history. The times of cluster version 3 are no consistent cuts, so the timeline begins after them. */
+/**
+ * The first timeline of an upgraded history. The times of cluster version 3 are no consistent cuts, so the timeline
+ * begins after them.
+ */
 export function timelineAfterUpgrade({ header, spans }: Summary): Timeline {
   return new Timeline(0, Math.max(header.wallMs, ...spans.map(({ wallMsMax }) => wallMsMax)));
 }

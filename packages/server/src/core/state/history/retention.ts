@@ -5,7 +5,10 @@ import type { Summary } from './summary.ts';
 
 /** With less disk space to spare than this, even a larger budget shrinks. */
 const AMPLE_BYTES = 2 ** 30;
-/** The factor by which a hold raises the size limit. A revert records about as much as it undoes. The rest is for other writers. */
+/**
+ * The factor by which a hold raises the size limit. A revert records about as much as it undoes. The rest is for other
+ * writers.
+ */
 const HELD_SIZE_FACTOR = 3;
 
 /** The policy as the holds extend it. They extend nothing on a disk that is too short for the policy itself. */
@@ -23,7 +26,9 @@ function heldPolicy(policy: HistoryPolicy, spareBytes = Infinity): HistoryPolicy
   return { ...policy, ageMs: policy.ageMs + HISTORY_HOLD_MS, bytes: policy.bytes * HELD_SIZE_FACTOR };
 }
 
-/** The group's share of the policy's size. It shrinks to nothing with the space that the fullest member has to spare. */
+/**
+ * The group's share of the policy's size. It shrinks to nothing with the space that the fullest member has to spare.
+ */
 export function budgetOf({ isEnabled, bytes }: HistoryPolicy, shares: number, spareBytes = Infinity): number {
   if (!isEnabled || shares === 0) return 0;
   return Math.floor((bytes * Math.min(1, spareBytes / Math.min(bytes, AMPLE_BYTES))) / shares);

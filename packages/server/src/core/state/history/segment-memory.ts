@@ -1,6 +1,7 @@
 /**
- * Reuses the memory of closed segments, and of their previous values, once they are flushed. Each lives long enough to reach V8's old generation, and V8 starts a full
- * garbage collection whenever the buffers there have grown by some tens of MiB.
+ * Reuses the memory of closed segments, and of their previous values, once they are flushed. Each lives long enough to
+ * reach V8's old generation, and V8 starts a full garbage collection whenever the buffers there have grown by some tens
+ * of MiB.
  *
  * State: the buffers that this history has taken since its last flush began, and the free buffers of the process.
  */

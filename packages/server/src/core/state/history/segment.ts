@@ -1,7 +1,8 @@
 /**
- * The encoding of a segment: the changes of consecutive whole revisions, oldest first. A change is encoded as a watch sends it. These
- * annotations may precede it: its origin, which holds until the next one, what it replaced, and the expiry of either value. From
- * cluster version 5, a change that does not say what it replaced has deferred that (previous-values.ts).
+ * The encoding of a segment: the changes of consecutive whole revisions, oldest first. A change is encoded as a watch
+ * sends it. These annotations may precede it: its origin, which holds until the next one, what it replaced, and the
+ * expiry of either value. From cluster version 5, a change that does not say what it replaced has deferred that
+ * (previous-values.ts).
  */
 import type { GroupId, KeyRange, Version, Versioned } from '@kvorum/common';
 import { copyBytes, DecodeError, FRAME_BYTES_MAX, Reader, Writer } from '@kvorum/common';
@@ -51,8 +52,8 @@ export const segmentRecord: RecordKind<Segment> = {
 };
 
 /**
- * The name of a segment's record. The newest segment sorts first. A replica snapshot is sent in key order, and would otherwise chase the
- * new segments of a busy group.
+ * The name of a segment's record. The newest segment sorts first. A replica snapshot is sent in key order, and would
+ * otherwise chase the new segments of a busy group.
  */
 export function segmentName(number: number): string {
   return numberToName(Number.MAX_SAFE_INTEGER - number);
@@ -104,8 +105,8 @@ export function voidRevision(bytes: Uint8Array, revision: Version): void {
 }
 
 /**
- * Gives the changes of an intent the time and id of their transaction, in place. They lie after the offset `from`, and so does their
- * origin. Returns false if that has no room for them.
+ * Gives the changes of an intent the time and id of their transaction, in place. They lie after the offset `from`, and
+ * so does their origin. Returns false if that has no room for them.
  */
 export function decideRevision(bytes: Uint8Array, { revision, decidedAt, timeMs }: Decision, from = 0): boolean {
   const rest = bytes.subarray(from);
@@ -133,7 +134,10 @@ export class SegmentCursor {
   end = 0;
   /** 0 if the change keeps no previous value. */
   previousVersion: Version = 0;
-  /** The number of earlier changes in the segment that do not say what they replaced, void ones too. -1 if this one says it. */
+  /**
+   * The number of earlier changes in the segment that do not say what they replaced, void ones too. -1 if this one says
+   * it.
+   */
   ordinal = -1;
   /** The offset of the decision in the change's origin; 0 unless that is an intent's. */
   decisionAt = 0;

@@ -60,7 +60,10 @@ export interface Summary {
   omissions: HistoryOmission[];
   /** The log time at which each hold lapses. */
   readonly holds: Map<string, number>;
-  /** From the first entry of cluster version 5 on: the first segment whose changes defer the previous values that they lack. */
+  /**
+   * From the first entry of cluster version 5 on: the first segment whose changes defer the previous values that they
+   * lack.
+   */
   defersFrom: number | undefined;
 }
 

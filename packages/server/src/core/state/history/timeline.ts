@@ -1,9 +1,9 @@
 /**
- * The times of a group's changes from cluster version 4 on: a hybrid logical clock (Kulkarni et al., 2014) without its counter.
- * The clock follows the leaders' headers and the transactions of other groups.
+ * The times of a group's changes from cluster version 4 on: a hybrid logical clock (Kulkarni et al., 2014) without its
+ * counter. The clock follows the leaders' headers and the transactions of other groups.
  *
- * Invariant: from `sinceMs` on, each time is a consistent cut. It divides the changes of every key at one point of their order, no
- * transaction has changes on both sides, and no later change has left the history.
+ * Invariant: from `sinceMs` on, each time is a consistent cut. It divides the changes of every key at one point of
+ * their order, no transaction has changes on both sides, and no later change has left the history.
  */
 import type { Reader, Version, Writer } from '@kvorum/common';
 import { HISTORY_SKEW_MS_MAX } from '@kvorum/common/internal';
@@ -12,7 +12,10 @@ export class Timeline {
   bornMs: number;
   #nowMs: number;
   #lostThroughMs: number;
-  /** The time from which the clock has stepped back, and the revision of the last change before that. Both are 0 once it is trimmed. */
+  /**
+   * The time from which the clock has stepped back, and the revision of the last change before that. Both are 0 once it
+   * is trimmed.
+   */
   #stepFromMs = 0;
   #stepRevision: Version = 0;
 
@@ -44,8 +47,8 @@ export class Timeline {
   }
 
   /**
-   * Advances the clock. After a step back, the later headers may have been the wrong ones, so their changes may have happened at any time
-   * until the clock catches up again.
+   * Advances the clock. After a step back, the later headers may have been the wrong ones, so their changes may have
+   * happened at any time until the clock catches up again.
    */
   advanceTo(timeMs: number): void {
     if (this.#nowMs < this.#stepFromMs && timeMs >= this.#stepFromMs) this.#lostThroughMs = timeMs;
@@ -53,7 +56,8 @@ export class Timeline {
   }
 
   /**
-   * Advances the clock to a header's time, or steps it back to one that is far behind. Otherwise one wrong clock would stop it for years.
+   * Advances the clock to a header's time, or steps it back to one that is far behind. Otherwise one wrong clock would
+   * stop it for years.
    */
   onHeader(wallMs: number, lastRetained: Version | undefined): void {
     if (this.#nowMs - wallMs <= HISTORY_SKEW_MS_MAX) return this.advanceTo(wallMs);

@@ -22,7 +22,10 @@ export interface StoredResult {
   readonly fingerprint: Uint8Array;
   /** An encoded `CommandResult`. */
   readonly result: Uint8Array;
-  /** The keys that the values in the result may belong to. Undefined if they are not known, so that every purge erases the values. */
+  /**
+   * The keys that the values in the result may belong to. Undefined if they are not known, so that every purge erases
+   * the values.
+   */
   readonly keys?: readonly Uint8Array[] | undefined;
 }
 

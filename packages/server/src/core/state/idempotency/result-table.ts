@@ -1,9 +1,10 @@
 /**
- * The results of commands with an idempotency key. They live in the storage. All are kept equally long, so they expire in the order in
- * which they were stored, and every access is a point read.
+ * The results of commands with an idempotency key. They live in the storage. All are kept equally long, so they expire
+ * in the order in which they were stored, and every access is a point read.
  *
- * State: the stored records, the bounds of the queue, and its first deadline once it has been read. Invariants: each result has one
- * deadline record; no result is removed before its deadline; an entry removes a bounded number, which depends on the log alone.
+ * State: the stored records, the bounds of the queue, and its first deadline once it has been read. Invariants: each
+ * result has one deadline record; no result is removed before its deadline; an entry removes a bounded number, which
+ * depends on the log alone.
  */
 import type { KeyRange, LogFields } from '@kvorum/common';
 import { copyBytes, decodeAll, IDEMPOTENCY_RETENTION_MS, readCommandResult, writeCommandResult } from '@kvorum/common';
@@ -103,7 +104,9 @@ export class ResultTable implements Table {
     return found;
   }
 
-  /** Erases the results of one step that hold purged values. Returns the `end` of the next step, or 0 if none is left. */
+  /**
+   * Erases the results of one step that hold purged values. Returns the `end` of the next step, or 0 if none is left.
+   */
   sweep(end: number, purges: readonly ResultPurge[], context: ApplyContext): number {
     const found = this.resultsToSweep(end);
     for (const [place, { name, stored }] of found.entries()) {
@@ -116,7 +119,10 @@ export class ResultTable implements Table {
     return found.length === 0 ? 0 : end - found.length;
   }
 
-  /** The time until the next result expires. It reads nothing, so it is too early until an entry has read the first deadline. */
+  /**
+   * The time until the next result expires. It reads nothing, so it is too early until an entry has read the first
+   * deadline.
+   */
   dueInMs({ leaseMs }: LogTime): number {
     return this.size === 0 ? Infinity : (this.#firstDeadline?.atMs ?? leaseMs) - leaseMs;
   }
@@ -155,7 +161,10 @@ export class ResultTable implements Table {
     return flushAll([this.#queue, this.#results, this.#deadlines]);
   }
 
-  /** The first deadline; undefined if the queue is empty. A faulty replica snapshot that lacks the record stops expiry, but not the replica. */
+  /**
+   * The first deadline; undefined if the queue is empty. A faulty replica snapshot that lacks the record stops expiry,
+   * but not the replica.
+   */
   #first(): ResultDeadline | undefined {
     if (this.size > 0) this.#firstDeadline ??= this.#deadlines.get(numberToName(this.#queue.value.first)) ?? NEVER;
     return this.#firstDeadline;

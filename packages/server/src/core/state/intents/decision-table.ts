@@ -1,8 +1,8 @@
 /**
  * What a group has decided as the home of transactions, all in memory.
  *
- * State: a commit record for each committed intent that its group may not have applied yet, and the watermark. Invariant: an attempt whose
- * base is below the watermark never commits from now on, so an abort needs no record.
+ * State: a commit record for each committed intent that its group may not have applied yet, and the watermark.
+ * Invariant: an attempt whose base is below the watermark never commits from now on, so an abort needs no record.
  */
 import type { Version } from '@kvorum/common';
 import type { Decision, IntentId } from '@kvorum/common/internal';

@@ -1,4 +1,7 @@
-/** An intent: a prepared share of a transaction across groups, whose fate this group does not know yet. Also its stored record. */
+/**
+ * An intent: a prepared share of a transaction across groups, whose fate this group does not know yet. Also its stored
+ * record.
+ */
 import type { GroupId, Reader, Version, Writer } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, FRAME_BYTES_MAX, mapKeyToBytes } from '@kvorum/common';
 import { EXTENDED_TRANSACTION_STEPS_MAX, readKindAndGroup, writeKindAndGroup } from '@kvorum/common/internal';
@@ -23,7 +26,10 @@ export interface Intent extends NamedLocks {
   readonly isPart: boolean;
   /** The log time of its `prepare`. */
   readonly logMs: number;
-  /** Empty if the share was rejected or has failed. A record with an older version is a touch, and is kept without its value. */
+  /**
+   * Empty if the share was rejected or has failed. A record with an older version is a touch, and is kept without its
+   * value.
+   */
   readonly writes: readonly Write[];
   /** The keys and leases whose expiry waits for it. It holds them exclusively. */
   readonly overdue: readonly string[];

@@ -1,8 +1,9 @@
 /**
  * The open intents of a group, all in memory and each stored as one record.
  *
- * State: the intents by revision, their locks, and the leased keys that they may add. Invariants: nothing changes a key or ends a lease
- * that an intent has locked, except a recovery; the leased keys of an intent count against the limits from its `prepare` on.
+ * State: the intents by revision, their locks, and the leased keys that they may add. Invariants: nothing changes a key
+ * or ends a lease that an intent has locked, except a recovery; the leased keys of an intent count against the limits
+ * from its `prepare` on.
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
@@ -43,8 +44,8 @@ export class IntentTable implements Table {
   }
 
   /**
-   * Whether no further intent fits. The last intent that is added may go beyond the limit of bytes. Parts do not count against it, because
-   * their home bounds them.
+   * Whether no further intent fits. The last intent that is added may go beyond the limit of bytes. Parts do not count
+   * against it, because their home bounds them.
    */
   get isFull(): boolean {
     return this.size >= INTENTS_PER_GROUP_MAX || this.#bytes >= INTENT_BYTES_PER_GROUP_MAX;
@@ -118,8 +119,8 @@ export class IntentTable implements Table {
   }
 
   /**
-   * Makes the expiry of a key or lease wait for the oldest intent that has locked it; returns false if none has. The lock becomes
-   * exclusive, so that a chain of overlapping readers cannot put the expiry off.
+   * Makes the expiry of a key or lease wait for the oldest intent that has locked it; returns false if none has. The
+   * lock becomes exclusive, so that a chain of overlapping readers cannot put the expiry off.
    */
   deferExpiry(name: string): boolean {
     const lock = { shared: [], exclusive: [name] };

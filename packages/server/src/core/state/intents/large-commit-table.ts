@@ -1,7 +1,8 @@
 /**
  * The revisions of a group's latest large transactions, by which a watch delivers each as one.
  *
- * State: one record with the commits, ordered by their last revisions. Invariant: a commit is known before any of its parts is applied.
+ * State: one record with the commits, ordered by their last revisions. Invariant: a commit is known before any of its
+ * parts is applied.
  */
 import type { Version } from '@kvorum/common';
 import type { LargeCommit } from '@kvorum/common/internal';
@@ -34,7 +35,10 @@ export class LargeCommitTable implements Table {
     return found.length > 0 ? found : undefined;
   }
 
-  /** Records the transaction of a committed part, unless it is known. Its other parts are the open ones with the same base. */
+  /**
+   * Records the transaction of a committed part, unless it is known. Its other parts are the open ones with the same
+   * base.
+   */
   add(part: Intent, open: Iterable<Intent>): void {
     if (this.overlapping(part.revision - 1, part.revision) !== undefined) return;
     const revisions = [part, ...open]

@@ -1,5 +1,6 @@
 /**
- * Shared and exclusive locks on the keys and leases of a group. They are internal to transactions, and unrelated to the locks of users.
+ * Shared and exclusive locks on the keys and leases of a group. They are internal to transactions, and unrelated to the
+ * locks of users.
  *
  * Invariant: locks are added in the order of their owners, so the first owner of a name is its oldest.
  */

@@ -1,8 +1,9 @@
 /**
- * Key ranges in which scans found only tombstones. A later scan starts after them, so reading the head of a queue costs the same however
- * many entries were deleted since the last compaction.
+ * Key ranges in which scans found only tombstones. A later scan starts after them, so reading the head of a queue costs
+ * the same however many entries were deleted since the last compaction.
  *
- * State: the ranges in key order, in memory only. Invariants: no range holds a live key; ranges neither overlap nor touch.
+ * State: the ranges in key order, in memory only. Invariants: no range holds a live key; ranges neither overlap nor
+ * touch.
  */
 import type { KeyRange } from '@kvorum/common';
 import { copyBytes } from '@kvorum/common';
@@ -19,7 +20,10 @@ interface EmptyRange extends KeyRange {
 export class EmptyRanges {
   #ranges: EmptyRange[] = [];
 
-  /** The range without the keys at its beginning (`reverse`: at its end) that are known to be absent; undefined if that is all of it. */
+  /**
+   * The range without the keys at its beginning (`reverse`: at its end) that are known to be absent; undefined if that
+   * is all of it.
+   */
   narrow(range: KeyRange, reverse: boolean): KeyRange | undefined {
     const { start, end } = range;
     const known = this.#ranges[(reverse ? this.#countStartingBefore(end) : this.#countStartingUpTo(start)) - 1];

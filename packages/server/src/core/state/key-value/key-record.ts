@@ -1,4 +1,7 @@
-/** The stored record of a key: flags, its version, an optional deadline in log time, lease and original TTL, and its value. */
+/**
+ * The stored record of a key: flags, its version, an optional deadline in log time, lease and original TTL, and its
+ * value.
+ */
 import type { PageEntry, Reader, Version, Writer } from '@kvorum/common';
 import { DecodeError } from '@kvorum/common';
 import { beginUnsealed, bodyStartOf, readSealed } from '../../storage/sealed-record.ts';
@@ -65,7 +68,10 @@ export function writeKeyFields(writer: Writer, version: Version, lifetime: Lifet
   if (ttlMs !== undefined) writer.uint(ttlMs);
 }
 
-/** A key that is due but not removed yet has no time left. It is kept, so that members at the same revision export the same keys. */
+/**
+ * A key that is due but not removed yet has no time left. It is kept, so that members at the same revision export the
+ * same keys.
+ */
 export function withLifetime(entry: PageEntry, { deadlineMs, lease }: Lifetime = {}, logMs: number): PageEntry {
   const { key, version, value } = entry;
   if (deadlineMs !== undefined) return { key, version, value, expiresInMs: Math.max(0, Math.ceil(deadlineMs - logMs)) };

@@ -1,8 +1,9 @@
 /**
- * The table of the users' keys: the stored records, overlaid by the changes since the last flush. Only the keyspace writes to it.
+ * The table of the users' keys: the stored records, overlaid by the changes since the last flush. Only the keyspace
+ * writes to it.
  *
- * State: an overlay of changes in memory, and the one that is being flushed. Invariants: reads see every applied command; for a key in
- * neither overlay, a cached record equals the stored one.
+ * State: an overlay of changes in memory, and the one that is being flushed. Invariants: reads see every applied
+ * command; for a key in neither overlay, a cached record equals the stored one.
  */
 import type { GroupId, KeyRange, OrderedRecords, Version, Versioned } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
@@ -59,7 +60,9 @@ export class KeyTable implements Table {
   readonly #cache: RecordCache;
   /** The id of this table's entries in the cache; undefined until a query reads the storage. */
   #owner: number | undefined;
-  /** The view for queries. Commands bypass the cache, because they change what they read, and their replies are kept. */
+  /**
+   * The view for queries. Commands bypass the cache, because they change what they read, and their replies are kept.
+   */
   readonly forQueries: OrderedRecords = {
     get: (key) => {
       const change = this.#changeOf(key);
@@ -150,7 +153,10 @@ export class KeyTable implements Table {
     };
   }
 
-  /** The stored keys of the range. Unlike a scan it never pauses, so the result does not depend on what is flushed or compacted. */
+  /**
+   * The stored keys of the range. Unlike a scan it never pauses, so the result does not depend on what is flushed or
+   * compacted.
+   */
   inOrder(range: KeyRange): Iterable<KeyAndRecord> {
     return this.#scanPart(range, false);
   }
@@ -183,7 +189,9 @@ export class KeyTable implements Table {
     return record && decodeKeyRecord(record);
   }
 
-  /** The live and visible keys of the range, until the budget for tombstones, shadowed values and overdue keys is spent. */
+  /**
+   * The live and visible keys of the range, until the budget for tombstones, shadowed values and overdue keys is spent.
+   */
   scan(
     range: KeyRange,
     reverse: boolean,
@@ -269,7 +277,8 @@ export class KeyTable implements Table {
         const part = snapshot.next(READ_BYTES, ofPart);
         if (part.length === 0) return;
         for (const { key, value } of part) yield [bytesToMapKey(key.subarray(1)), value && decodeKeyRecord(value)];
-        // Charge only after the part is used up. Otherwise a page could end before it, and the next page would read it again.
+        // Charge only after the part is used up. Otherwise a page could end before it, and the next page would read it
+        // again.
         budget.absorb(ofPart);
       }
     } finally {
@@ -277,7 +286,10 @@ export class KeyTable implements Table {
     }
   }
 
-  /** Sets a key's value. The key and the value lie between these offsets. The overlay refers to the value instead of copying it. */
+  /**
+   * Sets a key's value. The key and the value lie between these offsets. The overlay refers to the value instead of
+   * copying it.
+   */
   put(
     key: Uint8Array,
     keyStart: number,

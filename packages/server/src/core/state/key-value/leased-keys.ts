@@ -1,8 +1,9 @@
 /**
  * Which keys belong to which lease. The index is in memory, so a lease ends without reading its keys.
  *
- * State: the lease of each key, the keys of each lease, and a count of the keys by hash, with which a plain put finds out that its key
- * has no lease without allocating. Invariant: a key is listed here exactly while its record names the lease.
+ * State: the lease of each key, the keys of each lease, and a count of the keys by hash, with which a plain put finds
+ * out that its key has no lease without allocating. Invariant: a key is listed here exactly while its record names the
+ * lease.
  */
 import { bytesToMapKey, fnv1a, mapKeyToBytes } from '@kvorum/common';
 import type { Flush } from '../../storage/record-span.ts';

@@ -1,4 +1,7 @@
-/** Reads a list of storage keys for a flush, in as few steps as the storage allows, and hands out their records in order. */
+/**
+ * Reads a list of storage keys for a flush, in as few steps as the storage allows, and hands out their records in
+ * order.
+ */
 import { Writer } from '@kvorum/common';
 import { isHidden } from '@kvorum/common/internal';
 import { FoundRecords } from '../../storage/look-up.ts';
@@ -38,8 +41,8 @@ export class Lookups {
   }
 
   /**
-   * Looks up the next keys, at most twice as many as were last answered. After a partial answer, a request for all the other keys would
-   * waste most of its reads.
+   * Looks up the next keys, at most twice as many as were last answered. After a partial answer, a request for all the
+   * other keys would waste most of its reads.
    */
   *refill(): FlushSteps {
     const count = 2 * (this.#found?.count ?? Infinity);
@@ -49,8 +52,8 @@ export class Lookups {
   }
 
   /**
-   * Takes a key's record, and writes its body; nothing if it is absent. Returns the size of its value, or `ABSENT`. Returns `UNKNOWN` for
-   * a link, of which quotas need more than the size.
+   * Takes a key's record, and writes its body; nothing if it is absent. Returns the size of its value, or `ABSENT`.
+   * Returns `UNKNOWN` for a link, of which quotas need more than the size.
    */
   takeBody(writer: Writer): number {
     const found = this.#found as FoundRecords;

@@ -1,10 +1,11 @@
 /**
  * The unflushed changes to keys: the latest change of each key, by key and in key order.
  *
- * State: the keys, packed into one buffer; references to the buffers that hold the values, mostly log entries, which are kept until the
- * flush anyway; the offsets of each key and its latest value; and an open-addressing hash table over them. The keys have their own buffer
- * because they are compared often, and together stay in the CPU cache. A change is only appended, and is indexed at the next lookup:
- * indexing thousands at once keeps the table in the cache, whereas each by itself would miss it three times.
+ * State: the keys, packed into one buffer; references to the buffers that hold the values, mostly log entries, which
+ * are kept until the flush anyway; the offsets of each key and its latest value; and an open-addressing hash table over
+ * them. The keys have their own buffer because they are compared often, and together stay in the CPU cache. A change is
+ * only appended, and is indexed at the next lookup: indexing thousands at once keeps the table in the cache, whereas
+ * each by itself would miss it three times.
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, fnv1a, Writer } from '@kvorum/common';
@@ -22,14 +23,20 @@ import { ABSENT, OLDER, REMOVED, ReplacedValues, UNKNOWN } from './replaced-valu
 /** A key as a map key, and its current record; undefined if the key was removed. */
 export type Change = readonly [name: string, found: KeyRecord | undefined];
 
-/** The fields of a change: the offsets of its key, the index of its value's buffer, the offsets of the value, and the key's hash. */
+/**
+ * The fields of a change: the offsets of its key, the index of its value's buffer, the offsets of the value, and the
+ * key's hash.
+ */
 const KEY_START = 0;
 const KEY_END = 1;
 const PIECE = 2;
 const START = 3;
 const END = 4;
 const HASH = 5;
-/** The field that tells whether to keep what a change replaces. It takes the place of the hash until the change is indexed. */
+/**
+ * The field that tells whether to keep what a change replaces. It takes the place of the hash until the change is
+ * indexed.
+ */
 const KEEPS_REPLACED = HASH;
 const FIELDS = 6;
 
@@ -37,7 +44,10 @@ const FIELDS = 6;
 const APPENDED_MAX = 8192;
 const SLOTS_MIN = 16;
 const KEY_BYTES_MIN = 64;
-/** The longest probe sequence. A longer one means that keys were chosen to collide, so the table is rehashed with another seed. */
+/**
+ * The longest probe sequence. A longer one means that keys were chosen to collide, so the table is rehashed with
+ * another seed.
+ */
 const DISTANCE_MAX = 100;
 
 const NO_VALUE = new Uint8Array();
@@ -49,7 +59,10 @@ export class Overlay {
   readonly #keys = new Writer(new Uint8Array(KEY_BYTES_MIN));
   #pieces: Uint8Array[] = [];
   readonly #runs = new BufferRuns();
-  /** The fields of each change: first the latest of each indexed key, in order of first change, and then the changes appended since. */
+  /**
+   * The fields of each change: first the latest of each indexed key, in order of first change, and then the changes
+   * appended since.
+   */
   #changes = new Int32Array((SLOTS_MIN / 2) * FIELDS);
   #versions = new Float64Array(SLOTS_MIN / 2);
   /** The lifetimes of the changes that have one, by change number. */
@@ -203,7 +216,10 @@ export class Overlay {
     else this.#lifetimes.set(to, lifetime);
   }
 
-  /** Yields the changes from `start` up to but excluding `end`, in key order or in reverse. An undefined `end` is unbounded. */
+  /**
+   * Yields the changes from `start` up to but excluding `end`, in key order or in reverse. An undefined `end` is
+   * unbounded.
+   */
   *inOrder(start: Uint8Array, end: Uint8Array | undefined, reverse: boolean): Iterable<Change> {
     const order = this.#order();
     const placeOf = (key: Uint8Array): number =>
@@ -223,7 +239,10 @@ export class Overlay {
       take(this.#keys.memory, this.#of(change, KEY_START), this.#of(change, KEY_END));
   }
 
-  /** Like `eachKey`, with the size of the key's value, and that of the stored one if the flush has looked it up. Either can be `ABSENT`. */
+  /**
+   * Like `eachKey`, with the size of the key's value, and that of the stored one if the flush has looked it up. Either
+   * can be `ABSENT`.
+   */
   eachSize(
     take: (bytes: Uint8Array, start: number, end: number, valueBytes: number, storedBytes?: number) => void,
   ): void {

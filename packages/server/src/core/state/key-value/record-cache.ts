@@ -1,10 +1,10 @@
 /**
- * A cache of the stored records that clients have read recently, shared by all groups of a node. A lookup costs two CPU cache misses,
- * against a dozen in the storage's sorted tables. It is a lossy index over an append-only buffer of records (Lim, Han, Andersen and
- * Kaminsky, "MICA", NSDI 2014, section 4.2).
+ * A cache of the stored records that clients have read recently, shared by all groups of a node. A lookup costs two CPU
+ * cache misses, against a dozen in the storage's sorted tables. It is a lossy index over an append-only buffer of
+ * records (Lim, Han, Andersen and Kaminsky, "MICA", NSDI 2014, section 4.2).
  *
- * State: the records and the index. When the buffer is full, the cache starts empty again, with a larger one up to its limit. Invariants: a
- * returned value is never overwritten; a lookup reads one bucket, whatever keys were chosen.
+ * State: the records and the index. When the buffer is full, the cache starts empty again, with a larger one up to its
+ * limit. Invariants: a returned value is never overwritten; a lookup reads one bucket, whatever keys were chosen.
  */
 import type { Versioned } from '@kvorum/common';
 import { fnv1a, Reader, Writer } from '@kvorum/common';
@@ -15,7 +15,10 @@ const GROWTH = 8;
 const RECORD_BYTES_MAX = 1024;
 /** The largest header of a record: its owner, its version and two lengths. */
 const HEAD_BYTES_MAX = 20;
-/** The length of a bucket: four slots, each with a key's mark (its hash, or 0 if the slot is free) and the offset of its record. */
+/**
+ * The length of a bucket: four slots, each with a key's mark (its hash, or 0 if the slot is free) and the offset of its
+ * record.
+ */
 const BUCKET_LENGTH = 2 * 4;
 const BYTES_PER_BUCKET = 256;
 

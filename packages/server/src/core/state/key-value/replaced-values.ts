@@ -1,8 +1,9 @@
 /**
- * What some changes of an overlay have replaced, in the order of those changes. It refers to the overlay's bytes instead of copying them.
+ * What some changes of an overlay have replaced, in the order of those changes. It refers to the overlay's bytes
+ * instead of copying them.
  *
- * State: a version and a slice for each. The slice is the value in a piece, or the key if the replaced record is older than the overlay.
- * Such a slice has no piece, and the flush notes the size of the stored value in its place.
+ * State: a version and a slice for each. The slice is the value in a piece, or the key if the replaced record is older
+ * than the overlay. Such a slice has no piece, and the flush notes the size of the stored value in its place.
  */
 import type { Version, Writer } from '@kvorum/common';
 import type { KeyRecord, Lifetime } from './key-record.ts';
@@ -62,7 +63,10 @@ export class ReplacedValues {
     this.#slices[place * FIELDS + PIECE] = bytes;
   }
 
-  /** Returns a function that gives the noted size of the key at an offset of the overlay's keys. The offsets must ascend. */
+  /**
+   * Returns a function that gives the noted size of the key at an offset of the overlay's keys. The offsets must
+   * ascend.
+   */
   storedSizes(): (keyStart: number) => number | undefined {
     let place = 0;
     return (keyStart) => {

@@ -1,8 +1,8 @@
 /**
  * The unfinished restore of a group, under the rules that restore-marker.ts in @kvorum/common states.
  *
- * State: the marker and the keys deleted since it was set, stored as one record outside the range of keys. Invariant: a restore never
- * writes a key that exists, or that has been deleted while its marker was set.
+ * State: the marker and the keys deleted since it was set, stored as one record outside the range of keys. Invariant: a
+ * restore never writes a key that exists, or that has been deleted while its marker was set.
  */
 import type { CommandResult, RestoreMarker, Version, Versioned } from '@kvorum/common';
 import {
@@ -90,7 +90,8 @@ export class RestoreTable implements Table {
   onRemoved(key: Uint8Array, hasExpired: boolean): void {
     const restore = this.#unfinished.value;
     if (restore?.marker.resumable !== true) return;
-    // Many restored keys may expire before the restore ends, which must not fail it. At worst a rerun writes them once more.
+    // Many restored keys may expire before the restore ends, which must not fail it. At worst a rerun writes them once
+    // more.
     if (hasExpired && restore.deletedBytes > DELETED_BYTES_MAX / 2) return;
     noteDeleted(restore, key);
     const isFull = restore.deletedBytes > DELETED_BYTES_MAX;

@@ -1,10 +1,10 @@
 /**
- * The lease parts of a group, all in memory and each stored as one record, and the rules that tie them to their principals, keys and
- * locks. The commands are in lease-commands.ts and lock-commands.ts.
+ * The lease parts of a group, all in memory and each stored as one record, and the rules that tie them to their
+ * principals, keys and locks. The commands are in lease-commands.ts and lock-commands.ts.
  *
- * State: the parts by id, their deadlines, and the lock queues of their claims. Invariants: each part has one deadline in the queue,
- * unless its expiry waits for an intent; each claim is in the queue of its lock; every leased key has its part here; a part, its keys and
- * its claim end at one revision, and the next claim gets the lock at that revision.
+ * State: the parts by id, their deadlines, and the lock queues of their claims. Invariants: each part has one deadline
+ * in the queue, unless its expiry waits for an intent; each claim is in the queue of its lock; every leased key has its
+ * part here; a part, its keys and its claim end at one revision, and the next claim gets the lock at that revision.
  */
 import type { Counter, LogFields, Metrics, Version } from '@kvorum/common';
 import { bytesToMapKey, LEASE_KEYS_MAX, LEASED_BYTES_PER_GROUP_MAX, mapKeyToBytes, NO_KEY } from '@kvorum/common';
@@ -31,8 +31,8 @@ export const LINK_BYTES = 64;
 /** The approximate memory of a part, without its links, keys and claim. */
 const PART_BYTES = 512;
 /**
- * The number of copies of a removed key's name. The name of a removed key is copied into its two tombstones, the history and the change
- * ring, and as often again by the flush.
+ * The number of copies of a removed key's name. The name of a removed key is copied into its two tombstones, the
+ * history and the change ring, and as often again by the flush.
  */
 const NAME_COPIES = 8;
 /** Marks a dropped part; see `endAll`. No grant has this TTL. */
@@ -107,7 +107,10 @@ export class LeaseTable implements Table {
     return this.#keys.leased.countOf(id);
   }
 
-  /** The size of the tombstones that ending the lease would write. Each key leaves two: its own, and that of its index record. */
+  /**
+   * The size of the tombstones that ending the lease would write. Each key leaves two: its own, and that of its index
+   * record.
+   */
   tombstoneBytesOf(id: number): number {
     let bytes = 0;
     for (const { length } of this.#keys.leased.namesOf(id)) bytes += 2 * tombstoneBytes(length);
@@ -157,7 +160,9 @@ export class LeaseTable implements Table {
     this.#keys.changes.granted(mapKeyToBytes(name), revision, token, value);
   }
 
-  /** Ends the part, and reports `event` for each of its keys, which count as work of the entry. Returns their number. */
+  /**
+   * Ends the part, and reports `event` for each of its keys, which count as work of the entry. Returns their number.
+   */
   end(lease: Lease, revision: Version, event: 'delete' | 'expired', context: ApplyContext): number {
     const { leased, changes } = this.#keys;
     const keys = leased.keysOf(lease.id);
@@ -178,8 +183,9 @@ export class LeaseTable implements Table {
   }
 
   /**
-   * Ends all leases without reporting changes: no waiter may be told that it holds a lock while the queue is being emptied. Their keys may
-   * be too many for one entry. The remaining parts are _dropped_: they become overdue, and so count as absent until expiry removes them.
+   * Ends all leases without reporting changes: no waiter may be told that it holds a lock while the queue is being
+   * emptied. Their keys may be too many for one entry. The remaining parts are _dropped_: they become overdue, and so
+   * count as absent until expiry removes them.
    */
   endAll(revision: Version): void {
     let keysLeft = this.#keys.canDropLater ? EXPIRED_KEYS_MAX : Infinity;
@@ -215,7 +221,10 @@ export class LeaseTable implements Table {
     return (this.get(id)?.deadlineMs ?? Infinity) <= leaseMs && !this.#intents.deferExpiry(leaseLock(id));
   }
 
-  /** Expires an overdue lease out of turn. Beyond the entry's limit of work it stays, and the command that names it is refused. */
+  /**
+   * Expires an overdue lease out of turn. Beyond the entry's limit of work it stays, and the command that names it is
+   * refused.
+   */
   expireIfDue(id: number, context: ApplyContext): void {
     if (context.workBytes > ENTRY_WORK_BYTES_MAX && isBounded(context)) return;
     if (this.mustExpire(id, context)) this.#expireOne(this.get(id) as Lease, context);

@@ -1,8 +1,9 @@
 /**
- * The queue of each lock that has claims. The claims are stored with their leases, so this table is rebuilt when a replica opens.
+ * The queue of each lock that has claims. The claims are stored with their leases, so this table is rebuilt when a
+ * replica opens.
  *
- * Invariants: a queue is in the order of its tokens and never empty; all its claims have the same number of permits; the first
- * `permits` claims hold the lock, so a claim that holds it does so until it is removed.
+ * Invariants: a queue is in the order of its tokens and never empty; all its claims have the same number of permits;
+ * the first `permits` claims hold the lock, so a claim that holds it does so until it is removed.
  */
 import type { Version } from '@kvorum/common';
 import { countBefore } from '../../storage/key-order.ts';

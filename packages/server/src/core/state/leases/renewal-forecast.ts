@@ -1,8 +1,8 @@
 /**
  * Tells the results of renewals in log entries that are not applied yet, where the entries before them cannot matter.
  *
- * A session may refuse a command, and so may an entry that has done too much work. So only a _bare_ renewal is foreseen:
- * one without a session, which begins its entry.
+ * A session may refuse a command, and so may an entry that has done too much work. So only a _bare_ renewal is
+ * foreseen: one without a session, which begins its entry.
  *
  * State: the lease time after the entries read, and what those may do to leases. Invariant: a foreseen
  * result is the one that applying the entry will give, and reveals nothing of the other unapplied commands.
@@ -16,7 +16,9 @@ import type { LeaseTable } from './lease-table.ts';
 
 type Execute = Extract<LoggedCommand, { type: 'execute' }>;
 
-/** With much longer keys, the expiry at the start of an entry could do so much work that even a bare renewal is refused. */
+/**
+ * With much longer keys, the expiry at the start of an entry could do so much work that even a bare renewal is refused.
+ */
 export const FORECAST_KEY_BYTES_MAX = 2048;
 
 export class RenewalForecast {

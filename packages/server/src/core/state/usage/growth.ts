@@ -68,8 +68,8 @@ export class Growth<T extends { readonly prefix: string }> {
   }
 
   /**
-   * Adds the writes of one transaction. Unless it `isExact`, all keys count as new, and it reads only the owners of attachments.
-   * `net` has the transaction's change in other groups. Returns it with the change in this group added.
+   * Adds the writes of one transaction. Unless it `isExact`, all keys count as new, and it reads only the owners of
+   * attachments. `net` has the transaction's change in other groups. Returns it with the change in this group added.
    */
   addWrites(writes: readonly KeyWrite[], isExact: boolean, net = new Map<T, Use>()): Map<T, Use> {
     const keys = this.#keys();
@@ -119,7 +119,10 @@ export class Growth<T extends { readonly prefix: string }> {
   }
 }
 
-/** The size of a value after an `add`. A counter that shrinks offsets nothing, because concurrent adds may make it grow again. */
+/**
+ * The size of a value after an `add`. A counter that shrinks offsets nothing, because concurrent adds may make it grow
+ * again.
+ */
 function sumBytes(value: Uint8Array, delta: bigint): number {
   const counter = parseCounter(value);
   return Math.max(value.length, counter === undefined ? 0 : String(counter + delta).length);

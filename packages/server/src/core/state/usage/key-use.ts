@@ -1,6 +1,6 @@
 /**
- * What stored keys count, for `du` and for quotas. A key counts its name and its value. An attachment or an owner record counts only
- * bytes, towards the key that owns it. Stateless. Reads throw `COLD`.
+ * What stored keys count, for `du` and for quotas. A key counts its name and its value. An attachment or an owner
+ * record counts only bytes, towards the key that owns it. Stateless. Reads throw `COLD`.
  */
 import type { KeyRange } from '@kvorum/common';
 import { defaultLimits, equalBytes, keysWith, PAGE_BYTES_READ_MAX, rangeEndBytesMax } from '@kvorum/common';
@@ -12,7 +12,9 @@ import type { LiveKeys } from '../key-value/key-table.ts';
 /** What a key costs a page besides its size, and what the start of a scan costs. */
 const KEY_COST_BYTES = 512;
 const SEEK_COST_BYTES = 8 * 1024;
-/** What each byte of a key's name costs a page. A name may go into the reply, which is smaller than what a page reads. */
+/**
+ * What each byte of a key's name costs a page. A name may go into the reply, which is smaller than what a page reads.
+ */
 const NAME_COST_FACTOR = 8;
 
 /** What a key counts against a quota. `valueBytes` is undefined for an absent key. */
@@ -100,8 +102,8 @@ function cursorBetween(last: Uint8Array, next: Uint8Array): Uint8Array {
 }
 
 /**
- * The offset at which the key's segment ends. The separator that ends first counts, so that all keys that begin with a segment belong to
- * it.
+ * The offset at which the key's segment ends. The separator that ends first counts, so that all keys that begin with a
+ * segment belong to it.
  */
 function segmentEndOf(key: Uint8Array, { offset, separators }: UsageQuery): number {
   for (let end = offset; end < key.length; end += 1)

@@ -32,7 +32,10 @@ export class PrefixIndex<T extends { readonly prefix: string }> {
     return nameStart === undefined ? NONE : (this.#longest(key as Uint8Array, nameStart, end)?.items ?? NONE);
   }
 
-  /** Finds the longest prefix of a name. Every prefix of a name is the last entry up to that name, or one of its ancestors. */
+  /**
+   * Finds the longest prefix of a name. Every prefix of a name is the last entry up to that name, or one of its
+   * ancestors.
+   */
   #longest(bytes: Uint8Array, start: number, end: number): Entry<T> | undefined {
     let entry: Entry<T> | undefined;
     for (let low = 0, high = this.#entries.length; low < high;) {

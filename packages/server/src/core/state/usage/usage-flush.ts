@@ -1,6 +1,6 @@
 /**
- * Finds how one flush changes the use of each quota. It needs the size of each record that the flush overwrites. The history has looked
- * most of them up already, and the storage thread looks up the others.
+ * Finds how one flush changes the use of each quota. It needs the size of each record that the flush overwrites. The
+ * history has looked most of them up already, and the storage thread looks up the others.
  *
  * State: the changes by quota, and those of attachments by id until their owners are known.
  */

@@ -1,7 +1,8 @@
 /**
  * What a replica stores under each quota. No command reads it, so replicas may learn of a quota at different times.
  *
- * State: a tally for each prefix. Invariant: a counted tally equals the use of the stored keys, and is stored with them.
+ * State: a tally for each prefix. Invariant: a counted tally equals the use of the stored keys, and is stored with
+ * them.
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, FRAME_BYTES_MAX } from '@kvorum/common';
@@ -72,7 +73,10 @@ export class UsageTable implements Table {
     return [...this.#intents.all].filter(({ isPart }) => !isPart);
   }
 
-  /** Keeps tallies for just these prefixes. Returns the new ones, to which the caller must add the keys stored now. No flush may be in flight. */
+  /**
+   * Keeps tallies for just these prefixes. Returns the new ones, to which the caller must add the keys stored now. No
+   * flush may be in flight.
+   */
   track(prefixes: readonly string[]): Tally[] {
     const known = new Map(this.tallies.map((tally) => [tally.prefix, tally]));
     this.#index = new PrefixIndex(
@@ -82,8 +86,8 @@ export class UsageTable implements Table {
   }
 
   /**
-   * Reports the use of each quota. An exact report is as of the last flush. Any other bounds the present use from above. Neither reads the
-   * storage.
+   * Reports the use of each quota. An exact report is as of the last flush. Any other bounds the present use from
+   * above. Neither reads the storage.
    */
   report(isExact: boolean): GroupUse[] {
     const { changes, bytes, hasOwnerRecord } = this.#keys.unflushed;
@@ -99,7 +103,10 @@ export class UsageTable implements Table {
     }));
   }
 
-  /** What an intent adds and frees. Its locks keep that exact. While attachments are being counted, each call advances by a page. */
+  /**
+   * What an intent adds and frees. Its locks keep that exact. While attachments are being counted, each call advances
+   * by a page.
+   */
   reportIntent(revision: Version): GroupUse[] {
     const intent = this.#intents.get(revision);
     if (intent === undefined) return [];

@@ -1,4 +1,7 @@
-/** A replica that flushes, restarts and installs snapshots at random, against one that never does and against a plain model. */
+/**
+ * A replica that flushes, restarts and installs snapshots at random, against one that never does and against a plain
+ * model.
+ */
 import type { Command, Expiry, TransactionOperation } from '@kvorum/common';
 import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
@@ -154,7 +157,10 @@ function storedValue(rig: Rig, key: string): string | undefined {
   return found && text(found.value);
 }
 
-/** From seed 7 on, the entries have cluster version 4 and most may expire nothing. The model still expires everything at once. */
+/**
+ * From seed 7 on, the entries have cluster version 4 and most may expire nothing. The model still expires everything at
+ * once.
+ */
 const SEEDS = sampleOf(seedsUpTo(12), 6);
 const hasBacklog = (seed: number): boolean => seed >= 7;
 const drawLimit = (noise: Noise, seed: number) => (hasBacklog(seed) ? Number(noise.below(12) === 0) : undefined);
