@@ -14,7 +14,7 @@ export async function bySimulation(mutants, options, report) {
   for (const mutant of mutants) {
     const hint = hints[mutant.name];
     if (options.all || hint === undefined || hint.brief !== undefined) queue.push(mutant);
-    else report({ mutant, status: 'skipped', detail: mutant.hard ?? 'needs a long search' });
+    else report({ mutant, status: 'skipped', detail: 'needs a long search' });
   }
   const searches = new Searches(queue);
   const work = async () => {

@@ -6,12 +6,14 @@ import { bugs } from './bugs/index.js';
 import { byExhaustiveSearch } from './by-exhaustive-search.js';
 import { byKnownBad } from './by-known-bad.js';
 import { bySimulation } from './by-simulation.js';
+import { byTest } from './by-test.js';
 import { whyStale } from './check.js';
 import { summary, writeReport } from './report.js';
 
 /** Each `run(mutants, options, report)` reports one result for every mutant. */
 const methods = [
-  { method: 'simulation', mutants: bugs, run: bySimulation },
+  { method: 'simulation', mutants: bugs.filter(({ scenario, test }) => scenario || !test), run: bySimulation },
+  { method: 'named test', mutants: bugs.filter(({ test }) => test), run: byTest },
   { method: 'known-bad input', mutants: checkerMutants, run: byKnownBad },
   { method: 'exhaustive search', mutants: searchedBugs, run: byExhaustiveSearch },
 ];

@@ -21,8 +21,10 @@ export const deadlineBugs = [
     breaks: 'liveness',
     area: 'client',
     wrong: 'Hints to a leader are followed at once, however many there were.',
-    scenario: 'chaos-5',
-    hard: 'nodes must name each other as the leader again and again while an operation lasts; tests of the client do not end with it',
+    test: {
+      file: 'packages/client/test/core/hint-cycle.test.ts',
+      title: 'backs off while the nodes name each other as the leader',
+    },
     edits: [
       {
         at: 'Retries.#retryAtOnce',

@@ -3,9 +3,12 @@
  * `at` (see ../anchors.js) and becomes `replace`.
  * `scenario` is where it is looked for, one of the simulator's or random schedules (see ../plant.js); a bug that breaks
  * 'safety' must be caught by a check of what clients or replicas saw, one that breaks 'liveness' by a check of time.
- * `hard`, of one that is not caught yet: what would have to coincide. `turnUsMax`: the longest turn in its runs,
- * microseconds, where that is not to be left to the seed; `seconds`: how many simulated ones its runs have, where the
- * scenario's own are too few; `bound`: a text that the complaint must have, where only one bound is to catch it.
+ *
+ * Optional fields:
+ * - `test`: the `file` and `title` of a test that must catch the bug. With a test, the bug needs no `scenario`.
+ * - `turnUsMax`: the longest turn in its runs, in microseconds, if that is not to be left to the seed.
+ * - `seconds`: the simulated length of its runs, if the scenario's own is too short.
+ * - `bound`: a text that the complaint must contain, if only one bound is to catch the bug.
  */
 import { boundBugs } from './bounds.js';
 import { coordinationBugs } from './coordination.js';

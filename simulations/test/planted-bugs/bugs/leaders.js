@@ -53,14 +53,21 @@ export const leaderBugs = [
     ...late,
     name: 'restarted-leader-forgets-moves',
     wrong: 'A node that was restarted gives a group away that was moved a moment before.',
-    hard: 'a group was moved a moment before, both its leader and another member are restarted, and that one comes to lead; a test of PreferredLeaders catches it',
+    test: {
+      file: 'packages/server/test/core/membership/preferred-leaders.test.ts',
+      title: 'after this node was started and knows of no moment before',
+    },
     edits: [{ at: 'PreferredLeaders.onOpened', find: 'this.onTransferred(group, nowMs)', replace: 'return' }],
   },
   {
     ...late,
+    scenario: undefined,
     name: 'unseen-moves-do-not-count',
     wrong: 'A node gives a group away that was moved while it did not hear of it.',
-    hard: 'a member is cut off while a group moves, and comes to lead it within seconds; a test of PreferredLeaders catches it',
+    test: {
+      file: 'packages/server/test/core/membership/preferred-leaders.test.ts',
+      title: 'after this node took over from one that it had not heard of',
+    },
     edits: [{ at: 'PreferredLeaders.onLeaderChanged', find: ' && term.number === former.number + 1', replace: '' }],
   },
   {
@@ -123,9 +130,13 @@ export const leaderBugs = [
   },
   {
     ...late,
+    scenario: undefined,
     name: 'successor-is-asked-before-it-has-the-log',
     wrong: 'A leader asks a member to take its place that still catches up.',
-    hard: 'a member lacks more than a message holds when a round ends, which takes megabytes; a test of the leader catches it',
+    test: {
+      file: 'packages/consensus/test/leader-transfer.test.ts',
+      title: 'Sequence Paxos does not transfer leadership to a member that lags by more than one message',
+    },
     edits: [
       {
         at: 'Leader.#askSuccessor',

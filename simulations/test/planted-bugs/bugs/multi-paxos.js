@@ -86,7 +86,10 @@ export const multiPaxosBugs = [
     ...common,
     scenario: 'random-schedules-multi-paxos-duels',
     wrong: 'Who installs a snapshot does not promise the ballot that its sender had promised.',
-    hard: 'the sender promises a later ballot, in which entries are chosen, after it has offered its snapshot, and the receiver then hears only the leader of an earlier one; a test of the member catches it',
+    test: {
+      file: 'packages/consensus/test/multi-paxos/phases.test.ts',
+      title: "a member that installs a snapshot adopts the sender's promise and rejects earlier leaders",
+    },
     edits: [{ at: 'TermState.proof', find: 'this.#term > this.lastTerm', replace: 'false' }],
   },
 ];

@@ -284,7 +284,7 @@ export const protocolBugs = [
     area: 'protocol',
     wrong: 'A candidate sends its prepare before its own promise is on disk.',
     scenario: 'random-schedules',
-    hard: 'the candidate loses power before its promise is written, and others promise to it and accept under the number that it uses again; the exhaustive search finds it: `npm run simulate:exhaustive -- --elections 2 --crashes 1 --writes 2 --entries 0 --bugs prepare-before-own-promise`',
+    test: { file: 'packages/consensus/test/prepare.test.ts', title: 'the promise is durable before the reply leaves' },
     edits: [
       {
         at: 'Leader.start',
@@ -341,8 +341,10 @@ export const protocolBugs = [
     breaks: 'safety',
     area: 'protocol',
     wrong: 'Parts of a promise are joined although the log that is promised has changed between them.',
-    scenario: 'random-schedules',
-    hard: 'nothing, as far as can be read from the code: who has promised a ballot changes its log only in that ballot, which begins when its leader has all parts; a fetched state ends the collection anyway',
+    test: {
+      file: 'packages/consensus/test/promise-parts.test.ts',
+      title: "a leader adopts no mixture of two logs if a member's disk is rolled back during its promise",
+    },
     edits: [
       {
         at: 'Leader.#collect',

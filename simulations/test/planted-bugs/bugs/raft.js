@@ -89,7 +89,10 @@ export const raftBugs = [
     area: 'protocol',
     wrong: 'A member takes for committed what follows the entries of the append in its own log.',
     scenario: 'random-schedules-raft',
-    hard: 'the leader begins an append well below where the logs part, which only happens after it was told of a decided index, and its entries end before that place; a test of the follower catches it',
+    test: {
+      file: 'packages/consensus/test/raft/replication.test.ts',
+      title: "commits only the prefix that it knows to match the leader's log",
+    },
     edits: [
       {
         at: 'TermFollower.onAppend',

@@ -63,11 +63,14 @@ export const routingBugs = [
   },
   {
     name: 'forward-id-reused',
-    hard: 'the node that forwarded is restarted, forwards as many requests as before, and an answer to one of the earlier ones is still on its way; a test of Router catches it',
     breaks: 'liveness',
     area: 'routing',
     wrong: 'A node numbers what it passes on from 1 again after a restart.',
     scenario: 'forwarding-5',
+    test: {
+      file: 'packages/server/test/core/requests/late-reply.test.ts',
+      title: 'a restarted node does not answer a get with the late reply to one that it forwarded before',
+    },
     edits: [
       {
         at: 'Forwarder.constructor',

@@ -57,8 +57,10 @@ export const turnBugs = [
     breaks: 'liveness',
     area: 'storage',
     wrong: 'Of the writes of a replica in one commit only the first one is told to be on disk.',
-    scenario: 'chaos-3',
-    hard: 'nothing is written in that group any more while a client waits: the next commit, or the next attempt of the client, tells of what was written before; a test of the node loop catches it',
+    test: {
+      file: 'packages/server/test/core/node-loop.test.ts',
+      title: "return only a group's last receipt of the batch, once the batch is on disk",
+    },
     edits: [
       {
         at: 'CommitBatch.add',
