@@ -1,4 +1,5 @@
 /** A test file's name says in which tier it runs, and its folder says how. See docs/testing/tests.md. */
+import { fileURLToPath } from 'node:url';
 import { defaultExclude, defineConfig } from 'vitest/config';
 import { bundleThreads } from './scripts/bundle/threads.js';
 import CpuBudget from './simulations/test/tiers/cpu-budget.ts';
@@ -13,15 +14,26 @@ const filesIn = (folders: string): string[] => [`{packages/*,simulations}/test/$
 const conditions = ['kvorum-source'];
 const FROM_SOURCE = { ssr: { resolve: { conditions } }, resolve: { conditions } };
 
+const V8_FLAGS = [
+  // Simulations make much short-lived garbage, and the other workers leave no processor free for helper threads.
+  '--max-semi-space-size=64',
+  '--single-threaded-gc',
+  // With type feedback from the first call on, V8 discards less optimized code.
+  '--no-lazy-feedback-allocation',
+];
+
 /**
  * Leaves the product's source to Node.js. Vitest's own loader turns every use of an import into a call of a getter,
- * which slows simulations down. They also make much short-lived garbage, hence the larger young generation.
+ * which slows simulations down.
  */
 const STRIP_TYPES = new URL('scripts/register-strip-types.js', import.meta.url).href;
 const nativeSource = {
   server: { deps: { external: [/\/(?:packages\/[^/]+|simulations)\/src\/.*\.ts$/] } },
-  execArgv: ['--import', STRIP_TYPES, '--enable-source-maps', '--max-semi-space-size=64'],
+  execArgv: ['--import', STRIP_TYPES, '--enable-source-maps', ...V8_FLAGS],
 };
+
+/** The path is absolute because the compatibility check runs with another root. */
+const BYTE_EQUALITY = fileURLToPath(new URL('test-support/byte-equality.ts', import.meta.url));
 
 // With this variable, Node.js parses all root certificates at every start, which takes longer than the rest of the
 // start. The tests start many processes, and bring their own certificates. Only the project `registry` needs it.
@@ -31,20 +43,36 @@ delete process.env['NODE_EXTRA_CA_CERTS'];
 // The threads always run as bundles, which must match the source under test.
 await bundleThreads();
 
+/** The options of every project. With `extends`, each project would run this file, and so the bundling, again. */
+const shared = {
+  pool: 'forks',
+  isolate: false,
+  exclude: [...defaultExclude, ...laterTiers],
+  // One more than the cores of a small machine, because some tests wait.
+  maxWorkers: 3,
+  // For a machine that is busy with other work: what takes long there is no failure.
+  testTimeout: 400_000,
+  hookTimeout: 300_000,
+  expect: { poll: { timeout: 60_000 } },
+  // Each of those has servers of its own.
+  maxConcurrency: 2,
+  setupFiles: ['simulations/test/tiers/cpu-meter.ts', BYTE_EQUALITY],
+};
+
 const projects = [
   // These mock a module, so they cannot share a process with other files.
   { name: 'mocked', include: filesIn('mocked'), isolate: true },
   // These start real servers or other programs.
-  { name: 'process', include: filesIn('process') },
+  { name: 'process', include: filesIn('process'), ...nativeSource },
   {
     name: 'unit',
     include: filesIn('**'),
-    exclude: ['**/test/{mocked,process,exclusive,install,upgrade}/**'],
+    exclude: [...shared.exclude, '**/test/{mocked,process,exclusive,install,upgrade}/**'],
     ...nativeSource,
   },
   // These run alone, after the others: they saturate the processors, and their calls have deadlines. `kvorum local`
   // also belongs here, because it gives each server a session, and Linux shares the processors out by session.
-  { name: 'exclusive', include: filesIn('exclusive'), maxWorkers: 1, sequence: { groupOrder: 1 } },
+  { name: 'exclusive', include: filesIn('exclusive'), maxWorkers: 1, sequence: { groupOrder: 1 }, ...nativeSource },
 ];
 
 /** These download packages, and build earlier releases or pack this one. They load compiled code, as users do. */
@@ -59,19 +87,12 @@ const registry = {
 
 export default defineConfig({
   test: {
-    pool: 'forks',
-    isolate: false,
-    exclude: [...defaultExclude, ...laterTiers],
-    // One more than the cores of a small machine, because some tests wait.
-    maxWorkers: 3,
-    // For a machine that is busy with other work: what takes long there is no failure.
-    testTimeout: 400_000,
-    hookTimeout: 300_000,
-    expect: { poll: { timeout: 60_000 } },
-    // Each of those has servers of its own.
-    maxConcurrency: 2,
-    setupFiles: ['simulations/test/tiers/cpu-meter.ts'],
+    ...shared,
+    tags: [{ name: 'release', description: 'A slow case in a file of an earlier tier.', skip: tier !== 'release' }],
     reporters: tier === 'quick' ? ['default', new CpuBudget()] : ['default'],
-    projects: [...projects.map((test) => ({ extends: true, ...FROM_SOURCE, test })), { extends: true, test: registry }],
+    projects: [
+      ...projects.map((project) => ({ ...FROM_SOURCE, test: { ...shared, ...project } })),
+      { test: { ...shared, ...registry } },
+    ],
   },
 });
