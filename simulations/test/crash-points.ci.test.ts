@@ -6,7 +6,7 @@ import { processName } from '../src/world/process-name.ts';
 
 const SEED = 1;
 const points = crashPointsOf(SEED);
-const chosen = sampleOf(distinctPoints(points), 48);
+const chosen = sampleOf(distinctPoints(points), 96);
 
 /** So many that a test of them takes seconds. */
 const PORTION = 200;

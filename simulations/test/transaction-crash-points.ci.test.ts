@@ -12,7 +12,7 @@ describe.each([
   { name: 'two conflicting transactions', story: wholeTransactions(2), conflicts: true },
 ])('a crash during $name', ({ story, conflicts }) => {
   const points = crashPointsOf(SEED, story);
-  const chosen = sampleOf(distinctPoints(points), 48);
+  const chosen = sampleOf(distinctPoints(points), 192);
 
   it('is tried at every node, around writes, messages between groups and the reply', () => {
     expect(new Set(points.map(({ process }) => process))).toEqual(new Set([0, 1, 2]));
@@ -35,7 +35,7 @@ describe.each([
 ])('a crash of $name during a large transaction', ({ story, stride }) => {
   // The moves take thousands of points, over which the steps of the transaction repeat.
   const points = distinctPoints(crashPointsOf(SEED, story)).filter((_, place) => place % stride === 0);
-  const chosen = sampleOf(points, 48);
+  const chosen = sampleOf(points, 192);
 
   it.each(inPortions(chosen))('applies all parts or none, and leaves nothing: from point $first on', ({ portion }) => {
     expect(failuresAt(SEED, portion, story)).toEqual([]);

@@ -329,7 +329,7 @@ async function unevenClient(): Promise<Client> {
   return client;
 }
 
-test('a parallel script prints the same as a sequential one, apart from versions', async () => {
+test('a parallel script prints the same as a sequential one, apart from versions', { tags: 'release' }, async () => {
   const lines = Array.from({ length: 300 }, (_, n) => [
     `put key-${n % 7} ${n}`,
     `get key-${n % 7}`,

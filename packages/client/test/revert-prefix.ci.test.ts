@@ -95,6 +95,7 @@ describe('revertPrefix', () => {
 
   it.each(['parts/', '{parts}/'])(
     'reverts thousands of keys of %s at once, without those that change',
+    { tags: 'release' },
     async (prefix) => {
       await putAll(client, prefix, 2500, 'old');
       const to = await moment();
@@ -187,7 +188,7 @@ describe('revertPrefix', () => {
     });
   });
 
-  it('takes several passes over values that exceed its memory', async () => {
+  it('takes several passes over values that exceed its memory', { tags: 'release' }, async () => {
     const keys = Array.from({ length: 20 }, (_, at) => `{wide}/${at}`);
     for (const key of keys) await client.put(key, key.padEnd(1_000_000));
     const to = await moment();
@@ -261,7 +262,7 @@ describe('revertPrefix', () => {
     expect(await retainedAfterLoad()).toBeLessThanOrEqual(2 ** 20);
   });
 
-  it('counts the values that it finds before the moment against its memory', async () => {
+  it('counts the values that it finds before the moment against its memory', { tags: 'release' }, async () => {
     const keys = Array.from({ length: 20 }, (_, at) => `{found}/${at}`);
     const lease = await client.lease({ ttlMs: 600_000 });
     for (const key of keys) await client.put(key, key.padEnd(1_000_000), { lease });
@@ -276,18 +277,22 @@ describe('revertPrefix', () => {
     expect(pages.mock.calls.filter(([, { before }]) => before === undefined)).toHaveLength(2);
   });
 
-  it('takes several transactions if a purge has hidden how large the present values are', async () => {
-    const to = await moment();
-    for (let at = 0; at < 18; at += 1) await client.put(`{hidden}/${at}`, 'v'.repeat(1_000_000));
-    await client.cluster.purgeHistory({ prefix: '{hidden}/' });
-    expect(await client.revertPrefix('{hidden}/', { to })).toMatchObject({ deleted: 18, isAtomic: false });
-    expect(await client.count({ prefix: '{hidden}/' })).toBe(0);
-  });
+  it(
+    'takes several transactions if a purge has hidden how large the present values are',
+    { tags: 'release' },
+    async () => {
+      const to = await moment();
+      for (let at = 0; at < 18; at += 1) await client.put(`{hidden}/${at}`, 'v'.repeat(1_000_000));
+      await client.cluster.purgeHistory({ prefix: '{hidden}/' });
+      expect(await client.revertPrefix('{hidden}/', { to })).toMatchObject({ deleted: 18, isAtomic: false });
+      expect(await client.count({ prefix: '{hidden}/' })).toBe(0);
+    },
+  );
 
   it.each([
     [4, { isAtomic: true }],
     [18, { isAtomic: false }],
-  ])('records every replaced value in the history: %i MB', async (count, result) => {
+  ])('records every replaced value in the history: %i MB', { tags: 'release' }, async (count, result) => {
     const prefix = `{kept${count}}/`;
     const to = await moment();
     for (let at = 0; at < count; at += 1) await client.put(`${prefix}${at}`, 'v'.repeat(1_000_000));

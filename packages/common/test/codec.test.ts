@@ -267,7 +267,7 @@ describe('bytes', () => {
       const value = String.fromCharCode(...codes);
       expect(encodeUtf8(value)).toEqual(encoder.encode(value));
     });
-    fc.assert(property, { seed: 20261223, numRuns: 2000 });
+    fc.assert(property, { seed: 20261223, numRuns: runsOf(2000) });
   });
 
   // TextDecoder takes it off unless it is made with ignoreBOM.

@@ -4,6 +4,7 @@
  */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { command, fixed } from '@kvorum/test-support/core/arbitraries';
 import {
   commandBytes,
@@ -32,7 +33,7 @@ it("a block round-trips its commands, and a cursor reports each one's type, key 
     }
     expect(shown).toEqual(commands.map(({ command: each }) => [each.type, each.key, commandBytes(each)]));
   });
-  fc.assert(property, fixed);
+  fc.assert(property, { ...fixed, numRuns: runsOf(fixed.numRuns) });
 });
 
 it('a block with a changed byte is refused, or its count and weight match its decoded commands', () => {
@@ -48,7 +49,7 @@ it('a block with a changed byte is refused, or its count and weight match its de
     const again = encodeCommands(decodeCommands(block));
     return again.length === block.length && again.weight === block.weight;
   });
-  fc.assert(property, { ...fixed, numRuns: 2000 });
+  fc.assert(property, { ...fixed, numRuns: runsOf(2000) });
 });
 
 it.each(['k', 'seven-b', 'a{tag}b', '{open', 'close}', '{}'])(

@@ -1,6 +1,7 @@
 /** Lease ids, the tag rule, and the argument checks of transactions, leases and locks. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { command, fixed } from '@kvorum/test-support/core/arbitraries';
 import type { AtomicCommand, Command, Routing, TransactionOperation } from '../src/index.ts';
 import {
@@ -62,7 +63,7 @@ describe('the tag rule', () => {
       expect(sharePartition(layout, one, other) && groupOfKey(layout, one) !== groupOfKey(layout, other)).toBe(false);
       expect(groupsOfPrefix(layout, one)).toContain(groupOfKey(layout, Uint8Array.of(...one, ...other)));
     });
-    fc.assert(property, { ...fixed, numRuns: 2000 });
+    fc.assert(property, { ...fixed, numRuns: runsOf(2000) });
     expect(groupsOfPrefix(layoutOf(64), b('a{b}'))).toHaveLength(1);
   });
 

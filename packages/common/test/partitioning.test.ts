@@ -1,6 +1,7 @@
 /** From key to group: uniform for every kind of key, and the same for everyone. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { fixed } from '@kvorum/test-support/core/arbitraries';
 import { Noise } from '@kvorum/test-support/fuzz';
 import type { Layout } from '../src/index.ts';
@@ -71,7 +72,7 @@ describe('the group of a key', () => {
       const group = groupOfHash(value, partitions);
       return Number.isInteger(group) && group >= 1 && group <= partitions;
     });
-    fc.assert(property, { ...fixed, numRuns: 2000 });
+    fc.assert(property, { ...fixed, numRuns: runsOf(2000) });
     expect([groupOfHash(0, 1024), groupOfHash(2 ** 32 - 1, 1024)]).toEqual([1, 1024]);
   });
 

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { fixed } from '@kvorum/test-support/core/arbitraries';
 import type { Layout, NodeId, NodeLayout } from '../src/index.ts';
 import { computeLayout, METADATA_GROUP, planPlacement } from '../src/index.ts';
@@ -22,7 +23,7 @@ describe('a layout', () => {
       expect(computeLayout('c', shuffled.map(node), options)).toStrictEqual(layout);
       expect(computeLayout('c', [...ids].reverse().map(node), options)).toStrictEqual(layout);
     });
-    fc.assert(property, { ...fixed, numRuns: 40 });
+    fc.assert(property, { ...fixed, numRuns: runsOf(40) });
   });
 
   it('gives every group as many distinct members as asked for, the metadata group first', () => {
@@ -41,7 +42,7 @@ describe('a layout', () => {
         expect(members).toEqual(expect.arrayContaining([...group.members]));
       }
     });
-    fc.assert(property, { ...fixed, numRuns: 30 });
+    fc.assert(property, { ...fixed, numRuns: runsOf(30) });
   });
 
   it('needs as many nodes as replicas', () => {

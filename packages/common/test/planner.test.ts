@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { fixed } from '@kvorum/test-support/core/arbitraries';
 import type { Address, ChangeGoal, NodeId, NodeLayout } from '../src/index.ts';
 import { planPlacement } from '../src/index.ts';
@@ -119,7 +120,7 @@ describe('compared with every possible placement', () => {
         cost,
       );
     });
-    fc.assert(property, { ...fixed, numRuns: 100 });
+    fc.assert(property, { ...fixed, numRuns: runsOf(100) });
   });
 });
 
@@ -139,7 +140,7 @@ describe('any plan', () => {
         expect(isStranded ? targets.filter((id) => !members.includes(id)) : []).toEqual([]);
       }
     });
-    fc.assert(property, { ...fixed, numRuns: 100 });
+    fc.assert(property, { ...fixed, numRuns: runsOf(100) });
   });
 
   it('is a fixed point, and does not depend on the order of the nodes', () => {
@@ -148,7 +149,7 @@ describe('any plan', () => {
       expect(plan({ ...cluster, groups })).toEqual(groups);
       expect(plan({ ...cluster, nodes: [...cluster.nodes].reverse() })).toEqual(groups);
     });
-    fc.assert(property, { ...fixed, numRuns: 100 });
+    fc.assert(property, { ...fixed, numRuns: runsOf(100) });
   });
 
   it('brings replicas and leaders per node within one', () => {
@@ -161,7 +162,7 @@ describe('any plan', () => {
       expect(spread(loadsOf(nodes, groups.flat()))).toBeLessThanOrEqual(1);
       expect(spread(loadsOf(nodes, leaders))).toBeLessThanOrEqual(1);
     });
-    fc.assert(property, { ...fixed, numRuns: 100 });
+    fc.assert(property, { ...fixed, numRuns: runsOf(100) });
   });
 });
 

@@ -233,7 +233,7 @@ it('disconnects a reader that stalls', async () => {
   await expect.poll(() => statusOf(api), POLL).toBe(200);
 });
 
-it('disconnects a stalled reader early if others wait for its memory', async () => {
+it('disconnects a stalled reader early if others wait for its memory', { tags: 'release' }, async () => {
   const limits = { httpEventStreamsMax: 2, httpBufferedBytesMax: 4 * 2 ** 20 };
   const api = await serve({ limits, timings: { httpTransferMsMax: 3_600_000 } });
   await watch(api, 'key={m}large');

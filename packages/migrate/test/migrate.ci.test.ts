@@ -80,7 +80,7 @@ it('never overwrites the output', async () => {
   expect(readFileSync(path.join(output, 'backup'), 'utf8')).toBe('mine');
 });
 
-it('gives the right keys or an error, whichever page is overwritten', async () => {
+it('gives the right keys or an error, whichever page is overwritten', { tags: 'release' }, async () => {
   const noise = new Noise(1);
   let refusals = 0;
   for (let round = 0; round < 30; round += 1) {

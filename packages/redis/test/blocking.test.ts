@@ -94,20 +94,26 @@ it('gives every XREAD with $ the entries that were added after it', async () => 
   }
 });
 
-it('commits nothing for a hundred blocked clients, and serves them all from one push', async () => {
-  await using gateway = await serveRedis(cluster);
-  const commits = () =>
-    ['committed', 'conflict'].map((outcome) => gateway.metrics.value('redis_commits_total', { outcome }));
-  const elements = Array.from({ length: 100 }, (_, n) => `${n}`);
-  const waiters = [];
-  while (waiters.length < elements.length) waiters.push(await block(gateway, 'blpop', 'crowd', 0));
-  using brief = await gateway.open();
-  expect(await brief.call('blpop', 'crowd', 0.05)).toBe('*-1\r\n');
-  expect(commits()).toEqual([0, 0]);
+it(
+  'commits nothing for a hundred blocked clients, and serves them all from one push',
+  { tags: 'release' },
+  async () => {
+    await using gateway = await serveRedis(cluster);
+    const commits = () =>
+      ['committed', 'conflict'].map((outcome) => gateway.metrics.value('redis_commits_total', { outcome }));
+    const elements = Array.from({ length: 100 }, (_, n) => `${n}`);
+    const waiters = [];
+    while (waiters.length < elements.length) waiters.push(await block(gateway, 'blpop', 'crowd', 0));
+    using brief = await gateway.open();
+    expect(await brief.call('blpop', 'crowd', 0.05)).toBe('*-1\r\n');
+    expect(commits()).toEqual([0, 0]);
 
-  await producer.call('rpush', 'crowd', ...elements);
-  expect(await Promise.all(waiters.map(({ reply }) => reply))).toEqual(elements.map((each) => frame(['crowd', each])));
-});
+    await producer.call('rpush', 'crowd', ...elements);
+    expect(await Promise.all(waiters.map(({ reply }) => reply))).toEqual(
+      elements.map((each) => frame(['crowd', each])),
+    );
+  },
+);
 
 it('does not block in a MULTI or a script', async () => {
   const replies = await producer.pipeline([

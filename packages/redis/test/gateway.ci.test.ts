@@ -92,7 +92,7 @@ describe('a connection', () => {
     expect(await redis.call('ping')).toBe('+PONG\r\n');
   });
 
-  it('gets its reply when large reads of several connections exceed their budget', async () => {
+  it('gets its reply when large reads of several connections exceed their budget', { tags: 'release' }, async () => {
     const keys = upTo(20).map((number) => `budget/${number}`);
     for (const key of keys) await client.put(key, 'x'.repeat(MIB));
     const connections = await Promise.all(upTo(4).map(() => gateway.open()));
@@ -252,13 +252,17 @@ describe('a script', () => {
     expect(await redis.call('eval', script, 0)).toBe('$22\r\nlisted/kept listed/new\r\n');
   });
 
-  it('stays cached through 20 MB of other EVALs if it was loaded or called by its SHA-1', async () => {
-    using redis = await gateway.open();
-    const calls = ['return 1', 'return 2'].map((source) => ['evalsha', shaOf(source), 0]);
-    await redis.pipeline([['script', 'load', 'return 1'], ['eval', 'return 2', 0], ...calls.slice(1)]);
-    for (const number of upTo(20)) await redis.call('eval', `return ${number} --${'x'.repeat(1_000_000)}`, 0);
-    expect(await redis.pipeline(calls)).toEqual([':1\r\n', ':2\r\n']);
-  });
+  it(
+    'stays cached through 20 MB of other EVALs if it was loaded or called by its SHA-1',
+    { tags: 'release' },
+    async () => {
+      using redis = await gateway.open();
+      const calls = ['return 1', 'return 2'].map((source) => ['evalsha', shaOf(source), 0]);
+      await redis.pipeline([['script', 'load', 'return 1'], ['eval', 'return 2', 0], ...calls.slice(1)]);
+      for (const number of upTo(20)) await redis.call('eval', `return ${number} --${'x'.repeat(1_000_000)}`, 0);
+      expect(await redis.pipeline(calls)).toEqual([':1\r\n', ':2\r\n']);
+    },
+  );
 });
 
 describe('a runaway script', () => {

@@ -45,7 +45,7 @@ it('stores a list in pages if it is outside the kept prefix, already paged, or t
   expect(await Promise.all(['other', 'kept/earlier', 'kept/large'].map(isPaged))).toEqual([true, true, true]);
 });
 
-it('commits a MULTI on kept lists whose combined size exceeds the transaction limit', async () => {
+it('commits a MULTI on kept lists whose combined size exceeds the transaction limit', { tags: 'release' }, async () => {
   const keys = [1, 2, 3, 4, 5].map((each) => `kept/{many}${each}`);
   for (const key of keys) await redis.call('rpush', key, ...itemsOf(900));
   await redis.call('expire', keys[0], 1000);
@@ -55,13 +55,17 @@ it('commits a MULTI on kept lists whose combined size exceeds the transaction li
   expect((await client.ttl(keys[0])).expiresInMs).toBeGreaterThan(900_000);
 });
 
-it('leaves a kept list unpaged if other writes already make the script a large request', async () => {
-  await redis.call('rpush', 'kept/bystander', ...itemsOf(50));
-  const script =
-    "redis.call('rpush', KEYS[1], 'x') for i = 1, 12 do redis.call('set', 'o' .. i, string.rep('x', 1e6)) end";
-  expect(await redis.call('eval', script, 1, 'kept/bystander')).toBe('$-1\r\n');
-  expect(await isPaged('kept/bystander')).toBe(false);
-});
+it(
+  'leaves a kept list unpaged if other writes already make the script a large request',
+  { tags: 'release' },
+  async () => {
+    await redis.call('rpush', 'kept/bystander', ...itemsOf(50));
+    const script =
+      "redis.call('rpush', KEYS[1], 'x') for i = 1, 12 do redis.call('set', 'o' .. i, string.rep('x', 1e6)) end";
+    expect(await redis.call('eval', script, 1, 'kept/bystander')).toBe('$-1\r\n');
+    expect(await isPaged('kept/bystander')).toBe(false);
+  },
+);
 
 const DESCENDING = Array.from({ length: 600 }, (_, at) => `m${999 - at}`);
 

@@ -220,7 +220,7 @@ describe('a trim of more pages than a transaction can delete', () => {
     expect(store.call('lrange', 'key', '0', '-1')).toEqual([fillsPage, fillsPage, '3', '4']);
   });
 
-  it('takes several steps if it is approximate', () => {
+  it('takes several steps if it is approximate', { tags: 'release' }, () => {
     const store = new MemoryStore();
     for (const ms of seedsUpTo(5700)) store.call('xadd', 'key', `${ms}`, 'field', fillsPage);
     for (const sequence of seedsUpTo(6)) store.call('xadd', 'key', 'maxlen', '~', '600', `6000-${sequence}`, 'a', '1');

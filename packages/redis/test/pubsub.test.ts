@@ -106,7 +106,7 @@ it('counts the subscribers of all gateways, and forgets those that are gone or c
   await expect.poll(() => countOf(redis, 'counted')).toBe(2);
 });
 
-it('closes a subscriber that never reads, and serves the others', async () => {
+it('closes a subscriber that never reads, and serves the others', { tags: 'release' }, async () => {
   await using gateway = await serveRedis(cluster, { redisBufferedBytesMax: 5 * MIB });
   using stalled = await subscriberAt(gateway, 'subscribe', 'flood');
   using reading = await subscriberAt(gateway, 'subscribe', 'flood');

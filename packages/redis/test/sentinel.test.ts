@@ -41,7 +41,7 @@ const FAULTS: Record<string, (world: World, node: number, others: number[]) => u
   'begins to stop': (world, node) => world.node(node)!.announceStop(),
 };
 
-it.each(sampleOf(Object.keys(FAULTS), 3))('fails over once when the primary %s, and never back', async (fault) => {
+it.each(sampleOf(Object.keys(FAULTS), 7))('fails over once when the primary %s, and never back', async (fault) => {
   const { cluster, world, pass, namedBy, listen, first, others } = await start();
   const { messages } = await listen(others[1], 'subscribe', '+switch-master');
   FAULTS[fault](world, first, others);
@@ -190,7 +190,7 @@ it("notifies a spare's Redis gateway when the members stop answering, and when t
   expect(reachesCluster).toBe(true);
 });
 
-it('makes no request and no sync for idle Sentinel clients', async () => {
+it('makes no request and no sync for idle Sentinel clients', { tags: 'release' }, async () => {
   const { cluster, pass, namedBy, listen } = await start();
   for (const process of cluster.ports) await listen(process, 'subscribe', '+switch-master');
   // The page collectors make their first passes meanwhile.

@@ -66,19 +66,23 @@ it('delivers each entry once when several streams together exceed the limit', as
   expect(await drain(() => read)).toEqual(IDS);
 });
 
-it('delivers new and pending entries when one entry of each stream would exceed the limit', async () => {
-  const keys = IDS.map((_, at) => `wide${at}`);
-  const read = (id: string) => ['xreadgroup', 'group', 'all', 'first', 'streams', ...keys, ...keys.map(() => id)];
-  for (const [at, key] of keys.entries()) {
-    await redis.call('xadd', key, '0-1', 'body', BODY);
-    await redis.call('xgroup', 'create', key, 'all', '$');
-    await redis.call('xadd', key, IDS[at], 'body', BODY);
-  }
-  expect(await drain(() => read('>'))).toEqual(IDS);
-  expect(await drain(read)).toEqual(IDS);
-  // An empty list would tell the consumer that it has nothing pending there.
-  expect(await redis.call(...read('0'))).not.toContain('*0\r\n');
-});
+it(
+  'delivers new and pending entries when one entry of each stream would exceed the limit',
+  { tags: 'release' },
+  async () => {
+    const keys = IDS.map((_, at) => `wide${at}`);
+    const read = (id: string) => ['xreadgroup', 'group', 'all', 'first', 'streams', ...keys, ...keys.map(() => id)];
+    for (const [at, key] of keys.entries()) {
+      await redis.call('xadd', key, '0-1', 'body', BODY);
+      await redis.call('xgroup', 'create', key, 'all', '$');
+      await redis.call('xadd', key, IDS[at], 'body', BODY);
+    }
+    expect(await drain(() => read('>'))).toEqual(IDS);
+    expect(await drain(read)).toEqual(IDS);
+    // An empty list would tell the consumer that it has nothing pending there.
+    expect(await redis.call(...read('0'))).not.toContain('*0\r\n');
+  },
+);
 
 it('XAUTOCLAIM claims every entry of an oversized backlog when its cursor is followed', async () => {
   await redis.call('xgroup', 'create', 'log', 'claimers', 0);

@@ -115,13 +115,17 @@ it('aborts a MULTI whose script cannot be looked up', async () => {
   expect(await one.call('exists', 'half')).toBe(':0\r\n');
 });
 
-it('evicts the scripts of the token that fills the cache, not the older ones of other tokens', async () => {
-  using greedy = await gateways[0].openAs('greedy');
-  const sources = Array.from({ length: 20 }, (_, at) => `return ${at} --${'x'.repeat(1_000_000)}`);
-  await one.call('script', 'load', 'return 8');
-  for (const source of sources) await greedy.call('script', 'load', source);
-  expect(await areStored('return 8', sources[0] as string, sources[19] as string)).toEqual([true, false, true]);
-});
+it(
+  'evicts the scripts of the token that fills the cache, not the older ones of other tokens',
+  { tags: 'release' },
+  async () => {
+    using greedy = await gateways[0].openAs('greedy');
+    const sources = Array.from({ length: 20 }, (_, at) => `return ${at} --${'x'.repeat(1_000_000)}`);
+    await one.call('script', 'load', 'return 8');
+    for (const source of sources) await greedy.call('script', 'load', source);
+    expect(await areStored('return 8', sources[0] as string, sources[19] as string)).toEqual([true, false, true]);
+  },
+);
 
 it.each([
   ['timeout', true],
@@ -136,7 +140,7 @@ it.each([
   await expect.poll(() => areStored(source), { timeout: 10_000 }).toEqual([isStored]);
 });
 
-it('answers an EVAL whose script cannot be stored yet, and stores it later', async () => {
+it('answers an EVAL whose script cannot be stored yet, and stores it later', { tags: 'release' }, async () => {
   cluster.partition([gateways[0].own]);
   onTestFinished(() => cluster.heal());
   expect(await one.call('eval', 'return 10', 0)).toBe(':10\r\n');

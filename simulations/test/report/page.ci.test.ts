@@ -246,7 +246,7 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('advances the time window during playback', async () => {
+  it('advances the time window during playback', { tags: 'release' }, async () => {
     const page = await open(browser, writeReport(leaderChange()));
     await page.show({ fromUs: 100_000, toUs: 100_400 });
     const before = await page.picture('diagram');

@@ -29,7 +29,7 @@ function remainingMsAway(client: EngineClient, lease: KeptLease): number {
 }
 
 describe('renewal', () => {
-  it('renews many leases with few commands, three times per TTL', () => {
+  it('renews many leases with few commands, three times per TTL', { tags: 'release' }, () => {
     const { cluster, ann } = setUp(1);
     const grants = Array.from({ length: LEASES_PER_COMMAND_MAX + 1 }, () =>
       ann.start<KeptLease>((done) => ann.engine.grant(1200, true)(TIMEOUT_MS, done)),

@@ -112,7 +112,7 @@ it('advances no group for sequential reads of an idle cluster', async () => {
   expect(revisions.slice(4)).toEqual(revisions.slice(2, 4));
 });
 
-it('finishes 100 concurrent transfers among ten accounts with the default options', async () => {
+it('finishes 100 concurrent transfers among ten accounts with the default options', { tags: 'release' }, async () => {
   const accounts = Array.from({ length: 10 }, (_, index) => `hot${index}`);
   const transfers = Array.from({ length: 100 }, (_, n) =>
     client.transaction(async (tx) => {

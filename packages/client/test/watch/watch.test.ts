@@ -101,18 +101,22 @@ describe('on a healthy cluster', () => {
     expect(events.map((event) => event.type === 'put' && event.isState && event.keyText).sort()).toEqual(keys.sort());
   });
 
-  it('a consumer that takes nothing delays neither writes nor other watches, and loses nothing', async () => {
-    const { client } = cluster;
-    await using slow = client.watch({ key: 'large' });
-    await using fast = client.watch({ key: 'large' });
-    const versions: number[] = [];
-    for (let count = 0; count < 28; count += 1) {
-      const { version } = await client.put('large', new Uint8Array(200_000));
-      expect(await take(fast, 1)).toMatchObject([{ version }]);
-      versions.push(version);
-    }
-    expect(await take(slow, versions.length)).toMatchObject(versions.map((version) => ({ version })));
-  });
+  it(
+    'a consumer that takes nothing delays neither writes nor other watches, and loses nothing',
+    { tags: 'release' },
+    async () => {
+      const { client } = cluster;
+      await using slow = client.watch({ key: 'large' });
+      await using fast = client.watch({ key: 'large' });
+      const versions: number[] = [];
+      for (let count = 0; count < 28; count += 1) {
+        const { version } = await client.put('large', new Uint8Array(200_000));
+        expect(await take(fast, 1)).toMatchObject([{ version }]);
+        versions.push(version);
+      }
+      expect(await take(slow, versions.length)).toMatchObject(versions.map((version) => ({ version })));
+    },
+  );
 
   it('break, close and client.close() end a watch quietly, and a signal with cancelled', async () => {
     const client = await cluster.connect();

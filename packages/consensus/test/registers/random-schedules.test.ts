@@ -3,9 +3,10 @@
  * operations.
  */
 import { expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { runRegister } from './register-schedule.ts';
 
-const SCHEDULES = 100;
+const SCHEDULES = runsOf(100);
 const STEPS = 500;
 const MEMBERS = [
   [7, 2, 40],

@@ -6,7 +6,7 @@
 import { expect, it } from 'vitest';
 import { startHistories } from '@kvorum/test-support/redis/histories';
 import { planRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
-import { runsOf } from '@kvorum/test-support/sample';
+import { runsOf, sampleOf } from '@kvorum/test-support/sample';
 import { startBank } from '@kvorum/test-support/servers/bank';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { startCasCounters } from '@kvorum/test-support/servers/cas-counters';
@@ -51,8 +51,8 @@ it.runIf(isLinux)('stays correct under kills, a pause and a cut link', { timeout
   await progressOf(all);
 
   for (let round = 1; round <= ROUNDS; round += 1) {
-    // Each node dies once, so the leader of every key does.
-    for (const place of PLACES) {
+    // In the release tier each node dies once, so the leader of every key does.
+    for (const place of sampleOf(PLACES, 3)) {
       const resumeHolder = await contenders.pauseHolder(place);
       await cluster.node(place).kill();
       await progressOf(all);

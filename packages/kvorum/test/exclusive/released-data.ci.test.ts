@@ -5,6 +5,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import type { Client } from '@kvorum/client';
 import { describe, expect, vi } from 'vitest';
+import { sampleOf } from '@kvorum/test-support/sample';
 import type { Contents } from '@kvorum/test-support/fixture';
 import { extract, fixturePath, hex, unpack } from '@kvorum/test-support/fixture';
 import { it, PROGRAM, served, valuesOf } from './stored-cluster.ts';
@@ -15,7 +16,7 @@ vi.setConfig({ maxConcurrency: 3 });
 
 const YEAR_MS = 365 * 24 * 60 * 60 * 1000;
 
-it.concurrent.for([4, 5, 6, 9])(
+it.concurrent.for(sampleOf([4, 5, 6, 9], 3))(
   'opens directories of format %i, with a session token of format 1',
   async (format, { at }) => {
     const expected = unpack(`format-${format}`, at('.'));
@@ -25,7 +26,7 @@ it.concurrent.for([4, 5, 6, 9])(
   },
 );
 
-it.concurrent('opens directories with a history, and resumes a watch from it', async ({ at }) => {
+it.concurrent('opens directories with a history, and resumes a watch from it', { tags: 'release' }, async ({ at }) => {
   const expected = unpack('format-6-history', at('.'));
   const { cursor, entries } = JSON.parse(readFileSync(at('history.json'), 'utf8')) as {
     cursor: string;
@@ -57,11 +58,13 @@ it.concurrent('opens directories with a history, and resumes a watch from it', a
   expect(await served(at('.'), { prepare })).toEqual(expected);
 });
 
-it.concurrent.for([
+const REVERTS = [
   { format: 7, finalizes: false },
   { format: 7, finalizes: true },
   { format: 8, finalizes: false },
-])(
+];
+
+it.concurrent.for(sampleOf(REVERTS, 3))(
   'continues the interrupted reverts of a fixture, and keeps its purges: %j',
   async ({ format, finalizes }, { at }) => {
     const expected = valuesOf(unpack(`format-${format}-undo`, at('.')));
@@ -107,7 +110,7 @@ it.concurrent.for([
   },
 );
 
-it.concurrent('opens directories with value files', async ({ at }) => {
+it.concurrent('opens directories with value files', { tags: 'release' }, async ({ at }) => {
   const expected = unpack('format-6-values', at('.'));
   expect(readdirSync(at('n1/state')).join()).toContain('values-');
   expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
@@ -116,32 +119,40 @@ it.concurrent('opens directories with value files', async ({ at }) => {
 it.concurrent.for([
   [3, 'format-5-moved'],
   [4, 'format-6-drained'],
-])('opens directories with moved replicas, tombstones and a layout of format %i', async ([, fixture], { at }) => {
-  const expected = unpack(fixture, at('.'));
-  // The added node runs instead of a founder, so that the groups that both hold need it for a quorum.
-  rmSync(at('n3'), { recursive: true });
-  renameSync(at('n4'), at('n3'));
-  expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
-});
+])(
+  'opens directories with moved replicas, tombstones and a layout of format %i',
+  { tags: 'release' },
+  async ([, fixture], { at }) => {
+    const expected = unpack(fixture, at('.'));
+    // The added node runs instead of a founder, so that the groups that both hold need it for a quorum.
+    rmSync(at('n3'), { recursive: true });
+    renameSync(at('n4'), at('n3'));
+    expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
+  },
+);
 
-it.concurrent.for(['directories', 'backup'])('keeps the quota in the %s of format 8', async (source, { at }) => {
-  const expected = unpack('format-8-quotas', at('.'));
-  const prepare = async (client) => {
-    if (source === 'backup') await client.restore(() => createReadStream(at('backup')));
-    expect(await client.cluster.quotas()).toEqual([
-      { prefix: 'large-', keys: 41, keysMax: 41, bytes: 41 * 65_544 - 10, bytesMax: 2 ** 30, isEstimate: false },
-    ]);
-    // Each node enforces the use that its last survey found, which can be older than the counts above.
-    for (const { address } of client.layout.nodes)
-      await until(
-        'a survey of all keys',
-        WAIT_MS_MAX,
-        async () => (await client.inspect(address)).raw.quotas?.[0].keys === 41,
-      );
-    await expect(client.put('large-new', '')).rejects.toThrow('quota exceeded');
-  };
-  expect(valuesOf(await served(at(source === 'backup' ? 'new' : '.'), { prepare }))).toEqual(valuesOf(expected));
-});
+it.concurrent.for(['directories', 'backup'])(
+  'keeps the quota in the %s of format 8',
+  { tags: 'release' },
+  async (source, { at }) => {
+    const expected = unpack('format-8-quotas', at('.'));
+    const prepare = async (client) => {
+      if (source === 'backup') await client.restore(() => createReadStream(at('backup')));
+      expect(await client.cluster.quotas()).toEqual([
+        { prefix: 'large-', keys: 41, keysMax: 41, bytes: 41 * 65_544 - 10, bytesMax: 2 ** 30, isEstimate: false },
+      ]);
+      // Each node enforces the use that its last survey found, which can be older than the counts above.
+      for (const { address } of client.layout.nodes)
+        await until(
+          'a survey of all keys',
+          WAIT_MS_MAX,
+          async () => (await client.inspect(address)).raw.quotas?.[0].keys === 41,
+        );
+      await expect(client.put('large-new', '')).rejects.toThrow('quota exceeded');
+    };
+    expect(valuesOf(await served(at(source === 'backup' ? 'new' : '.'), { prepare }))).toEqual(valuesOf(expected));
+  },
+);
 
 it.concurrent('restores a backup of format 1', async ({ at }) => {
   const expected = unpack('format-4', at('.'));
@@ -180,7 +191,7 @@ describe.concurrent('the fixture with TTLs, leases and locks', () => {
     expect(await served(at('.'), { prepare })).toEqual(withoutLeased(expected));
   });
 
-  it('has a backup of format 2, which restores', async ({ at }) => {
+  it('has a backup of format 2, which restores', { tags: 'release' }, async ({ at }) => {
     const expected = unpack('format-5-coordination', at('.'));
     const prepare = async (client: Client): Promise<void> => {
       await client.restore(() => createReadStream(at('backup')));
@@ -283,7 +294,7 @@ describe.concurrent('the data of release bef07cfe', () => {
     expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expectedValues(42));
   });
 
-  it('restores whole from a backup', async ({ at }) => {
+  it('restores whole from a backup', { tags: 'release' }, async ({ at }) => {
     const prepare = async (client: Client): Promise<void> => {
       expect(await client.restore(() => createReadStream(fixturePath('bef07cfe.backup')))).toBe(2705);
       await expectTtls(client);

@@ -98,7 +98,7 @@ export function testBundledFiles(project: string, running: Running): void {
     expect(await kvorum(`cluster finalize -s ${running.address}`)).toContain('already');
   });
 
-  test('simulate runs seeds in worker processes and writes a report', async () => {
+  test('simulate runs seeds in worker processes and writes a report', { tags: 'release' }, async () => {
     const simulate = 'simulate --scenario leader-crash --seconds 1';
     expect(await kvorum(`${simulate} --seed commit --seeds 2 --jobs 2`)).toContain('leader-crash');
     await kvorum(`${simulate} --report run.html`);

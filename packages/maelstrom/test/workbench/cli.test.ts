@@ -34,7 +34,7 @@ it('a run in which no partition happened suggests a shorter --nemesis-interval',
   expect(output).toContain('none: try a shorter --nemesis-interval');
 });
 
-it('lin-kv accepts --partitions, and --log-stderr shows the logs of simulated nodes', async () => {
+it('lin-kv accepts --partitions, and --log-stderr shows the logs of simulated nodes', { tags: 'release' }, async () => {
   const flags = '-w lin-kv --node-count 3 --time-limit 5 --rate 40 --nemesis partition --nemesis-interval 1';
   expect(await run(`${flags} --seeds 2 --log-stderr -- --partitions 4`)).toBe(0);
   expect(errors).toContain('n1: cluster maelstrom is formed: 3 nodes, 4 partitions; this is n1\n');

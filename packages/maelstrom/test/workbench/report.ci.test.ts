@@ -68,7 +68,7 @@ it('the report opens at the first linearizability violation', async () => {
   expect(data.verdicts).toMatchObject([{ passed: false }]);
 });
 
-it('the report of a busy nine-node run stays under 1.5 MB', async () => {
+it('the report of a busy nine-node run stays under 1.5 MB', { tags: 'release' }, async () => {
   const nodes = Array.from({ length: 9 }, (_, node) => `n${node}`);
   const page = await pageOf('lin-kv', await loadProgram('lin-kv', []), {
     nodes,

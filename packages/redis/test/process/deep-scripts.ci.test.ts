@@ -3,7 +3,7 @@ import { Noise, startTestCluster } from '@kvorum/testing';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { RespClient } from '@kvorum/test-support/redis/resp-client';
-import { runsOf, seedsUpTo } from '@kvorum/test-support/sample';
+import { runsOf, sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { DEEP_SCRIPTS } from '../support/deep-scripts.ts';
 import { hasRedisServer, startRedisServer } from '../support/redis-server.ts';
 
@@ -26,7 +26,7 @@ describe.runIf(process.env['CI'] !== undefined || hasRedisServer())('a deep scri
   const expectIntact = async (name: string): Promise<void> =>
     expect(await gateway.call('eval', `${PLAIN} -- ${name}`, 0), name).toBe('$5\r\n 3.00\r\n');
 
-  it.each(DEEP_SCRIPTS)('of $name gets the same reply as in redis-server', async ({ name, script }) => {
+  it.each(sampleOf(DEEP_SCRIPTS, 4))('of $name gets the same reply as in redis-server', async ({ name, script }) => {
     const noise = new Noise(1);
     const seeded = seedsUpTo(runsOf(20)).flatMap(() => [1 + noise.below(200), 200 + noise.below(9000)]);
     for (const depth of [

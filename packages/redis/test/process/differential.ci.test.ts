@@ -28,10 +28,10 @@ import { DATABASES, GRAMMAR, KEYS, mayBlock, RandomCommands } from '../support/r
 import { hasRedisServer, startRedisServer } from '../support/redis-server.ts';
 
 const COMMANDS_PER_SEED = 500;
-const seeds = sampleOf(seedsUpTo(40), 8);
+const seeds = sampleOf(seedsUpTo(40), 20);
 const collections = sampleOf(
   seedsUpTo(3).flatMap((seed) => TYPES.flatMap((type) => SHAPES.map((shape) => ({ seed, type, shape })))),
-  17,
+  20,
 );
 
 interface Server {

@@ -56,37 +56,41 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 60_000 }, 
     expect(await run(as(':word'))).toMatchObject(ended(3, '~*'));
   });
 
-  it('presents a client certificate, and verifies the server unless the URL says not to', async () => {
-    const cwd = newDirectory();
-    const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=localhost -passout pass:secret';
-    // These bytes put a "+" into the Base64 text.
-    const comment = '-addext nsComment=>>>';
-    execFileSync('openssl', `${request} ${comment} -keyout key -out crt`.split(' '), { cwd, stdio: 'ignore' });
-    const crt = path.join(cwd, 'crt');
-    const key = path.join(cwd, 'key');
-    const port = await freePort();
-    const files = ['--tls-cert-file', crt, '--tls-ca-cert-file', crt, '--tls-key-file', key];
-    const { run } = await setUp('--tls-port', `${port}`, ...files, '--tls-key-file-pass', 'secret');
-    const own = `ssl_certfile=${crt}&ssl_keyfile=${key}&ssl_password=secret`;
-    const ca = `ssl_ca_certs=${crt}`;
-    const pem = readFileSync(crt, 'utf8');
-    symlinkSync(crt, path.join(cwd, 'present.0'));
-    symlinkSync('removed', path.join(cwd, 'dangling.0'));
-    for (const [host, options, expected] of [
-      ['localhost', `${own}&ssl_ca_path=${cwd}`, { status: 0 }],
-      ['localhost', `${own}&ssl_ca_data=${encodeURIComponent(pem)}`, { status: 0 }],
-      ['localhost', `${own}&ssl_ca_data=${pem}`, { status: 0 }],
-      ['localhost', `${own}&ssl_ca_data=${crt}`, ended(1, 'ssl_ca_certs takes a file')],
-      ['localhost', `${own}&${ca}`, { status: 0 }],
-      ['localhost', `${own}&ssl_cert_reqs=CERT_NONE`, { status: 0 }],
-      ['127.0.0.1', `${own}&${ca}&ssl_check_hostname=False`, { status: 0 }],
-      ['127.0.0.1', `${own}&${ca}`, ended(2, 'ssl_check_hostname')],
-      ['localhost', `${own}&ssl_cert_reqs=optional`, ended(2, 'ssl_ca_certs')],
-      ['localhost', ca, ended(2, 'ssl_certfile')],
-      ['localhost', `${own}2`, ended(1, 'ssl_password')],
-    ] as const)
-      expect(await run(`rediss://${host}:${port}?${options}`), options).toMatchObject(expected);
-  });
+  it(
+    'presents a client certificate, and verifies the server unless the URL says not to',
+    { tags: 'release' },
+    async () => {
+      const cwd = newDirectory();
+      const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=localhost -passout pass:secret';
+      // These bytes put a "+" into the Base64 text.
+      const comment = '-addext nsComment=>>>';
+      execFileSync('openssl', `${request} ${comment} -keyout key -out crt`.split(' '), { cwd, stdio: 'ignore' });
+      const crt = path.join(cwd, 'crt');
+      const key = path.join(cwd, 'key');
+      const port = await freePort();
+      const files = ['--tls-cert-file', crt, '--tls-ca-cert-file', crt, '--tls-key-file', key];
+      const { run } = await setUp('--tls-port', `${port}`, ...files, '--tls-key-file-pass', 'secret');
+      const own = `ssl_certfile=${crt}&ssl_keyfile=${key}&ssl_password=secret`;
+      const ca = `ssl_ca_certs=${crt}`;
+      const pem = readFileSync(crt, 'utf8');
+      symlinkSync(crt, path.join(cwd, 'present.0'));
+      symlinkSync('removed', path.join(cwd, 'dangling.0'));
+      for (const [host, options, expected] of [
+        ['localhost', `${own}&ssl_ca_path=${cwd}`, { status: 0 }],
+        ['localhost', `${own}&ssl_ca_data=${encodeURIComponent(pem)}`, { status: 0 }],
+        ['localhost', `${own}&ssl_ca_data=${pem}`, { status: 0 }],
+        ['localhost', `${own}&ssl_ca_data=${crt}`, ended(1, 'ssl_ca_certs takes a file')],
+        ['localhost', `${own}&${ca}`, { status: 0 }],
+        ['localhost', `${own}&ssl_cert_reqs=CERT_NONE`, { status: 0 }],
+        ['127.0.0.1', `${own}&${ca}&ssl_check_hostname=False`, { status: 0 }],
+        ['127.0.0.1', `${own}&${ca}`, ended(2, 'ssl_check_hostname')],
+        ['localhost', `${own}&ssl_cert_reqs=optional`, ended(2, 'ssl_ca_certs')],
+        ['localhost', ca, ended(2, 'ssl_certfile')],
+        ['localhost', `${own}2`, ended(1, 'ssl_password')],
+      ] as const)
+        expect(await run(`rediss://${host}:${port}?${options}`), options).toMatchObject(expected);
+    },
+  );
 
   it('warns once, before it writes, of unsupported data commands that the source has served', async () => {
     const { send, run, url, client, importInto } = await setUp();
@@ -145,50 +149,63 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 60_000 }, 
         .toMatchObject(ended(2, `${primary.url} (main)`));
   });
 
-  it('counts the shards of a Redis Cluster, and with --all-shards copies all of them or none', async () => {
-    const node = async () => {
-      const bus = await freePort();
-      const server = await setUp('--cluster-enabled', 'yes', '--cluster-port', `${bus}`, '--repl-diskless-sync', 'no');
-      await server.send('acl setuser u on >secret ~* +@read +select +info +cluster|nodes +readonly');
-      return { ...server, bus, id: (await server.send('cluster myid')).split('\r\n')[1] };
-    };
-    const a = await node();
-    const b = await node();
-    const replica = await node();
-    const meet = ({ port, bus }: typeof a) => `cluster meet 127.0.0.1 ${port} ${bus}`;
-    await a.send('cluster addslotsrange 0 8000');
-    await b.send(`cluster addslotsrange 8001 16383, ${meet(a)}`);
-    await replica.send(`${meet(a)}, ${meet(b)}`);
-    for (const { send } of [a, b, replica])
-      await expect.poll(() => send('cluster info'), PATIENCE).toContain('state:ok');
-    await a.send('set b 1');
-    await b.send('set a 1, set d 1');
-    await replica.send(`cluster replicate ${a.id}`);
-    await expect.poll(() => replica.send('info'), PATIENCE).toContain('master_link_status:up');
-    for (const { run, as } of [a, replica]) {
-      expect(await run(as('u:secret'))).toMatchObject({
-        status: 0,
-        out: 'OK 1 key imported from redis, 1 of 2 shards\n',
-      });
-      const { status, out } = await run(as('u:secret'), '--all-shards', '--json');
-      expect([status, JSON.parse(out)]).toMatchObject([0, { keys: 3, written: 2, shards: { copied: 2, total: 2 } }]);
-    }
-    // An aborted migration leaves an outdated copy of "b" behind.
-    await b.send(`cluster setslot 3300 importing ${a.id}, asking, set b outdated, cluster setslot 3300 stable`);
-    expect(await a.run(a.url, '--all-shards', '--overwrite')).toMatchObject(ended(3, `${b.url} does not own the slot`));
-    expect(await a.run()).toMatchObject({ status: 0 });
-    await replica.send('acl setuser u -readonly');
-    expect(await replica.run(replica.as('u:secret'), '--dry-run')).toMatchObject(ended(2, 'name a primary'));
-    await a.send('acl setuser u -cluster -info');
-    expect((await a.run(a.as('u:secret'))).out).toContain('1 of an unknown number of shards');
-    expect(await b.run(b.as('u:secret'), '--all-shards')).toMatchObject(ended(5, `${a.url} answered: NOPERM`));
-    await a.send(`cluster setslot 1 migrating ${b.id}`);
-    expect(await b.run(b.url, '--all-shards')).toMatchObject(ended(2, 'resharding'));
-    expect(await a.run()).toMatchObject(ended(0, 'is being moved'));
-    await a[Symbol.asyncDispose]();
-    expect(await b.run(b.url, '--all-shards')).toMatchObject(ended(2, `cannot read ${a.url}`));
-    expect(await b.client.count({ prefix: '' })).toBe(0);
-  });
+  it(
+    'counts the shards of a Redis Cluster, and with --all-shards copies all of them or none',
+    { tags: 'release' },
+    async () => {
+      const node = async () => {
+        const bus = await freePort();
+        const server = await setUp(
+          '--cluster-enabled',
+          'yes',
+          '--cluster-port',
+          `${bus}`,
+          '--repl-diskless-sync',
+          'no',
+        );
+        await server.send('acl setuser u on >secret ~* +@read +select +info +cluster|nodes +readonly');
+        return { ...server, bus, id: (await server.send('cluster myid')).split('\r\n')[1] };
+      };
+      const a = await node();
+      const b = await node();
+      const replica = await node();
+      const meet = ({ port, bus }: typeof a) => `cluster meet 127.0.0.1 ${port} ${bus}`;
+      await a.send('cluster addslotsrange 0 8000');
+      await b.send(`cluster addslotsrange 8001 16383, ${meet(a)}`);
+      await replica.send(`${meet(a)}, ${meet(b)}`);
+      for (const { send } of [a, b, replica])
+        await expect.poll(() => send('cluster info'), PATIENCE).toContain('state:ok');
+      await a.send('set b 1');
+      await b.send('set a 1, set d 1');
+      await replica.send(`cluster replicate ${a.id}`);
+      await expect.poll(() => replica.send('info'), PATIENCE).toContain('master_link_status:up');
+      for (const { run, as } of [a, replica]) {
+        expect(await run(as('u:secret'))).toMatchObject({
+          status: 0,
+          out: 'OK 1 key imported from redis, 1 of 2 shards\n',
+        });
+        const { status, out } = await run(as('u:secret'), '--all-shards', '--json');
+        expect([status, JSON.parse(out)]).toMatchObject([0, { keys: 3, written: 2, shards: { copied: 2, total: 2 } }]);
+      }
+      // An aborted migration leaves an outdated copy of "b" behind.
+      await b.send(`cluster setslot 3300 importing ${a.id}, asking, set b outdated, cluster setslot 3300 stable`);
+      expect(await a.run(a.url, '--all-shards', '--overwrite')).toMatchObject(
+        ended(3, `${b.url} does not own the slot`),
+      );
+      expect(await a.run()).toMatchObject({ status: 0 });
+      await replica.send('acl setuser u -readonly');
+      expect(await replica.run(replica.as('u:secret'), '--dry-run')).toMatchObject(ended(2, 'name a primary'));
+      await a.send('acl setuser u -cluster -info');
+      expect((await a.run(a.as('u:secret'))).out).toContain('1 of an unknown number of shards');
+      expect(await b.run(b.as('u:secret'), '--all-shards')).toMatchObject(ended(5, `${a.url} answered: NOPERM`));
+      await a.send(`cluster setslot 1 migrating ${b.id}`);
+      expect(await b.run(b.url, '--all-shards')).toMatchObject(ended(2, 'resharding'));
+      expect(await a.run()).toMatchObject(ended(0, 'is being moved'));
+      await a[Symbol.asyncDispose]();
+      expect(await b.run(b.url, '--all-shards')).toMatchObject(ended(2, `cannot read ${a.url}`));
+      expect(await b.client.count({ prefix: '' })).toBe(0);
+    },
+  );
 
   it('exits with 1 if TMPDIR fails before the first write, and with 4 after it', async () => {
     const { send, run, redis } = await setUp();

@@ -153,6 +153,7 @@ describe('a data directory is claimed', () => {
 
 it.runIf(isLinux)(
   'a claim that runs out of file descriptors fails with EMFILE, whether or not the directory is in use',
+  { tags: 'release' },
   () => {
     const module = new URL('../../dist/adapters/storage/data-directory.js', import.meta.url);
     // Takes all descriptors, and gives more back after each attempt.

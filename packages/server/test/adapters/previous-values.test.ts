@@ -170,6 +170,7 @@ async function disturb(noise, follower, leader, log, model) {
 
 it.for(seedsUpTo(runsOf(10)))(
   'gives every retained change its previous value at each replica (seed %i)',
+  { tags: 'release' },
   async (seed) => {
     const storage = await storageKinds[0].create();
     onTestFinished(() => storage.close());

@@ -3,9 +3,10 @@
  * runs more seeds.
  */
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { FuzzedCluster } from './fuzzed-cluster.ts';
 
-const seeds = Array.from({ length: Number(process.env['FUZZ_SEEDS'] ?? 4) }, (_, place) => place + 1);
+const seeds = Array.from({ length: Number(process.env['FUZZ_SEEDS'] ?? runsOf(4)) }, (_, place) => place + 1);
 
 describe.each(['clients', 'peers'] as const)('hostile %s', (attacker) => {
   it.each(seeds)('crash no node and leave nothing unreadable, seed %i', (seed) => {

@@ -248,7 +248,7 @@ describe('durable state that is lost', () => {
 
   it(
     'to a repair that is killed midway: the node does not vote on the remains, and the repair can be repeated',
-    { timeout: 300_000 },
+    { tags: 'release', timeout: 300_000 },
     async () => {
       const { cluster, client, directory } = stoppedThree();
       flipBitAt(path.join(directory, SEGMENT), after);
@@ -285,23 +285,27 @@ describe('durable state that is lost', () => {
     },
   );
 
-  it('with the disk: --replace adds a new node, and the old directory starts as removed', async () => {
-    const { cluster, client, directory, older } = stoppedThree();
-    rmSync(directory, { recursive: true });
-    cluster.startAll();
-    const { message } = await cluster.server(2).logged(/had this address, but its data directory is gone/);
-    const [flag = ''] = /--replace n\d/.exec(message) ?? [];
-    await cluster.server(2).end('SIGTERM');
-    cluster.start(2, { flags: flag.split(' ') });
-    await expectVote(cluster, client);
-    await cluster.server(2).end('SIGTERM');
-    rmSync(directory, { recursive: true });
-    cpSync(older, directory, { recursive: true });
-    const lost = cluster.start(2);
-    await until('its removal', WAIT_MS_MAX, async () => (await lost.status()).state === 'removed');
-  });
+  it(
+    'with the disk: --replace adds a new node, and the old directory starts as removed',
+    { tags: 'release' },
+    async () => {
+      const { cluster, client, directory, older } = stoppedThree();
+      rmSync(directory, { recursive: true });
+      cluster.startAll();
+      const { message } = await cluster.server(2).logged(/had this address, but its data directory is gone/);
+      const [flag = ''] = /--replace n\d/.exec(message) ?? [];
+      await cluster.server(2).end('SIGTERM');
+      cluster.start(2, { flags: flag.split(' ') });
+      await expectVote(cluster, client);
+      await cluster.server(2).end('SIGTERM');
+      rmSync(directory, { recursive: true });
+      cpSync(older, directory, { recursive: true });
+      const lost = cluster.start(2);
+      await until('its removal', WAIT_MS_MAX, async () => (await lost.status()).state === 'removed');
+    },
+  );
 
-  it('on a majority: no node is healthy, and the logs advise restoring a backup', async () => {
+  it('on a majority: no node is healthy, and the logs advise restoring a backup', { tags: 'release' }, async () => {
     const { cluster, directory, older } = stoppedThree();
     rmSync(directory, { recursive: true });
     cpSync(older, directory, { recursive: true });

@@ -75,39 +75,45 @@ it('a token can restore a format 3 backup that revokes it, also after an interru
   expect((await client.inspect({ host: HOST, port })).groups.flatMap((group) => group.restore ?? [])).toEqual([]);
 });
 
-it('backs up and restores tokens only for an admin who does not opt out, and reports why it omits them', async () => {
-  const [source, target] = await Promise.all([form('secured'), form('transitional')]);
-  const [from, to] = [
-    await source.connectWith(source.security.adminToken),
-    await target.connectWith(target.security.adminToken),
-  ];
-  const app = (await from.tokens.create({ name: 'app', role: 'writer' })).token;
-  const { bytes, ...saved } = await save(from);
-  expect(saved).toEqual({ hasTokens: true, reports: [{ status: 'saved', tokens: 2, revocations: 0 }] });
-  expect(await save(from, { tokens: false })).toMatchObject({ hasTokens: false, reports: omitted('not-requested') });
-  const keysOnly = await save(await source.connectWith(app));
-  expect(keysOnly).toMatchObject({ hasTokens: false, reports: omitted('not-admin') });
+it(
+  'backs up and restores tokens only for an admin who does not opt out, and reports why it omits them',
+  { tags: 'release' },
+  async () => {
+    const [source, target] = await Promise.all([form('secured'), form('transitional')]);
+    const [from, to] = [
+      await source.connectWith(source.security.adminToken),
+      await target.connectWith(target.security.adminToken),
+    ];
+    const app = (await from.tokens.create({ name: 'app', role: 'writer' })).token;
+    const { bytes, ...saved } = await save(from);
+    expect(saved).toEqual({ hasTokens: true, reports: [{ status: 'saved', tokens: 2, revocations: 0 }] });
+    expect(await save(from, { tokens: false })).toMatchObject({ hasTokens: false, reports: omitted('not-requested') });
+    const keysOnly = await save(await source.connectWith(app));
+    expect(keysOnly).toMatchObject({ hasTokens: false, reports: omitted('not-admin') });
 
-  // Without keys, the target stays empty and takes one restore after another.
-  const writer = await target.connectWith((await to.tokens.create({ name: 'writer', role: 'writer' })).token);
-  for (const client of [writer, await target.connect({ timeoutMs: WAIT_MS_MAX / 2 })])
-    expect(await restore(client, bytes)).toMatchObject(omitted('not-admin'));
-  expect(await restore(to, keysOnly.bytes)).toMatchObject(omitted('not-in-backup'));
-  const file = target.security.file('backup');
-  writeFileSync(file, bytes);
-  const declined = await runClient(target, '--json', 'restore', file, '--no-tokens');
-  expect(JSON.parse(declined)).toMatchObject({ keys: 0, tokens: { status: 'omitted', reason: 'not-requested' } });
-  expect(await to.tokens.list()).toHaveLength(2);
+    // Without keys, the target stays empty and takes one restore after another.
+    const writer = await target.connectWith((await to.tokens.create({ name: 'writer', role: 'writer' })).token);
+    for (const client of [writer, await target.connect({ timeoutMs: WAIT_MS_MAX / 2 })])
+      expect(await restore(client, bytes)).toMatchObject(omitted('not-admin'));
+    expect(await restore(to, keysOnly.bytes)).toMatchObject(omitted('not-in-backup'));
+    const file = target.security.file('backup');
+    writeFileSync(file, bytes);
+    const declined = await runClient(target, '--json', 'restore', file, '--no-tokens');
+    expect(JSON.parse(declined)).toMatchObject({ keys: 0, tokens: { status: 'omitted', reason: 'not-requested' } });
+    expect(await to.tokens.list()).toHaveLength(2);
 
-  const clash = { name: 'admin', reason: 'name-taken' };
-  expect(await restore(to, bytes)).toEqual([
-    { status: 'restored', tokens: 1, revocations: 0, revoked: [], skipped: [clash], ownTokenRevoked: false },
-  ]);
-  expect(await (await target.connectWith(app)).count()).toBe(0);
-  await to.tokens.revoke('app');
-  expect(await restore(to, bytes)).toMatchObject([{ tokens: 0, skipped: [clash, { name: 'app', reason: 'revoked' }] }]);
-  expect(await outputOf(target.node(0).kvorum('token', 'revoke', 'admin'))).toContain('delete admin.token.sha256');
-});
+    const clash = { name: 'admin', reason: 'name-taken' };
+    expect(await restore(to, bytes)).toEqual([
+      { status: 'restored', tokens: 1, revocations: 0, revoked: [], skipped: [clash], ownTokenRevoked: false },
+    ]);
+    expect(await (await target.connectWith(app)).count()).toBe(0);
+    await to.tokens.revoke('app');
+    expect(await restore(to, bytes)).toMatchObject([
+      { tokens: 0, skipped: [clash, { name: 'app', reason: 'revoked' }] },
+    ]);
+    expect(await outputOf(target.node(0).kvorum('token', 'revoke', 'admin'))).toContain('delete admin.token.sha256');
+  },
+);
 
 it('restores only the keys into an open cluster, whose own backups keep their format', async () => {
   const client = await (await form('open')).connect({ timeoutMs: WAIT_MS_MAX / 2 });

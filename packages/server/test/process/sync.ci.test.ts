@@ -7,6 +7,7 @@ import { CLIENT_PATH, decodeAll, decodeCommands, decodeReplies, decodeRequests, 
 import { sequencePaxosCodec } from '@kvorum/consensus';
 import type { TestContext } from 'vitest';
 import { expect, it } from 'vitest';
+import { sampleOf } from '@kvorum/test-support/sample';
 import type { Bench } from '@kvorum/test-support/servers/bench';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
@@ -262,11 +263,15 @@ it('as on macOS, a put is answered after an explicit sync of its record', async 
   expect(await faultsOfPuts(testBench(), undefined, 'darwin')).toEqual(noFaults);
 });
 
-it('as on macOS, the trace check catches a server that does not wait for the sync', async (context) => {
-  needTrace(context);
-  const faults = await faultsOfPuts(testBench(), unawaitedSync, 'darwin');
-  expect(faults.join('\n')).toMatch(NOT_SYNCED);
-});
+it(
+  'as on macOS, the trace check catches a server that does not wait for the sync',
+  { tags: 'release' },
+  async (context) => {
+    needTrace(context);
+    const faults = await faultsOfPuts(testBench(), unawaitedSync, 'darwin');
+    expect(faults.join('\n')).toMatch(NOT_SYNCED);
+  },
+);
 
 it.for(bugs)('the trace check catches a server if $wrong', async ({ bug, found }, context) => {
   needTrace(context);
@@ -274,7 +279,7 @@ it.for(bugs)('the trace check catches a server if $wrong', async ({ bug, found }
   expect(faults.join('\n')).toMatch(found);
 });
 
-it.for([1, 200])(
+it.for(sampleOf([200, 1], 2))(
   'with %i at a time, puts are answered after a majority has synced them',
   async (outstanding, context) => {
     needTrace(context);
@@ -282,7 +287,7 @@ it.for([1, 200])(
   },
 );
 
-it('the trace check catches early acknowledgements with 200 puts in flight', async (context) => {
+it('the trace check catches early acknowledgements with 200 puts in flight', { tags: 'release' }, async (context) => {
   needTrace(context);
   const faults = await faultsUnderLoad(testBench(), 200, earlyCommits(2));
   expect(faults).toContain('acknowledged before a majority had synced it');
@@ -293,7 +298,7 @@ it('a follower sends accepted only after the record was synced', async (context)
   expect(await faultsOfAccepts(testBench())).toEqual(noFaults);
 });
 
-it.for(bugs)('the trace check catches a follower if $wrong', async ({ bug, found }, context) => {
+it.for(bugs)('the trace check catches a follower if $wrong', { tags: 'release' }, async ({ bug, found }, context) => {
   needTrace(context);
   const faults = await faultsOfAccepts(testBench(), bug);
   expect(faults.join('\n')).toMatch(found);

@@ -14,7 +14,7 @@ import type { Lie, Trouble } from '../simulated-files.ts';
 import { isInjected, SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
 import { allKeys, contentOf, name, someRecords, withRecords } from './tree-model.ts';
 
-const seeds = sampleOf(seedsUpTo(2200), 31);
+const seeds = sampleOf(seedsUpTo(2200), 71);
 const LIVES = 6;
 const COMMITS = 60;
 

@@ -211,21 +211,25 @@ it('counts and frees the values whose references a merge has dropped', async () 
   expect(contents(tree)).toEqual(linesOf(numbers(0, 50)));
 });
 
-it('drops the files of a rolling window under write load, and moves no value for that', async () => {
-  const files = new WatchedFiles();
-  const tree = await open(files);
-  const reclaimer = new Reclaimer(tree);
-  const batch = (number: number) => numbers(64 * number, 64 * (number + 1));
-  let peak = 0;
-  for (let number = 0; number < 10; number += 1) {
-    await put(tree, batch(number), MIB / 4);
-    if (number >= 2) await remove(tree, batch(number - 2));
-    await reclaimer.tick();
-    peak = Math.max(peak, files.bytesOnDisk);
-  }
-  expect(peak).toBeLessThan((32 + 48 + 1) * MIB);
-  expect(files.valueBytesWritten).toBeLessThan(161 * MIB);
-});
+it(
+  'drops the files of a rolling window under write load, and moves no value for that',
+  { tags: 'release' },
+  async () => {
+    const files = new WatchedFiles();
+    const tree = await open(files);
+    const reclaimer = new Reclaimer(tree);
+    const batch = (number: number) => numbers(64 * number, 64 * (number + 1));
+    let peak = 0;
+    for (let number = 0; number < 10; number += 1) {
+      await put(tree, batch(number), MIB / 4);
+      if (number >= 2) await remove(tree, batch(number - 2));
+      await reclaimer.tick();
+      peak = Math.max(peak, files.bytesOnDisk);
+    }
+    expect(peak).toBeLessThan((32 + 48 + 1) * MIB);
+    expect(files.valueBytesWritten).toBeLessThan(161 * MIB);
+  },
+);
 
 it('moves only the values of files with more garbage than it tolerates', async () => {
   const files = new WatchedFiles();

@@ -111,7 +111,7 @@ it.each([
   ['the tail is cut too far', /end: (\w+)\.end,/g, 'end: $1.last ?? $1.end,'],
   ['the name of a new segment is not synced', /await this\.#\w+\.syncNames\(\);(?=\s*await this\.#\w+\?\.close)/g, ''],
   ['what a start has read is not synced', /await \w+\(files, read, replayed\);/g, ''],
-])('the crash test catches a planted bug: %s', async (_, find, replace) => {
+])('the crash test catches a planted bug: %s', { tags: 'release' }, async (_, find, replace) => {
   const Log = await logWith(find, replace);
   const all = async (): Promise<void> => {
     for (let seed = 1; seed <= SEEDS; seed += 1) await live(seed, undefined, Log);

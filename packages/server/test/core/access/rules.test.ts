@@ -26,6 +26,7 @@ import type { TwoPhaseCommand } from '@kvorum/common/internal';
 import { definitionOf, hiddenKinds } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { at, NODE_CERTIFICATE } from '@kvorum/test-support/core/memory-cluster';
 import {
@@ -468,7 +469,7 @@ it('a range is allowed only if each of its keys is, and the range of a prefix is
       expect(hasRange([prefix], prefix, keysWith(prefix).end)).toBe(true);
     },
   );
-  fc.assert(property, { seed: 41, numRuns: 1000 });
+  fc.assert(property, { seed: 41, numRuns: runsOf(1000) });
 });
 
 describe('a token with prefixes, among the hidden keys', () => {

@@ -7,6 +7,7 @@ import { decodeAll, hostsOf, readLayout } from '@kvorum/common';
 import { newcomersOf } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { ResolvedChange } from '../../../src/core/layout/apply-change.ts';
 import { applyChange } from '../../../src/core/layout/apply-change.ts';
 import { coordinate } from '../../../src/core/layout/coordinate.ts';
@@ -134,5 +135,5 @@ it('the layout keeps its invariants under random changes and faults, and ends ba
     expect(settled.groups.filter(({ move }) => move)).toEqual([]);
     expect(Math.max(...loadsOf(settled)) - Math.min(...loadsOf(settled))).toBeLessThanOrEqual(1);
   });
-  fc.assert(property, { seed: 20260101, numRuns: 150 });
+  fc.assert(property, { seed: 20260101, numRuns: runsOf(150) });
 });

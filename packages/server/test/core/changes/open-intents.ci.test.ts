@@ -155,7 +155,7 @@ describe('a recovery', () => {
   it.each([
     ['home', HOME],
     ['a participant', PARTICIPANT],
-  ])('of %s leaves no lock, at whichever step the quorum was lost', (_, group) => {
+  ])('of %s leaves no lock, at whichever step the quorum was lost', { tags: 'release' }, (_, group) => {
     const outcomes = new Set<string>();
     for (let lostAtMs = 0; lostAtMs <= 100; lostAtMs += 10) {
       const rig = new Rig();

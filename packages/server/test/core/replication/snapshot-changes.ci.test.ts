@@ -199,6 +199,7 @@ it.each([
   ['a history that grows faster than it', {}, { flushBytes: 1000, writesMax: 1400, bytesMax: 2 * 300_000 }],
 ])(
   'a move finishes with a short log, although its copy outlasts the retention many times, with %s',
+  { tags: 'release' },
   (_, history, { flushBytes, writesMax, bytesMax }) => {
     expectMark('snapshot-followed-flush');
     const log = {

@@ -56,43 +56,47 @@ it('the cost of work begins high, follows the measurements, and forgets a pause 
 it.each([
   { isIdle: false, entriesMax: 2 },
   { isIdle: true, entriesMax: 8 },
-])('a mass expiry in many groups takes a bounded part of each turn: %j', ({ isIdle, entriesMax }) => {
-  const [partitions, keysPerGroup, limit] = [8, 40, 10];
-  const settings = settingsWith({ limits: { expiriesPerTurnMax: limit } });
-  const cluster = MemoryCluster.form(3, { partitions, settings });
-  cluster.run(3000);
-  const { layout } = cluster;
-  const tags = names(100).map((name) => `{${name}}`);
-  for (let group = 1; group <= partitions; group += 1) {
-    const tag = tags.find((each) => groupOfKey(layout, b(each)) === group);
-    const command: Command = putAll(names(keysPerGroup, tag), ttl(2000));
-    const opened = cluster.ask(1, toGroup({ type: 'open-session', group }));
-    const session = opened?.type === 'session' ? opened.session : 0;
-    const commands = encodeCommands([{ sequence: 1, command }]);
-    cluster.send(1, toGroup({ type: 'execute', group, session, floor: 1, after: 0, commands }));
-  }
-  const expired = (): number =>
-    [1, 2, 3].reduce(
-      (sum, port) => sum + (cluster.server(port).metrics.value('expirations_total', { kind: 'key' }) ?? 0),
-      0,
+])(
+  'a mass expiry in many groups takes a bounded part of each turn: %j',
+  { tags: 'release' },
+  ({ isIdle, entriesMax }) => {
+    const [partitions, keysPerGroup, limit] = [8, 40, 10];
+    const settings = settingsWith({ limits: { expiriesPerTurnMax: limit } });
+    const cluster = MemoryCluster.form(3, { partitions, settings });
+    cluster.run(3000);
+    const { layout } = cluster;
+    const tags = names(100).map((name) => `{${name}}`);
+    for (let group = 1; group <= partitions; group += 1) {
+      const tag = tags.find((each) => groupOfKey(layout, b(each)) === group);
+      const command: Command = putAll(names(keysPerGroup, tag), ttl(2000));
+      const opened = cluster.ask(1, toGroup({ type: 'open-session', group }));
+      const session = opened?.type === 'session' ? opened.session : 0;
+      const commands = encodeCommands([{ sequence: 1, command }]);
+      cluster.send(1, toGroup({ type: 'execute', group, session, floor: 1, after: 0, commands }));
+    }
+    const expired = (): number =>
+      [1, 2, 3].reduce(
+        (sum, port) => sum + (cluster.server(port).metrics.value('expirations_total', { kind: 'key' }) ?? 0),
+        0,
+      );
+    const perTurn: number[] = [];
+    const defer = cluster.clock.defer.bind(cluster.clock);
+    vi.spyOn(cluster.clock, 'defer').mockImplementation((turn) =>
+      defer(() => {
+        const before = expired();
+        turn();
+        perTurn.push(expired() - before);
+      }),
     );
-  const perTurn: number[] = [];
-  const defer = cluster.clock.defer.bind(cluster.clock);
-  vi.spyOn(cluster.clock, 'defer').mockImplementation((turn) =>
-    defer(() => {
-      const before = expired();
-      turn();
-      perTurn.push(expired() - before);
-    }),
-  );
-  // At first, a node expires 10 keys in 64 ms.
-  for (let ms = 0; ms < 2000 + ((partitions * keysPerGroup) / limit) * 64; ms += 100) {
-    if (!isIdle) cluster.send(1, toGroup({ type: 'open-session', group: 1 }));
-    cluster.run(100);
-  }
-  expect(expired()).toBe(3 * partitions * keysPerGroup);
-  expect(Math.max(...perTurn)).toBeLessThanOrEqual(entriesMax * limit);
-});
+    // At first, a node expires 10 keys in 64 ms.
+    for (let ms = 0; ms < 2000 + ((partitions * keysPerGroup) / limit) * 64; ms += 100) {
+      if (!isIdle) cluster.send(1, toGroup({ type: 'open-session', group: 1 }));
+      cluster.run(100);
+    }
+    expect(expired()).toBe(3 * partitions * keysPerGroup);
+    expect(Math.max(...perTurn)).toBeLessThanOrEqual(entriesMax * limit);
+  },
+);
 
 it('an entry expires leases, keys and idempotency results up to its limit', () => {
   const rig = new Rig();

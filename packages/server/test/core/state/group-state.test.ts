@@ -2,6 +2,7 @@ import type { Command, CommandOutcome, Settings } from '@kvorum/common';
 import { defaultSettings, encodeCommands, MetricsRegistry, settingsWith } from '@kvorum/common';
 import { asNewerFormat, MemoryStateStorage, Noise, withFlippedBit } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { b, createMachine, put, remove, text } from '@kvorum/test-support/core/values';
 import type {
   AppliedStateStorage,
@@ -143,7 +144,7 @@ describe('reads', () => {
 
   it('equal a plain map under any interleaving of writes, flushes and restarts', () => {
     const noise = new Noise(21);
-    for (let round = 0; round < 60; round += 1) {
+    for (let round = 0; round < runsOf(60); round += 1) {
       const rig = new Rig();
       const model = new Map<string, string>();
       let durable = new Map<string, string>();

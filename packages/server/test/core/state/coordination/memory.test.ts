@@ -41,7 +41,7 @@ it.each([false, true])('evicts only sessions with large replies beyond the share
 it.each<[string, (key: string) => Command]>([
   ['failed compare-and-swaps', (key) => cas(key, undefined, 'x')],
   ['deletes that keep previous values', (key) => ({ type: 'delete', key: b(key) })],
-])('bounds what the %s of one entry copy, from cluster version 4', (_, commandOf) => {
+])('bounds what the %s of one entry copy, from cluster version 4', { tags: 'release' }, (_, commandOf) => {
   const refusals = [VERSION_3, VERSION_4].map((header) => {
     const rig = new Rig();
     rig.header = header;
@@ -89,16 +89,20 @@ it.each([false, true])('evicts idle sessions, then large ones, then old ones (af
 it.each([
   [VERSION_4, ['revoked', 'revoked', 'revoked'], 'failed'],
   [VERSION_5, ['revoked', 'revoked', 'refused'], 'refused'],
-])('bounds the names of the leased keys that one entry removes (%#)', (header, revocations, transaction) => {
-  const rig = new Rig();
-  const leases = [1, 2, 3];
-  for (const id of leases) rig.runAll([grant(id), putAll(names(850, `${id}`.repeat(1000)), leased(id))]);
-  rig.flush().header = header;
-  expect(rig.runAll(leases.map(revoke)).map(({ type }) => type)).toEqual(revocations);
+])(
+  'bounds the names of the leased keys that one entry removes (%#)',
+  { tags: 'release' },
+  (header, revocations, transaction) => {
+    const rig = new Rig();
+    const leases = [1, 2, 3];
+    for (const id of leases) rig.runAll([grant(id), putAll(names(850, `${id}`.repeat(1000)), leased(id))]);
+    rig.flush().header = header;
+    expect(rig.runAll(leases.map(revoke)).map(({ type }) => type)).toEqual(revocations);
 
-  rig.restart();
-  const namesOverdue = atomic(leases.map((id) => step.put(`${id}`, 'v', leased(id))));
-  expect(rig.apply([execute([namesOverdue])], 1000, 0, 0)).toMatchObject([{ results: [{ type: transaction }] }]);
-  expect(rig.state.coordination?.tables.leases.size).toBe(header === VERSION_5 ? 1 : 0);
-  expect(rig.run(namesOverdue)?.type).toBe('failed');
-});
+    rig.restart();
+    const namesOverdue = atomic(leases.map((id) => step.put(`${id}`, 'v', leased(id))));
+    expect(rig.apply([execute([namesOverdue])], 1000, 0, 0)).toMatchObject([{ results: [{ type: transaction }] }]);
+    expect(rig.state.coordination?.tables.leases.size).toBe(header === VERSION_5 ? 1 : 0);
+    expect(rig.run(namesOverdue)?.type).toBe('failed');
+  },
+);

@@ -161,7 +161,7 @@ function storedValue(rig: Rig, key: string): string | undefined {
  * From seed 7 on, the entries have cluster version 4 and most may expire nothing. The model still expires everything at
  * once.
  */
-const SEEDS = sampleOf(seedsUpTo(12), 6);
+const SEEDS = sampleOf(seedsUpTo(12), 12);
 const hasBacklog = (seed: number): boolean => seed >= 7;
 const drawLimit = (noise: Noise, seed: number) => (hasBacklog(seed) ? Number(noise.below(12) === 0) : undefined);
 

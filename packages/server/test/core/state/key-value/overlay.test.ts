@@ -40,7 +40,7 @@ describe('an overlay', () => {
     expect(stored).toEqual([...model].sort(([one], [other]) => (one < other ? -1 : 1)));
   });
 
-  it('finds keys that were chosen to collide', () => {
+  it('finds keys that were chosen to collide', { tags: 'release' }, () => {
     const overlay = new Overlay();
     const keys: Uint8Array[] = [];
     for (let number = 0; keys.length < 300; number += 1) {
