@@ -19,23 +19,23 @@ type Answer = ReturnType<typeof decodeIdentityReply>;
 export class AddressClaim {
   readonly #ports: ClaimPorts;
   readonly #timings: Timings;
-  readonly #own: Address;
+  readonly #ownAddress: Address;
   readonly #onDuplicate: (evidence: string) => void;
   /** The address that is being asked, or where no other process was found. */
-  #checked: Address | undefined;
+  #checkedAddress: Address | undefined;
   #hasMoved = false;
   #cancel: (() => void) | undefined;
 
   constructor(ports: ClaimPorts, timings: Timings, own: Address, onDuplicate: (evidence: string) => void) {
     this.#ports = ports;
     this.#timings = timings;
-    this.#own = own;
+    this.#ownAddress = own;
     this.#onDuplicate = onDuplicate;
   }
 
   /** Whether the cluster has decided a move to this process, and no later one. */
   get hasMoved(): boolean {
-    return this.#hasMoved && this.#checked === undefined;
+    return this.#hasMoved && this.#checkedAddress === undefined;
   }
 
   /**
@@ -43,19 +43,20 @@ export class AddressClaim {
    * calls `onVacant` unless this process is a duplicate.
    */
   check(layout: Layout, self: NodeId, onVacant: () => void): boolean {
-    const address = layout.nodes.find(({ id }) => id === self)?.address ?? this.#own;
-    if (this.#checked !== undefined && isSameAddress(address, this.#checked)) return false;
+    const address = layout.nodes.find(({ id }) => id === self)?.address ?? this.#ownAddress;
+    if (this.#checkedAddress !== undefined && isSameAddress(address, this.#checkedAddress)) return false;
     this.stop();
-    this.#hasMoved ||= this.#checked !== undefined;
-    this.#checked = isSameAddress(address, this.#own) ? undefined : address;
-    if (this.#checked === undefined) return false;
+    this.#hasMoved ||= this.#checkedAddress !== undefined;
+    this.#checkedAddress = isSameAddress(address, this.#ownAddress) ? undefined : address;
+    if (this.#checkedAddress === undefined) return false;
     this.#ports.logger.info(
       `the layout has ${nodeName(self)} at ${formatAddress(address)}; checking that it no longer runs there`,
     );
-    this.#askUntil(this.#ports.clock.monotonicMs() + this.#timings.claimRefusedMsMax, address, (found) => {
+    const deadlineMs = this.#ports.clock.monotonicMs() + this.#timings.claimRefusedMsMax;
+    this.#askUntil(deadlineMs, address, (found) => {
       const isSameNode = found?.clusterId === layout.clusterId && found.node === self;
       // The other address may be an alias of this process.
-      if (!isSameNode || found.address === formatAddress(this.#own)) onVacant();
+      if (!isSameNode || found.address === formatAddress(this.#ownAddress)) onVacant();
       else this.#onDuplicate(`${nodeName(self)} at ${formatAddress(address)} still answers`);
     });
     return true;

@@ -41,9 +41,11 @@ export class Bootstrap {
   /** Adds this node to its own roster. */
   start(formation: Formation): void {
     const { address, zone } = this.#options;
-    this.#add(formation, { instance: this.#host.local.identity.instance, address, zone }, () => undefined);
+    const { instance } = this.#host.local.identity;
+    this.#addToRoster(formation, { instance, address, zone }, () => undefined);
   }
 
+  /** Adds the sender to the roster if it qualifies as a founder, and replies once any change is durable. */
   onJoinRequest({ formation, clusterId }: Bootstrapping, request: CheckIn, reply: (body: ReplyBody) => void): void {
     const { local, timings } = this.#host;
     const { instance, address } = request;
@@ -53,14 +55,17 @@ export class Bootstrap {
       return reply({ type: 'checked-in', clusterId: '', node: 0, state: { type: 'not-yet', reason } });
     }
     const answer = (): void => reply(answerCheckIn(local.state, request));
-    if (formation.counts(request, clusterId)) {
-      if (formation.agrees(request)) {
+    const mayBeFounder = formation.counts(request, clusterId);
+    if (mayBeFounder) {
+      const agreesOnProtocol = formation.agrees(request);
+      if (agreesOnProtocol) {
         // A distant node may need one timeout to connect and another for the answer, in each join request.
         formation.hear(instance, nowMs, 2 * timings.checkInAnswerMsMax);
-        return this.#add(formation, request, answer);
+        return this.#addToRoster(formation, request, answer);
       }
       // If the sender is in the roster, one of the two nodes has since been restarted with another protocol.
-      if (formation.remove(instance)) return local.persist([rosterRecord(formation.roster)], answer);
+      const wasInRoster = formation.remove(instance);
+      if (wasInRoster) return local.persist([rosterRecord(formation.roster)], answer);
     }
     if (request.clusterId !== undefined) this.onForeignNode(address);
     answer();
@@ -76,7 +81,7 @@ export class Bootstrap {
     if (local.state.type === 'new' && this.#options.seeds === undefined) joiner.ask(address);
   }
 
-  #add(formation: Formation, { instance, address, zone }: Omit<NodeLayout, 'id'>, done: () => void): void {
+  #addToRoster(formation: Formation, { instance, address, zone }: Omit<NodeLayout, 'id'>, done: () => void): void {
     const hasChanged = formation.add(instance, address);
     formation.noteZone(instance, zone);
     if (!hasChanged) return this.#finishIfComplete(done);
@@ -96,7 +101,9 @@ export class Bootstrap {
     // The bootstrap waits while this node is checking whether it belongs to another cluster. A node with seeds never
     // stops checking, but need not wait, because its roster holds no seed that has data.
     const isInDoubt = this.#options.seeds === undefined && joiner.target !== undefined;
-    if (state.type !== 'new' || !state.formation.complete || state.entering || isInDoubt) done();
-    else this.#host.enter(state.formation.computeLayout(state.clusterId), local.identity.node, done);
+    const isReady = state.type === 'new' && state.formation.complete && !state.entering;
+    if (!isReady || isInDoubt) return done();
+    const layout = state.formation.computeLayout(state.clusterId);
+    this.#host.enter(layout, local.identity.node, done);
   }
 }

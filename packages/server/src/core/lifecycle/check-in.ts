@@ -38,8 +38,8 @@ export class CheckInLoop {
   #rotation = 0;
   #attempts = 0;
   #startedMs = 0;
-  #stopped = false;
-  /** Set while a request is in flight. */
+  #isStopped = false;
+  /** Cancels the request in flight; undefined while there is none. */
   #cancelCall: CancelCall | undefined;
   #cancelTimer: CancelTimer | undefined;
 
@@ -63,8 +63,10 @@ export class CheckInLoop {
 
   /** Describes the failures since the last answer; undefined if there are none. */
   problem(isMember: boolean): string | undefined {
+    if (this.#failures.size === 0) return undefined;
     const failure = isMember ? 'cannot reach' : 'cannot join through';
-    return [...this.#failures].map(([where, trouble]) => `${failure} ${where}: ${trouble}`).join('; ') || undefined;
+    const descriptions = [...this.#failures].map(([where, trouble]) => `${failure} ${where}: ${trouble}`);
+    return descriptions.join('; ');
   }
 
   /** Asks `target` if the next request fails, so that a series of dead nodes cannot keep this node from being heard. */
@@ -74,28 +76,28 @@ export class CheckInLoop {
 
   /** Ends the pause before the next request, provided that `checkInRetryMs` has passed since the last one began. */
   hurry(): void {
-    const isPausing = this.#target !== undefined && this.#cancelCall === undefined && !this.#stopped;
+    const isPausing = this.#target !== undefined && this.#cancelCall === undefined && !this.#isStopped;
     if (!isPausing || this.#ports.clock.monotonicMs() - this.#startedMs < this.#timings.checkInRetryMs) return;
     this.#cancelTimer?.();
     this.start();
   }
 
   start(): void {
-    const target = this.#stopped ? undefined : (this.#next ?? this.#rotate());
+    const target = this.#isStopped ? undefined : (this.#next ?? this.#rotate());
     this.#next = undefined;
     this.#target = target;
     if (target === undefined) return;
     this.#attempts += 1;
     this.#startedMs = this.#ports.clock.monotonicMs();
     const { checkInRetryMs, checkInAnswerMsMax } = this.#timings;
-    let opened = false;
-    const settle = (trouble: string | undefined, againMs: number | undefined, code?: ErrorCode): void => {
+    let hasOpened = false;
+    const settle = (trouble: string | undefined, retryMs: number | undefined, code?: ErrorCode): void => {
       this.#cancelCall = undefined;
       if (trouble === undefined) this.#failures.clear();
       else this.#onFailure(target, trouble, code);
       this.#host.onSettled?.();
-      if (againMs !== undefined) {
-        this.#cancelTimer = this.#ports.clock.setTimer(againMs, () => this.start());
+      if (retryMs !== undefined) {
+        this.#cancelTimer = this.#ports.clock.setTimer(retryMs, () => this.start());
         return;
       }
       this.#target = undefined;
@@ -105,7 +107,7 @@ export class CheckInLoop {
       name: 'join request',
       timeoutMs: checkInAnswerMsMax,
       request: ({ protocolVersion }) => {
-        opened = true;
+        hasOpened = true;
         const request = this.#host.request();
         const isSupported = dialectOf(protocolVersion).supports(request);
         const body = isSupported ? request : { ...request, zone: undefined, volunteers: false };
@@ -113,25 +115,27 @@ export class CheckInLoop {
       },
       onReply: (frame) => {
         const answer = decodeResult(frame);
-        if (answer.type === 'checked-in') settle(undefined, this.#host.onAnswer(answer, target));
-        else settle('unexpected reply to the join request', checkInRetryMs);
+        if (answer.type !== 'checked-in') return settle('unexpected reply to the join request', checkInRetryMs);
+        const retryMs = this.#host.onAnswer(answer, target);
+        settle(undefined, retryMs);
       },
       onFailure: (reason, code) =>
-        settle(opened ? `it closed the connection: ${reason}` : reason, checkInRetryMs, code),
+        settle(hasOpened ? `it closed the connection: ${reason}` : reason, checkInRetryMs, code),
       onTimeout: () => settle('the join request timed out', checkInRetryMs),
     });
   }
 
   stop(): void {
     this.#cancelTimer?.();
-    this.#stopped = true;
+    this.#isStopped = true;
     this.#cancelCall?.('the node is stopping');
   }
 
   #rotate(): Address | undefined {
     const targets = this.#targets();
+    const target = targets[this.#rotation % targets.length];
     this.#rotation += 1;
-    return targets[(this.#rotation - 1) % targets.length];
+    return target;
   }
 
   #onFailure(target: Address, trouble: string, code: ErrorCode | undefined): void {

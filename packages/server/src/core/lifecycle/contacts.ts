@@ -39,8 +39,9 @@ export class Contacts {
   get bootstrap(): Address | undefined {
     const { join, seeds } = this.#options;
     if (this.seedName !== undefined) return this.seedName;
-    const first = join ?? seeds?.[0];
-    return first === undefined || (join === undefined && this.isOwn(first)) ? undefined : first;
+    if (join !== undefined) return join;
+    const firstSeed = seeds?.[0];
+    return firstSeed === undefined || this.isOwn(firstSeed) ? undefined : firstSeed;
   }
 
   get others(): readonly Address[] {

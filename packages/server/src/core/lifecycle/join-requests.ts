@@ -52,7 +52,8 @@ function updateLayout(
   if (groups === undefined) return undefined;
   const isMember = groups.layout.nodes.some((node) => node.instance === instance);
   // A layout of cluster version 1 has no zones. The node records its own after the upgrade.
-  const sender = { instance, address, ...(zone !== undefined && supports(groups.layout, 'changes') && { zone }) };
+  const recordsZone = zone !== undefined && supports(groups.layout, 'changes');
+  const sender = recordsZone ? { instance, address, zone } : { instance, address };
   if (!isMember && replaces !== undefined) return groups.replaceNode(replaces, sender);
   if (!isMember && (volunteers === true || isRetired(groups.layout, instance))) control.onSpare(sender);
   groups.noteAddress(instance, address);

@@ -42,7 +42,7 @@ export class Joiner {
   #hasWarnedOfCycle = false;
   #lastDeferral = '';
   /** When a member last answered that this node is a spare, or removed. */
-  #toldSpareMs = -Infinity;
+  #lastSpareReplyMs = -Infinity;
   /** Why the latest reply did not let this node in. */
   #obstacle: string | undefined;
 
@@ -67,7 +67,7 @@ export class Joiner {
 
   /** Whether the members still answer the regular requests of this spare or removed node. */
   get isAnswered(): boolean {
-    return this.#ports.clock.monotonicMs() - this.#toldSpareMs < 2 * this.#host.timings.spareCheckInMs;
+    return this.#ports.clock.monotonicMs() - this.#lastSpareReplyMs < 2 * this.#host.timings.spareCheckInMs;
   }
 
   start(): void {
@@ -122,7 +122,8 @@ export class Joiner {
     const replaces = state.type === 'member' ? undefined : this.#options.replaces;
     // A node that is short of disk space does not volunteer: self-healing would roll back and remove it permanently.
     const { isFull, space } = this.#ports.logStorage;
-    const volunteers = this.#local.mayVolunteer && replaces === undefined && !isFull && space?.isLow !== true;
+    const hasDiskSpace = !isFull && space?.isLow !== true;
+    const volunteers = this.#local.mayVolunteer && replaces === undefined && hasDiskSpace;
     return { type: 'check-in', instance, clusterId: known, address, protocol, replaces, zone, volunteers };
   }
 
@@ -137,7 +138,8 @@ export class Joiner {
   /** The latest layout that this node knows of the cluster that it belongs to or waits for. */
   get #layout(): Layout | undefined {
     const { identity, knownLayout, spareLayout } = this.#local;
-    return knownLayout ?? (spareLayout?.clusterId === identity.clusterId ? spareLayout : undefined);
+    if (knownLayout !== undefined) return knownLayout;
+    return spareLayout?.clusterId === identity.clusterId ? spareLayout : undefined;
   }
 
   /** The addresses of the other members, as far as this node knows them. */
@@ -153,7 +155,10 @@ export class Joiner {
     const { type } = this.#local.state;
     this.#obstacle = undefined;
     if (this.#isNewClusterOfFirstSeed(clusterId, from)) {
-      this.#waitFor(clusterId, () => (contacts.decides(from) ? this.ask(from) : this.startIfIdle()));
+      this.#waitFor(clusterId, () => {
+        if (contacts.decides(from)) this.ask(from);
+        else this.startIfIdle();
+      });
       return undefined;
     }
     switch (outcome.type) {
@@ -209,9 +214,11 @@ export class Joiner {
    * whether it did.
    */
   #rejectOtherProtocol(protocol: string): boolean {
-    const mismatch = this.#local.state.type === 'joining' ? otherProtocol(protocol, this.#options.protocol) : undefined;
-    if (mismatch !== undefined) this.#options.onRejected(mismatch.message);
-    return mismatch !== undefined;
+    if (this.#local.state.type !== 'joining') return false;
+    const mismatch = otherProtocol(protocol, this.#options.protocol);
+    if (mismatch === undefined) return false;
+    this.#options.onRejected(mismatch.message);
+    return true;
   }
 
   #onMember(layout: Layout, node: NodeId, from: Address): RetryMs {
@@ -237,13 +244,14 @@ export class Joiner {
       this.#host.enter(layout, node, () => undefined);
     }
     // Retry until the layout has this node's current address.
-    return moveNode(layout, node, this.#options.address) && checkInRetryMs;
+    const hasMoved = moveNode(layout, node, this.#options.address) !== undefined;
+    return hasMoved ? checkInRetryMs : undefined;
   }
 
   #onSpare(layout: Layout, from: Address): RetryMs {
     const { state, contacts, identity } = this.#local;
     const { spareCheckInMs, checkInRetryMs } = this.#host.timings;
-    this.#toldSpareMs = this.#ports.clock.monotonicMs();
+    this.#lastSpareReplyMs = this.#ports.clock.monotonicMs();
     // The replacement has been proposed but not decided yet.
     if (this.#options.replaces !== undefined && state.type !== 'member') return checkInRetryMs;
     const predecessor = layout.nodes.find(({ address }) => contacts.isOwn(address))?.id;
@@ -258,7 +266,8 @@ export class Joiner {
         );
       }
     }
-    if (this.#local.beginTransition()) {
+    const hasBegunTransition = this.#local.beginTransition();
+    if (hasBegunTransition) {
       // Keep the newer layout, because the members answer in turn and one of them may be behind.
       const known = state.type === 'spare' && state.layout.clusterId === layout.clusterId ? state.layout : undefined;
       const latest = known !== undefined && known.epoch >= layout.epoch ? known : layout;

@@ -86,12 +86,11 @@ export class LocalNode implements ThisNode {
    */
   get mayVolunteer(): boolean {
     const { groups } = this;
-    return groups === undefined
-      ? this.#identity.node === 0
-      : !groups.isNamed && !this.isRemoved && !groups.hasLeftovers;
+    if (groups === undefined) return this.#identity.node === 0;
+    return !groups.isNamed && !this.isRemoved && !groups.hasLeftovers;
   }
 
-  /** Undefined unless the node is a member. */
+  /** The groups that the node hosts; undefined unless it is a member. */
   get groups(): HostedGroups | undefined {
     return this.#state.type === 'member' ? this.#state.groups : undefined;
   }
@@ -167,7 +166,8 @@ export class LocalNode implements ThisNode {
     const { join, seeds } = this.#options;
     const { bootstrap } = this.contacts;
     const wasBootstrapping = this.#identity.node !== 0;
-    const roster = (wasBootstrapping ? readRoster(this.#records) : undefined) ?? [];
+    const storedRoster = wasBootstrapping ? readRoster(this.#records) : undefined;
+    const roster = storedRoster ?? [];
     if (bootstrap !== undefined && (roster.length <= 1 || join === undefined)) {
       if (wasBootstrapping) this.#abandonBootstrap(bootstrap, logger);
       return { type: 'joining', bootstrap, entering: false };
@@ -181,7 +181,8 @@ export class LocalNode implements ThisNode {
     // With seeds the roster starts empty, because some seeds may be waiting for another cluster by now.
     const resumes = wasBootstrapping && seeds === undefined;
     const clusterId = resumes ? this.#identity.clusterId : randomId(random);
-    return { type: 'new', clusterId, formation: new Formation(this.#options, resumes ? roster : []), entering: false };
+    const formation = new Formation(this.#options, resumes ? roster : []);
+    return { type: 'new', clusterId, formation, entering: false };
   }
 
   #abandonBootstrap(target: Address, logger: Logger): void {

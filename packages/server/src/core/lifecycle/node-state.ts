@@ -25,11 +25,11 @@ type CheckedIn = Extract<ReplyBody, { type: 'checked-in' }>;
 /** Returns the reply to a join request. */
 export function answerCheckIn(state: NodeState, checkIn: CheckIn): CheckedIn {
   const clusterId = clusterIdOf(state);
-  const answer = (node: NodeId, what: CheckInState): CheckedIn => ({
+  const answer = (node: NodeId, outcome: CheckInState): CheckedIn => ({
     type: 'checked-in',
     clusterId,
     node,
-    state: what,
+    state: outcome,
   });
   if (state.type === 'stopping') return answer(0, { type: 'rejected', reason: 'this node is shutting down' });
   if (state.type === 'joining' || state.type === 'spare') {
@@ -69,7 +69,8 @@ export function rejectOutdated(state: NodeState, checkIn: CheckIn): CheckedIn | 
  */
 function versionToJoin(state: NodeState, checkIn: CheckIn): number | undefined {
   if (state.type === 'member') return clusterVersionOf(state.groups.layout);
-  return state.type === 'new' && state.formation.counts(checkIn, state.clusterId) ? NEWEST_VERSION.number : undefined;
+  const isFounder = state.type === 'new' && state.formation.counts(checkIn, state.clusterId);
+  return isFounder ? NEWEST_VERSION.number : undefined;
 }
 
 function clusterIdOf(state: NodeState): string {

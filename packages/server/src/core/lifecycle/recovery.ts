@@ -130,7 +130,9 @@ export class Recovery {
     const { atMs, pauseMs } = this.#lastRebuild;
     if (nowMs < atMs + pauseMs) return;
     const { min, max } = REBUILD_PAUSE_MS;
-    this.#lastRebuild = { atMs: nowMs, pauseMs: nowMs - atMs > 2 * max ? min : Math.min(2 * pauseMs, max) };
+    const startsNewSeries = nowMs - atMs > 2 * max;
+    const nextPauseMs = startsNewSeries ? min : Math.min(2 * pauseMs, max);
+    this.#lastRebuild = { atMs: nowMs, pauseMs: nextPauseMs };
     const setsAside = !logStorage.isFull;
     logger.warn(
       setsAside

@@ -51,7 +51,7 @@ export class SeedName {
   readonly #name: Address;
   readonly #caller: NodeCaller;
   /** The instance that last answered at each address, while this node was empty. */
-  readonly #seen = new Map<string, string>();
+  readonly #instanceByAddress = new Map<string, string>();
   #view: SeedView;
   #problem: string | undefined;
   #mayBeSole: boolean;
@@ -80,23 +80,25 @@ export class SeedName {
   }
 
   get status(): Pick<NodeStatus, 'seedView'> {
-    return this.#mayFound ? { seedView: this.#view } : {};
+    return this.#mayBeFounder ? { seedView: this.#view } : {};
   }
 
-  get #mayFound(): boolean {
+  get #mayBeFounder(): boolean {
     return this.#host.local.isEmpty && this.#options.replaces === undefined;
   }
 
   start(): void {
     const { local, joiner } = this.#host;
     const isIdle = local.role === 'spare' ? joiner.problem === undefined : local.groups?.healthy === true;
-    if (isIdle && this.#ports.clock.monotonicMs() - this.#surveyedMs < IDLE_PAUSE_MS) return this.#pause();
+    if (isIdle && this.#ports.clock.monotonicMs() - this.#surveyedMs < IDLE_PAUSE_MS) return this.#scheduleSurvey();
     this.#port.resolve((hosts, failure) => {
       if (local.state.type === 'stopping') return;
-      const addresses = [...new Set(hosts.filter(isHost))].map((host) => formatAddress({ ...this.#name, host }));
-      this.#survey(addresses.sort().slice(0, ADDRESSES_MAX), (survey) => {
+      const validHosts = new Set(hosts.filter(isHost));
+      const addresses = [...validHosts].map((host) => formatAddress({ ...this.#name, host }));
+      addresses.sort();
+      this.#survey(addresses.slice(0, ADDRESSES_MAX), (survey) => {
         this.#surveyedMs = this.#ports.clock.monotonicMs();
-        this.#pause();
+        this.#scheduleSurvey();
         this.#onSurvey(survey, failure);
       });
     });
@@ -116,20 +118,20 @@ export class SeedName {
     this.#lastCall = { from, atMs: this.#ports.clock.monotonicMs() };
   }
 
-  #pause(): void {
+  #scheduleSurvey(): void {
     this.#cancelTimer = this.#ports.clock.setTimer(SURVEY_PAUSE_MS, () => this.start());
   }
 
   #survey(addresses: readonly string[], done: (survey: SeedSurvey) => void): void {
-    const asked = [...new Set([...addresses, ...this.#seen.keys()])];
+    const asked = [...new Set([...addresses, ...this.#instanceByAddress.keys()])];
     const answers = new Map<string, SeedServer>();
     const failures = new Map<string, string>();
-    const finish = (): void => {
+    const finishIfComplete = (): void => {
       if (answers.size + failures.size < asked.length) return;
       // A former address may belong to a server of an unrelated cluster by now.
       const servers = asked
         .flatMap((at) => answers.get(at) ?? [])
-        .filter(({ at, instance }) => addresses.includes(at) || this.#seen.get(at) === instance);
+        .filter(({ at, instance }) => addresses.includes(at) || this.#instanceByAddress.get(at) === instance);
       done({ name: this.#name, view: { ...this.#view, addresses }, servers, failures });
     };
     for (const at of asked) {
@@ -137,10 +139,10 @@ export class SeedName {
         const server = readSeedServer(at, result);
         if (typeof server === 'string') failures.set(at, server);
         else answers.set(at, server);
-        finish();
+        finishIfComplete();
       });
     }
-    if (asked.length === 0) finish();
+    if (asked.length === 0) finishIfComplete();
   }
 
   #onSurvey(survey: SeedSurvey, lookupFailure: string | undefined): void {
@@ -151,24 +153,26 @@ export class SeedName {
     const others = servers.filter(({ instance }) => instance !== local.identity.instance);
     if (others.length === servers.length) this.#aloneSinceMs = undefined;
     this.#view = view;
-    this.#remember(servers);
-    if (local.groups === undefined && !isEntering(local)) this.#locate(survey, others);
-    const taken = others.filter((server) => server.view === undefined);
-    if (!this.#mayFound || taken.length > 0) this.#join(taken);
+    this.#rememberInstances(servers);
+    if (local.groups === undefined && !isEntering(local)) this.#chooseOwnAddress(survey, others);
+    const nonEmpty = others.filter((server) => server.view === undefined);
+    if (!this.#mayBeFounder || nonEmpty.length > 0) this.#join(nonEmpty);
     else if (lookupFailure !== undefined) this.#wait(`${this.#name.host} cannot be resolved (${lookupFailure})`);
-    else this.#found(survey);
+    else this.#tryToForm(survey);
     if (local.groups?.healthy !== true && local.state.type !== 'new' && !isEntering(local)) joiner.startIfIdle();
   }
 
-  #remember(servers: readonly SeedServer[]): void {
-    if (!this.#mayFound) return this.#seen.clear();
-    for (const { at, instance } of servers) this.#seen.set(at, instance);
+  #rememberInstances(servers: readonly SeedServer[]): void {
+    if (!this.#mayBeFounder) return this.#instanceByAddress.clear();
+    for (const { at, instance } of servers) this.#instanceByAddress.set(at, instance);
     // Evict the oldest addresses first.
-    for (const at of this.#seen.keys()) if (this.#seen.size > ADDRESSES_MAX) this.#seen.delete(at);
+    for (const at of this.#instanceByAddress.keys()) {
+      if (this.#instanceByAddress.size > ADDRESSES_MAX) this.#instanceByAddress.delete(at);
+    }
   }
 
   /** Makes this node advertise an address of its own, once the name is known to resolve to several servers. */
-  #locate({ view: { addresses }, servers }: SeedSurvey, others: readonly SeedServer[]): void {
+  #chooseOwnAddress({ view: { addresses }, servers }: SeedSurvey, others: readonly SeedServer[]): void {
     const own = servers.filter((server) => !others.includes(server) && addresses.includes(server.at));
     const isShared = own.length < addresses.length && byFamily(addresses).some(({ length }) => length > 1);
     if (isShared || others.length > 0) this.#mayBeSole = false;
@@ -180,11 +184,11 @@ export class SeedName {
   }
 
   /** Directs join requests to the non-empty servers, unless they belong to several clusters and none is this node's. */
-  #join(taken: readonly SeedServer[]): void {
+  #join(nonEmpty: readonly SeedServer[]): void {
     const { local } = this.#host;
     const { clusterId } = local.identity;
     const name = this.#name.host;
-    const members = taken.filter(({ isMember }) => isMember);
+    const members = nonEmpty.filter(({ isMember }) => isMember);
     const clusters = new Set(members.map((member) => member.clusterId));
     const isMember = local.storedLayout !== undefined || local.groups !== undefined;
     if (isMember) clusters.add(clusterId);
@@ -193,16 +197,20 @@ export class SeedName {
       const problem = `${facts}, which share no data; back up each of them before you change or stop any`;
       if (!clusters.has(clusterId)) return this.#wait(problem);
       this.#report(problem, 'error');
-    } else if (members.length > 0 || isMember) this.#problem = undefined;
-    else if (taken[0] === undefined)
+    } else if (members.length > 0 || isMember) {
+      this.#problem = undefined;
+    } else if (nonEmpty[0] === undefined) {
       this.#report(`no member of a cluster answers at ${name}, and ${this.#whyNoFounder}`);
-    else
+    } else {
       this.#report(
-        `no member answers at ${name} yet, and no new cluster forms because ${taken[0].at} has data or other seeds`,
+        `no member answers at ${name} yet, and no new cluster forms because ${nonEmpty[0].at} has data or other seeds`,
       );
+    }
     this.#endBootstrap();
-    const asked = clusters.has(clusterId) ? members.filter((each) => each.clusterId === clusterId) : members;
-    local.contacts.setFound((clusters.size > 0 ? asked : taken).map(({ advertised }) => advertised));
+    let contacts: readonly SeedServer[] = members;
+    if (clusters.size === 0) contacts = nonEmpty;
+    else if (clusters.has(clusterId)) contacts = members.filter((member) => member.clusterId === clusterId);
+    local.contacts.setFound(contacts.map(({ advertised }) => advertised));
   }
 
   get #whyNoFounder(): string {
@@ -210,7 +218,8 @@ export class SeedName {
     return this.#options.replaces === undefined ? `this node waits for cluster ${clusterId}` : '--replace needs one';
   }
 
-  #found(survey: SeedSurvey): void {
+  /** If the survey allows a new cluster, this node bootstraps it as the first founder, or else asks that founder. */
+  #tryToForm(survey: SeedSurvey): void {
     const { local } = this.#host;
     const { address } = this.#options;
     const isSelf = ({ instance }: SeedServer): boolean => instance === local.identity.instance;
@@ -219,10 +228,11 @@ export class SeedName {
       const caller = `${formatAddress(call.from)}, which ${this.#name.host} does not lead to,`;
       return this.#wait(`no new cluster forms while ${caller} dials this address as a member of an existing cluster`);
     }
-    if (this.#mayBeSole && survey.servers.some(isSelf)) return this.#foundAlone();
+    if (this.#mayBeSole && survey.servers.some(isSelf)) return this.#formAlone();
     const founders = findFounders(survey);
     if (typeof founders === 'string') return this.#wait(founders);
-    if (!survey.servers.some((each) => isSelf(each) && survey.view.addresses.includes(each.at)))
+    const isListed = survey.servers.some((server) => isSelf(server) && survey.view.addresses.includes(server.at));
+    if (!isListed)
       return this.#wait(
         `${this.#name.host} does not list this node, which joins as a spare once the cluster is formed`,
       );
@@ -238,7 +248,7 @@ export class SeedName {
    * Forms a cluster of one node: at once with `--cluster-size 1`, otherwise after `SOLE_AFTER_MS`. The node waits
    * because other servers may have the same flags but no DNS records yet.
    */
-  #foundAlone(): void {
+  #formAlone(): void {
     const nowMs = this.#ports.clock.monotonicMs();
     this.#aloneSinceMs ??= nowMs;
     const { address, clusterSize } = this.#options;

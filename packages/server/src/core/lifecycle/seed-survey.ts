@@ -45,9 +45,8 @@ const QUOTE_LENGTH_MAX = 200;
 export function readSeedServer(at: string, result: CallResult): SeedServer | string {
   if (result.type === 'failed') return result.reason.slice(0, QUOTE_LENGTH_MAX);
   if (result.type === 'refused') return result.message.slice(0, QUOTE_LENGTH_MAX);
-  const { instance, address, clusterId, state, seedView } = statusFieldsOf(
-    result.type === 'status' ? result.json : '{}',
-  );
+  const json = result.type === 'status' ? result.json : '{}';
+  const { instance, address, clusterId, state, seedView } = statusFieldsOf(json);
   const advertised = typeof address === 'string' ? parseAddress(address) : undefined;
   if (advertised === undefined || !isId(instance) || !isId(clusterId)) return 'it does not answer like a Kvorum server';
   if (state === 'stopping') return 'it is shutting down';
@@ -78,24 +77,25 @@ export function findFounders({ name, view, servers, failures }: SeedSurvey): rea
   const { addresses, clusterSize } = view;
   const families = byFamily(addresses);
   const candidates = [addresses, ...families].filter(({ length }) => length === clusterSize);
-  const gives = `${name.host} gives ${describeAddresses(addresses)}`;
+  const lookupSummary = `${name.host} gives ${describeAddresses(addresses)}`;
   if (candidates.length === 0 || families.some(({ length }) => length > clusterSize))
-    return `${gives}, but a new cluster needs exactly ${clusterSize} (--cluster-size)`;
+    return `${lookupSummary}, but a new cluster needs exactly ${clusterSize} (--cluster-size)`;
   if (candidates.every((each) => each.some((at) => failures.has(at)))) {
     const silent = addresses.filter((at) => failures.has(at)).map((at) => `${at} (${failures.get(at)})`);
-    return `${gives}, but no server answers at ${list(silent)}`;
+    return `${lookupSummary}, but no server answers at ${list(silent)}`;
   }
   const listed = servers.filter(({ at }) => addresses.includes(at));
-  const founders = [...new Map(listed.map((server) => [server.instance, server.advertised])).values()];
+  const addressByInstance = new Map(listed.map((server) => [server.instance, server.advertised]));
+  const founders = [...addressByInstance.values()];
   if (founders.length !== clusterSize) {
     const found = founders.length === 1 ? '1 data directory' : `${founders.length} data directories`;
-    return `${gives}, but the servers there have ${found}, and a new cluster needs exactly ${clusterSize} (--cluster-size)`;
+    return `${lookupSummary}, but the servers there have ${found}, and a new cluster needs exactly ${clusterSize} (--cluster-size)`;
   }
   for (const { at, view: other = view } of servers) {
     if (other.clusterSize !== clusterSize)
       return `${at} has --cluster-size ${other.clusterSize}, and this node ${clusterSize}; give all the same`;
     if (other.addresses.join() !== addresses.join())
-      return `${gives} here, but ${describeAddresses(other.addresses)} at ${at}`;
+      return `${lookupSummary} here, but ${describeAddresses(other.addresses)} at ${at}`;
   }
   const texts = founders.map(formatAddress);
   const shared = texts.find((text, place) => texts.indexOf(text) !== place);
@@ -110,5 +110,7 @@ function describeAddresses(addresses: readonly string[]): string {
 }
 
 function list(items: readonly string[]): string {
-  return [...items.slice(0, LISTED_MAX), ...(items.length > LISTED_MAX ? ['...'] : [])].join(', ');
+  const shown = items.slice(0, LISTED_MAX);
+  if (items.length > LISTED_MAX) shown.push('...');
+  return shown.join(', ');
 }

@@ -35,7 +35,7 @@ export class Formation {
   readonly #options: FormationOptions;
   #roster: readonly RosterEntry[];
   /** The time of each node's last join request, by instance. */
-  readonly #heardMs = new Map<string, number>();
+  readonly #lastRequestMs = new Map<string, number>();
   /**
    * The zone of each instance. It is not persisted: the nodes repeat their join requests, and a member records a zone
    * that the layout lacks.
@@ -82,8 +82,9 @@ export class Formation {
   whyDuplicate({ instance, address }: CheckIn, nowMs: number, { checkInRetryMs }: Timings): string | undefined {
     const known = this.find(instance);
     if (known === undefined || isSameAddress(known.address, address)) return undefined;
-    // The bootstrap node never checks in.
-    const isAlive = known.id === 1 || nowMs - (this.#heardMs.get(instance) ?? -Infinity) <= 2 * checkInRetryMs;
+    const silenceMs = nowMs - (this.#lastRequestMs.get(instance) ?? -Infinity);
+    // Node 1 is the bootstrap node, which never checks in.
+    const isAlive = known.id === 1 || silenceMs <= 2 * checkInRetryMs;
     if (!isAlive) return undefined;
     return `the node at ${formatAddress(known.address)} has the same data directory, or a copy of it; give each node a new --data-dir of its own`;
   }
@@ -100,9 +101,10 @@ export class Formation {
 
   /** Adds a node, or updates its address. Returns whether the roster changed. */
   add(instance: string, address: Address): boolean {
-    const known = this.find(instance) ?? this.#lostAt(address);
+    const known = this.find(instance) ?? this.#seedEntryAt(address);
     const isNew = known?.instance !== instance;
-    if (isNew ? this.complete : isSameAddress(known.address, address)) return false;
+    if (isNew && this.complete) return false;
+    if (!isNew && isSameAddress(known.address, address)) return false;
     const id = known?.id ?? this.#nextId(address);
     this.#roster = [...this.#roster.filter((entry) => entry !== known), { id, instance, address }];
     return true;
@@ -113,8 +115,9 @@ export class Formation {
   }
 
   /** The roster entry at a seed's address. A seed that returns with another data directory has lost the former one. */
-  #lostAt(address: Address): RosterEntry | undefined {
-    return this.#options.seeds && this.#roster.find((entry) => isSameAddress(entry.address, address));
+  #seedEntryAt(address: Address): RosterEntry | undefined {
+    if (this.#options.seeds === undefined) return undefined;
+    return this.#roster.find((entry) => isSameAddress(entry.address, address));
   }
 
   /** Removes the node from the roster. Returns whether it was in it. */
@@ -129,7 +132,9 @@ export class Formation {
     const { seeds } = this.#options;
     if (seeds !== undefined) return 1 + seeds.findIndex((seed) => isSameAddress(seed, address));
     const taken = new Set(this.#roster.map(({ id }) => id));
-    return Array.from(taken, (_, place) => 1 + place).find((id) => !taken.has(id)) ?? 1 + taken.size;
+    let id = 1;
+    while (taken.has(id)) id += 1;
+    return id;
   }
 
   /**
@@ -137,10 +142,13 @@ export class Formation {
    * may have lost their disks.
    */
   hear(instance: string, nowMs: number, silenceMsMax: number): void {
-    this.#heardMs.set(instance, nowMs);
+    this.#lastRequestMs.set(instance, nowMs);
     if (this.#options.seeds === undefined) return;
-    // This node itself never checks in.
-    this.#roster = this.#roster.filter((entry) => nowMs - (this.#heardMs.get(entry.instance) ?? nowMs) <= silenceMsMax);
+    this.#roster = this.#roster.filter((entry) => {
+      // This node itself never checks in, and stays in the roster.
+      const lastRequestMs = this.#lastRequestMs.get(entry.instance) ?? nowMs;
+      return nowMs - lastRequestMs <= silenceMsMax;
+    });
   }
 
   computeLayout(clusterId: string): Layout {

@@ -9,13 +9,18 @@ const layout = layoutOf(2);
 const own = { host: 'new', port: 1 };
 
 function rig() {
-  const [clock, dialer, events] = [new ManualClock(), new FakeDialer(), [] as string[]];
+  const clock = new ManualClock();
+  const dialer = new FakeDialer();
+  const events: string[] = [];
   const ports = { clock, dialer, logger: new ListLogger() };
   const claim = new AddressClaim(ports, defaultTimings, own, () => events.push('duplicate'));
   claim.check(layout, 1, () => events.push('vacant'));
   const refuseFor = (ms: number, code?: 'busy'): void => {
-    for (const endMs = clock.monotonicMs() + ms; clock.monotonicMs() <= endMs; clock.advance(200))
+    const endMs = clock.monotonicMs() + ms;
+    while (clock.monotonicMs() <= endMs) {
       dialer.last.handlers.onClose('refused', code);
+      clock.advance(200);
+    }
   };
   const answer = (): void => {
     const json = JSON.stringify({ clusterId: layout.clusterId, node: 1 });

@@ -14,11 +14,11 @@ class Rig {
   readonly dialer = new FakeDialer();
   readonly logger = new ListLogger();
   readonly answers: [string, number][] = [];
-  /** What the host says to the next answer. */
-  next: (answer: CheckedIn) => number | undefined = () => undefined;
+  /** The delay that the host returns for an answer; undefined ends the loop. */
+  retryMsAfter: (answer: CheckedIn) => number | undefined = () => undefined;
   readonly loop: CheckInLoop;
 
-  constructor(ports: readonly number[] = [1, 2], extension = {}) {
+  constructor(ports: readonly number[] = [1, 2], extraFields = {}) {
     const host: CheckInHost = {
       request: () => ({
         type: 'check-in',
@@ -27,11 +27,11 @@ class Rig {
         address: at(9),
         protocol: undefined,
         replaces: undefined,
-        ...extension,
+        ...extraFields,
       }),
       onAnswer: (answer, from) => {
         this.answers.push([answer.state.type, from.port]);
-        return this.next(answer);
+        return this.retryMsAfter(answer);
       },
     };
     this.loop = new CheckInLoop(this, () => ports.map(at), host, defaultTimings);
@@ -78,7 +78,7 @@ describe('checking in', () => {
 
   it('repeats after the delay that its host returns, rotating through the nodes', () => {
     const rig = new Rig();
-    rig.next = () => 50;
+    rig.retryMsAfter = () => 50;
     rig.answer(forming);
     rig.clock.advance(49);
     expect(rig.dialled).toEqual([1]);
@@ -132,10 +132,10 @@ describe('checking in', () => {
 
   it('logs a version mismatch with its remedy, and tries the next node', () => {
     const rig = new Rig();
-    const speaks = 'this server speaks client protocol 9, you offered 6';
-    rig.dialer.last.handlers.onClose(speaks, 'unsupported-version');
+    const mismatch = 'this server speaks client protocol 9, you offered 6';
+    rig.dialer.last.handlers.onClose(mismatch, 'unsupported-version');
     expect(rig.logger.lines).toEqual([
-      `error cannot join through h:1: ${speaks}; start the version of Kvorum that the cluster runs; retrying`,
+      `error cannot join through h:1: ${mismatch}; start the version of Kvorum that the cluster runs; retrying`,
     ]);
     expect(rig.logger.fields).toEqual([{ event: 'check-in.refused', peer: 'h:1', code: 'unsupported-version' }]);
     rig.clock.advance(defaultTimings.checkInRetryMs);
@@ -144,7 +144,7 @@ describe('checking in', () => {
 
   it('follows a redirect, and returns to its list if that address refuses the connection', () => {
     const rig = new Rig();
-    rig.next = () => {
+    rig.retryMsAfter = () => {
       rig.loop.ask(at(7));
       return defaultTimings.checkInRetryMs;
     };
@@ -167,7 +167,7 @@ describe('checking in', () => {
 
   it('ignores a duplicate answer and the late close of a finished connection', () => {
     const rig = new Rig();
-    rig.next = () => 50;
+    rig.retryMsAfter = () => 50;
     const { handlers } = rig.dialer.last;
     rig.answer(forming);
     rig.answer(forming);

@@ -21,14 +21,14 @@ const options = { clusterSize: 3, partitions: 4, replication: 3 };
 const formation = new Formation(options, [{ id: 1, instance: 'a', address: at(1) }]);
 const layout = { ...layoutOf(4), clusterId: 'ours' };
 
-const fresh: NodeState = { type: 'new', clusterId: 'ours', formation, entering: false };
+const bootstrapping: NodeState = { type: 'new', clusterId: 'ours', formation, entering: false };
 // The code under test reads only the layout of a member's hosted groups.
 const member: NodeState = { type: 'member', groups: { layout } as HostedGroups };
 
 describe('a node that checks in', () => {
   it('while the cluster is forming is told how many nodes are present and wanted', () => {
     const state = { type: 'forming', present: 1, wanted: 3, protocol: 'sequence-paxos' };
-    for (const asked of [fresh, { ...fresh, entering: true }]) {
+    for (const asked of [bootstrapping, { ...bootstrapping, entering: true }]) {
       // The bootstrap node does not reject another cluster's node: it may be a member there that lost its data.
       expect(answerCheckIn(asked, checkIn('b', 'theirs'))).toMatchObject({ clusterId: 'ours', node: 0, state });
       expect(answerCheckIn(asked, checkIn('a'))).toMatchObject({ clusterId: 'ours', node: 1, state });

@@ -18,9 +18,12 @@ import { Node } from '../../../src/core/index.ts';
 import { nearestHost } from '../../../src/seed-name-port.ts';
 
 const NAME = { host: 'peers', port: 1 };
-const [A, B, C, D] = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4'] as const;
+const A = '10.0.0.1';
+const B = '10.0.0.2';
+const C = '10.0.0.3';
+const D = '10.0.0.4';
 
-interface Start {
+interface StartOptions {
   readonly clusterSize?: number;
   /** The node has `--advertise` with the seed name. */
   readonly advertisesName?: boolean;
@@ -40,21 +43,30 @@ class Pods {
   readonly #dialer: Dialer = {
     dial: ({ host }, handlers) => {
       const node = this.nodes.get(host);
-      const later = (step: () => void): void => void this.clock.setTimer(5, step);
+      const later = (step: () => void): void => {
+        this.clock.setTimer(5, step);
+      };
       const inbound = Object.assign(new FakeConnection(), {
         send: (frame: Uint8Array) => later(() => handlers.onFrame(frame)),
       });
       const link = node?.openClient(inbound);
-      later(() => (link === undefined ? handlers.onClose('connection refused') : handlers.onOpen()));
+      later(() => {
+        if (link === undefined) handlers.onClose('connection refused');
+        else handlers.onOpen();
+      });
       return Object.assign(new FakeConnection(), {
         send: (frame: Uint8Array) =>
-          later(() => link && node?.state !== 'stopping' && node?.onClientFrame(link, frame)),
-        close: () => link && node?.onClientClose(link),
+          later(() => {
+            if (link !== undefined && node?.state !== 'stopping') node?.onClientFrame(link, frame);
+          }),
+        close: () => {
+          if (link !== undefined) node?.onClientClose(link);
+        },
       });
     },
   };
 
-  start(host: string, start: Start = {}): Node {
+  start(host: string, start: StartOptions = {}): Node {
     const { clusterSize = 3, advertisesName = false, records = new MemoryNodeRecords(), aliases = [] } = start;
     const address = { host: advertisesName ? NAME.host : host, port: NAME.port };
     const storages = {
@@ -76,8 +88,12 @@ class Pods {
         seedName: {
           dialer: this.#dialer,
           mayBeSole: advertisesName,
-          resolve: (done) => void this.clock.setTimer(1, () => done(this.answer(host))),
-          advertiseNear: () => (address.host = host),
+          resolve: (done) => {
+            this.clock.setTimer(1, () => done(this.answer(host)));
+          },
+          advertiseNear: () => {
+            address.host = host;
+          },
         },
       },
       {
@@ -103,7 +119,8 @@ class Pods {
       this.clock.advance(5);
       this.clock.settle();
     }
-    return [...new Set([...this.nodes.values()].flatMap((node) => node.layout?.clusterId ?? []))];
+    const clusterIds = [...this.nodes.values()].flatMap((node) => node.layout?.clusterId ?? []);
+    return [...new Set(clusterIds)];
   }
 
   get states(): string[] {
@@ -115,7 +132,7 @@ class Pods {
   }
 }
 
-function started(hosts: readonly string[], start?: Start): Pods {
+function startPods(hosts: readonly string[], start?: StartOptions): Pods {
   const pods = new Pods();
   for (const host of hosts) pods.start(host, start);
   return pods;
@@ -127,7 +144,7 @@ it.each<[string, Pods['answer'], RegExp]>([
   ['a stale address', () => [A, B, D], /no server answers at 10.0.0.4:1 \(connection refused\)/],
   ['another set at one node', (host) => (host === C ? [A, C] : [A, B, C]), /here, but 2 addresses .* at 10.0.0.3:1/],
 ])('waits while the name gives %s, and then forms one cluster', (_, answer, problem) => {
-  const pods = started([A, B, C]);
+  const pods = startPods([A, B, C]);
   pods.answer = answer;
   expect(pods.clustersAfter(15_000)).toEqual([]);
   expect(pods.problemAt(A)).toMatch(problem);
@@ -137,7 +154,7 @@ it.each<[string, Pods['answer'], RegExp]>([
 });
 
 it('waits while the nodes expect different sizes', () => {
-  const pods = started([A, B]);
+  const pods = startPods([A, B]);
   pods.start(C, { clusterSize: 5 });
   pods.answer = () => [A, B, C];
   expect(pods.clustersAfter(3000)).toEqual([]);
@@ -145,7 +162,7 @@ it('waits while the nodes expect different sizes', () => {
 });
 
 it('counts a server with an IPv4 and an IPv6 address once', () => {
-  const pods = started([B]);
+  const pods = startPods([B]);
   pods.start(A, { aliases: ['fd00::1'] });
   pods.answer = () => [A, B, 'fd00::1'];
   expect(pods.clustersAfter(3000)).toEqual([]);
@@ -156,7 +173,7 @@ it('counts a server with an IPv4 and an IPv6 address once', () => {
 });
 
 it('forms one cluster of nodes that advertise the name, which at first gives each its own address', () => {
-  const pods = started([A, B, C], { advertisesName: true });
+  const pods = startPods([A, B, C], { advertisesName: true });
   pods.answer = (host) => [host];
   expect(pods.clustersAfter(9000)).toEqual([]);
   pods.answer = () => [A, B, C];
@@ -168,14 +185,14 @@ it.each([
   [3, 11_000],
   [1, 1000],
 ])('forms a cluster alone if it advertises a name of its own, with a size of %i within %i ms', (clusterSize, ms) => {
-  const pods = started([A], { advertisesName: true, clusterSize });
+  const pods = startPods([A], { advertisesName: true, clusterSize });
   pods.answer = () => [A];
   expect(pods.clustersAfter(ms)).toHaveLength(1);
   expect(pods.nodes.get(A)?.layout?.nodes).toMatchObject([{ address: NAME }]);
 });
 
 it('forms no second cluster of wiped nodes and a new one', () => {
-  const pods = started([A, B, C]);
+  const pods = startPods([A, B, C]);
   pods.answer = () => [A, B, C];
   const clusters = pods.clustersAfter(3000);
   for (const host of [A, B, D]) pods.start(host);
@@ -188,7 +205,7 @@ it('forms no second cluster of wiped nodes and a new one', () => {
 });
 
 it('forms no cluster while a member that the name omits dials one of the nodes', () => {
-  const pods = started([A, B, D]);
+  const pods = startPods([A, B, D]);
   pods.answer = () => [A, B, D];
   for (let second = 0; second < 8; second += 1) {
     pods.nodes.get(B)?.onStranger({ host: C, port: 1 }, 'existing');
@@ -199,7 +216,7 @@ it('forms no cluster while a member that the name omits dials one of the nodes',
 });
 
 it('reports a problem if the name resolves to members of two separate clusters', () => {
-  const pods = started([A, B], { clusterSize: 1 });
+  const pods = startPods([A, B], { clusterSize: 1 });
   pods.answer = (host) => [host];
   expect(pods.clustersAfter(2000)).toHaveLength(2);
   pods.answer = () => [A, B, C];
@@ -218,7 +235,7 @@ it('never forms two clusters of five servers, whatever the answers and restarts,
     ms: fc.integer({ min: 5, max: 1300 }),
   });
   const property = fc.property(fc.array(step, { minLength: 3, maxLength: 10 }), (steps) => {
-    const pods = started(hosts);
+    const pods = startPods(hosts);
     for (const { answer, lagging, restarted, ms } of steps) {
       const former = pods.answer;
       pods.answer = (host) => (lagging.includes(host) ? former(host) : answer);

@@ -36,7 +36,9 @@ describe('the roster', () => {
   it('reuses the id of a removed node', () => {
     const formation = new Formation(options, []);
     for (const [place, instance] of ['a', 'b'].entries()) formation.add(instance, at(place + 1));
-    expect([formation.remove('a'), formation.remove('a')]).toEqual([true, false]);
+    const firstRemoval = formation.remove('a');
+    const secondRemoval = formation.remove('a');
+    expect([firstRemoval, secondRemoval]).toEqual([true, false]);
     for (const instance of ['c', 'd']) formation.add(instance, at(9));
     expect(formation.roster.map(({ id, instance }) => `${id}${instance}`)).toEqual(['2b', '1c', '3d']);
   });
@@ -58,14 +60,14 @@ describe('the roster', () => {
 describe('the roster of seeds', () => {
   const seeds = [at(1), at(2), at(3)];
   const own = 'ours';
-  const formed = (): Formation => {
+  const withFirstSeed = (): Formation => {
     const formation = new Formation({ ...options, seeds }, []);
     formation.add('a', at(1));
     return formation;
   };
 
   it("counts only listed seeds that check in with this cluster's id", () => {
-    const formation = formed();
+    const formation = withFirstSeed();
     const counts = (clusterId: string | undefined, port: number): boolean =>
       formation.counts(
         { type: 'check-in', instance: 'i', clusterId, address: at(port), protocol: undefined, replaces: undefined },
@@ -76,7 +78,7 @@ describe('the roster of seeds', () => {
   });
 
   it('numbers the seeds by their position in the list, and reports the missing ones', () => {
-    const formation = formed();
+    const formation = withFirstSeed();
     formation.add('c', at(3));
     expect(formation.missing).toEqual([at(2)]);
     formation.add('b', at(2));
@@ -85,14 +87,14 @@ describe('the roster of seeds', () => {
   });
 
   it("replaces a seed's entry when the seed checks in with another data directory", () => {
-    const formation = formed();
+    const formation = withFirstSeed();
     formation.add('c', at(3));
     expect(formation.add('d', at(3))).toBe(true);
     expect(formation.roster.map(({ id, instance }) => `${id}${instance}`)).toEqual(['1a', '3d']);
   });
 
   it('drops a seed that is silent for too long, but never the local node', () => {
-    const formation = formed();
+    const formation = withFirstSeed();
     for (const [instance, port] of [['b', 2] as const, ['c', 3] as const]) {
       formation.hear(instance, 100 * port, 1000);
       formation.add(instance, at(port));
