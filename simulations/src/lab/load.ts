@@ -39,7 +39,7 @@ export interface LoadFigures {
   readonly busiestPerOperation: number;
   /** How often it was begun: more than once where somebody else got ahead. 1 where a leader orders all. */
   readonly attemptsPerOperation: number;
-  /** That the history has; `not …` where it lacks the one that the protocol promises. */
+  /** The consistency level that the history satisfies; `not …` if it violates the one that the protocol promises. */
   readonly level: string;
 }
 

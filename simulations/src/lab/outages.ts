@@ -16,7 +16,7 @@ export interface Outage extends LongestOutage {
   readonly fault: string;
   /** How much the number of the term grew. */
   readonly elections: number;
-  /** That the history has; `not …` where it lacks the one that the protocol promises. */
+  /** The consistency level that the history satisfies; `not …` if it violates the one that the protocol promises. */
   readonly level: string;
 }
 

@@ -35,7 +35,7 @@ export class Reached {
   noteMarks(): void {
     this.#marksMs = this.#world.nowMs;
     for (const [name, passed] of Object.entries(marksPassed())) {
-      if (passed > (this.#before[name] ?? 0)) this.#note(`mark ${name}`);
+      if (passed > (this.#before[name] ?? 0)) this.#recordFirstTime(`mark ${name}`);
     }
   }
 
@@ -52,11 +52,11 @@ export class Reached {
       const { decidedIndex = 0, logLength = 0, compactedIndex = 0 } = view.log ?? {};
       const log = logLength > decidedIndex ? 'open log' : compactedIndex > 0 ? 'trimmed log' : 'decided log';
       const sender = this.#world.node(from)?.id === view.leader ? 'its leader' : 'another';
-      this.#note(`${role}, ${log}: ${kind} of ${sender}`);
+      this.#recordFirstTime(`${role}, ${log}: ${kind} of ${sender}`);
     }
   }
 
-  #note(name: string): void {
+  #recordFirstTime(name: string): void {
     if (this.#world.nowMs >= this.#fromMs) this.firstMs[name] ??= this.#world.nowMs;
   }
 }

@@ -209,13 +209,14 @@ class Moves {
           const former = this.#leaders.get(group);
           if (former?.process === process) continue;
           this.#leaders.set(group, { process, crashes: world.crashes(process) });
-          if (former !== undefined && world.crashes(former.process) === former.crashes) this.#note(group, world.nowMs);
+          if (former !== undefined && world.crashes(former.process) === former.crashes)
+            this.#recordMove(group, world.nowMs);
         }
       },
     });
   }
 
-  #note(group: number, nowMs: number): void {
+  #recordMove(group: number, nowMs: number): void {
     if (nowMs < FIRST_ELECTIONS_MS) return;
     const sinceMs = nowMs - (this.#movedMs.get(group) ?? -Infinity);
     this.#movedMs.set(group, nowMs);

@@ -24,7 +24,7 @@ export class Totals {
     const amount = amountOf(value);
     const isSum = this.#summands >= SUMMANDS_MIN && Math.abs(amount - this.#sum) < 0.005;
     this.#sumRow = undefined;
-    if (LABEL.test(key)) this.#note(`${quote(key)} on line ${line}`);
+    if (LABEL.test(key)) this.#addSuspectRow(`${quote(key)} on line ${line}`);
     else if (!Number.isNaN(amount) && amount !== 0) {
       if (isSum) this.#sumRow = `${quote(key)} on line ${line}`;
       this.#sum += amount;
@@ -33,7 +33,7 @@ export class Totals {
   }
 
   warnings(): string[] {
-    if (this.#sumRow !== undefined) this.#note(this.#sumRow);
+    if (this.#sumRow !== undefined) this.#addSuspectRow(this.#sumRow);
     if (this.#count === 0) return [];
     const rows = this.#named.join(', ') + (this.#count > NAMED_MAX ? ` and ${this.#count - NAMED_MAX} more` : '');
     return [
@@ -41,8 +41,9 @@ export class Totals {
     ];
   }
 
-  #note(row: string): void {
-    if ((this.#count += 1) <= NAMED_MAX) this.#named.push(row);
+  #addSuspectRow(row: string): void {
+    this.#count += 1;
+    if (this.#count <= NAMED_MAX) this.#named.push(row);
   }
 }
 

@@ -45,7 +45,7 @@ export const transactionBugs = [
     'parts-overtake',
     'A large transaction displaces the active one.',
     'LargeQueue.take',
-    'this.#present !== undefined || first !== name',
+    'this.#running !== undefined || first !== name',
     'false',
     stalled,
   ),

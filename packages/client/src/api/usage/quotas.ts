@@ -48,7 +48,7 @@ export function quotaAdministration(
       return afterWrite('the quota is changed, but not every partition has confirmed it', async () => {
         const counts = await awaitCounts(context, layout, quotas, options);
         const quota = quotaIn(layout);
-        // A first count begins with a flush, so it needs no other.
+        // A new quota was just counted after a flush, so its usage is current.
         const isCurrent = quotaIn(before.layout) === undefined || counts.includes(undefined);
         return quota && usageOf(quota, isCurrent ? counts : await askGroups(context, layout, true, options));
       });

@@ -171,7 +171,9 @@ class LargeAttempt {
       result = yield* this.#sendPart(number, part);
     } catch (error) {
       if (!(error instanceof KvorumError && error.reason === 'result-size') || part.length === 1) throw error;
-      return void this.#unsent.unshift(part.slice(0, part.length >> 1), part.slice(part.length >> 1));
+      const middle = Math.floor(part.length / 2);
+      this.#unsent.unshift(part.slice(0, middle), part.slice(middle));
+      return undefined;
     }
     const outcome = this.#outcome;
     if (result.type === 'committed') {

@@ -49,10 +49,10 @@ export class LogStorage implements ReplicatedLogStorage {
   #log: WriteAheadLog;
   readonly #registers: RegisterStorage;
   readonly #room: DiskRoom;
-  readonly #note: () => void;
+  readonly #saveWalPosition: () => void;
   readonly #onFailure: (error: Error) => void;
   readonly #clock: Clock;
-  readonly #noteMs: number;
+  readonly #positionSaveDelayMs: number;
   readonly #syncDuration: Histogram;
   readonly #commitBytes: Histogram;
   readonly #segments: Gauge;
@@ -65,14 +65,14 @@ export class LogStorage implements ReplicatedLogStorage {
   /** Settles when there is nothing left to write. */
   #work: Promise<void> = Promise.resolve();
   /** Cancels the timer that saves the WAL's position; undefined while no such timer runs. */
-  #cancelNote: CancelTimer | undefined;
+  #cancelPositionSave: CancelTimer | undefined;
 
-  /** `note` saves the WAL's id and position in the node records. */
+  /** `saveWalPosition` saves the WAL's id and position in the node records. */
   constructor(
     log: WriteAheadLog,
     registers: RegisterStorage,
     room: DiskRoom,
-    note: () => void,
+    saveWalPosition: () => void,
     onFailure: (error: Error) => void,
     { clock, metrics, timings }: StorageOptions,
     space?: DiskWatch,
@@ -81,10 +81,10 @@ export class LogStorage implements ReplicatedLogStorage {
     this.#log = log;
     this.#registers = registers;
     this.#room = room;
-    this.#note = note;
+    this.#saveWalPosition = saveWalPosition;
     this.#onFailure = onFailure;
     this.#clock = clock;
-    this.#noteMs = timings.logNoteMs;
+    this.#positionSaveDelayMs = timings.logNoteMs;
     this.#syncDuration = metrics.histogram('log_sync_duration_seconds');
     this.#commitBytes = metrics.histogram('log_commit_bytes');
     this.#segments = metrics.gauge('log_segments');
@@ -171,8 +171,8 @@ export class LogStorage implements ReplicatedLogStorage {
    */
   abandon(): Promise<void> {
     this.#isAbandoned = true;
-    this.#cancelNote?.();
-    this.#cancelNote = undefined;
+    this.#cancelPositionSave?.();
+    this.#cancelPositionSave = undefined;
     return this.#work;
   }
 
@@ -191,8 +191,8 @@ export class LogStorage implements ReplicatedLogStorage {
     this.#isClosed = true;
     await this.#work;
     if (this.#isAbandoned) return;
-    this.#cancelNote?.();
-    this.#note();
+    this.#cancelPositionSave?.();
+    this.#saveWalPosition();
     await this.#log.close();
   }
 
@@ -222,9 +222,9 @@ export class LogStorage implements ReplicatedLogStorage {
     if (this.#isAbandoned) return;
     this.space?.log.charge(bytes);
     this.#commitBytes.observe(bytes);
-    this.#cancelNote ??= this.#clock.setTimer(this.#noteMs, () => {
-      this.#cancelNote = undefined;
-      this.#note();
+    this.#cancelPositionSave ??= this.#clock.setTimer(this.#positionSaveDelayMs, () => {
+      this.#cancelPositionSave = undefined;
+      this.#saveWalPosition();
     });
   }
 

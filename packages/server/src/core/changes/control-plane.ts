@@ -86,7 +86,7 @@ export class ControlPlane {
     return {
       spares: this.#spares.waiting(layout).map(describe),
       removed: this.#spares.retired(layout).map(describe),
-      changeIdleMs: this.#idle.msUnder(layout.epoch),
+      changeIdleMs: this.#idle.stalledForMs(layout.epoch),
     };
   }
 

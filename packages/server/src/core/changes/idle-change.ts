@@ -18,9 +18,10 @@ export class IdleChange {
    * Returns the time without progress. `epoch` is that of the current layout, which may have arrived since the last
    * heartbeat round.
    */
-  msUnder(epoch: number): number | undefined {
+  stalledForMs(epoch: number): number | undefined {
     const latest = this.#latest;
-    return latest && (latest.epoch === epoch ? Math.round(this.#clock.monotonicMs() - latest.atMs) : 0);
+    if (latest === undefined) return undefined;
+    return latest.epoch === epoch ? Math.round(this.#clock.monotonicMs() - latest.atMs) : 0;
   }
 
   onHeartbeatRound(member: Pick<Member, 'layout' | 'copiedBytesOf'>): void {

@@ -47,7 +47,7 @@ export interface LogState extends AppliedState {
   canInstall(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean;
 }
 
-interface Parts<T extends LogTypes> {
+interface Dependencies<T extends LogTypes> {
   readonly state: GroupState;
   readonly log: ReplicatedLog<T>;
   readonly codec: LogCodec<T>;
@@ -61,14 +61,14 @@ export class AppliedView<T extends LogTypes> implements LogState {
   readonly coordination: CoordinationView | undefined;
   readonly #seat: LogSeat;
   readonly #state: GroupState;
-  readonly #parts: Parts<T>;
+  readonly #dependencies: Dependencies<T>;
 
-  constructor(seat: LogSeat, parts: Parts<T>) {
-    this.expiryPacer = parts.time.expiryPacer;
-    this.coordination = parts.state.coordination;
+  constructor(seat: LogSeat, dependencies: Dependencies<T>) {
+    this.expiryPacer = dependencies.time.expiryPacer;
+    this.coordination = dependencies.state.coordination;
     this.#seat = seat;
-    this.#state = parts.state;
-    this.#parts = parts;
+    this.#state = dependencies.state;
+    this.#dependencies = dependencies;
   }
 
   describe(): LogFields {
@@ -82,7 +82,7 @@ export class AppliedView<T extends LogTypes> implements LogState {
         intents: intents.size,
         oldestIntentAgeMs: Math.max(
           0,
-          this.#parts.time.estimate.logMsAt(this.#seat.clock.monotonicMs()) - oldest.logMs,
+          this.#dependencies.time.estimate.logMsAt(this.#seat.clock.monotonicMs()) - oldest.logMs,
         ),
         oldestIntentHome: oldest.home,
       }),
@@ -91,7 +91,7 @@ export class AppliedView<T extends LogTypes> implements LogState {
   }
 
   get isBehind(): boolean {
-    return this.#parts.applier.isBehind;
+    return this.#dependencies.applier.isBehind;
   }
 
   get hasOverdue(): boolean {
@@ -136,11 +136,11 @@ export class AppliedView<T extends LogTypes> implements LogState {
   }
 
   get isStoredOutdated(): boolean {
-    return this.#state.durableIndex < (this.#parts.log.reconfiguration?.configuration.startIndex ?? 0);
+    return this.#state.durableIndex < (this.#dependencies.log.reconfiguration?.configuration.startIndex ?? 0);
   }
 
   snapshotProof(): Uint8Array {
-    const { log, codec } = this.#parts;
+    const { log, codec } = this.#dependencies;
     return encodeAll((writer) => codec.writeProof(writer, log.snapshotProof()));
   }
 
@@ -161,19 +161,19 @@ export class AppliedView<T extends LogTypes> implements LogState {
   }
 
   get logMs(): number {
-    return this.#parts.time.estimate.logMs;
+    return this.#dependencies.time.estimate.logMs;
   }
 
   query(query: Query): Answer {
-    return this.#state.query(query, this.#parts.time.estimate);
+    return this.#state.query(query, this.#dependencies.time.estimate);
   }
 
   unflushedEntries(): Uint8Array[] {
-    return entriesAfter(this.#parts.log, this.durableIndex).map(({ payload }) => payload);
+    return entriesAfter(this.#dependencies.log, this.durableIndex).map(({ payload }) => payload);
   }
 
   isRepeat(request: ExecuteRequest): boolean {
-    const { log, coldWrites } = this.#parts;
+    const { log, coldWrites } = this.#dependencies;
     return isRepeat(request, this.#state, entriesAfter(log, this.index), coldWrites.held);
   }
 
@@ -182,13 +182,13 @@ export class AppliedView<T extends LogTypes> implements LogState {
   }
 
   beginReplacement(index: number, proof: Uint8Array): boolean {
-    if (this.#parts.log.decidedIndex >= index || !this.#isPlausible(proof)) return false;
+    if (this.#dependencies.log.decidedIndex >= index || !this.#isPlausible(proof)) return false;
     this.#state.beginReplacement();
     return true;
   }
 
   #isPlausible(proof: Uint8Array, index?: number): boolean {
-    const { log, codec } = this.#parts;
+    const { log, codec } = this.#dependencies;
     const decode = (): ReturnType<typeof codec.readProof> => decodeAll(proof, (reader) => codec.readProof(reader));
     return tryDecode(() => log.isPlausible(decode(), index)) === true;
   }

@@ -57,13 +57,13 @@ export class RequestMetrics {
   note(request: GroupRequest, reply: GroupReply, tookMs: number): void {
     if (request.type === 'execute') this.#noteCommands(request, reply, tookMs);
     else if (reply.type === 'values') this.#noteGets(reply, tookMs);
-    else this.#note(operationOf(request), outcomeOf(reply), tookMs, operationsIn(request));
+    else this.#recordOperations(operationOf(request), outcomeOf(reply), tookMs, operationsIn(request));
   }
 
   #noteGets({ found }: Values, tookMs: number): void {
     const absent = found.filter((each) => each === undefined).length;
-    this.#note('get', 'ok', tookMs, found.length - absent);
-    this.#note('get', 'not_found', tookMs, absent);
+    this.#recordOperations('get', 'ok', tookMs, found.length - absent);
+    this.#recordOperations('get', 'not_found', tookMs, absent);
   }
 
   #noteCommands(request: ExecuteRequest, reply: GroupReply, tookMs: number): void {
@@ -76,15 +76,15 @@ export class RequestMetrics {
       const result = results?.[place];
       const outcome = result === undefined ? outcomeOf(reply) : commandOutcome(result);
       if (type !== run.type || outcome !== run.outcome) {
-        this.#note(requestOperationOf(run.type), run.outcome, tookMs, run.count);
+        this.#recordOperations(requestOperationOf(run.type), run.outcome, tookMs, run.count);
         run = { type, outcome, count: 0 };
       }
       run.count += 1;
     }
-    this.#note(requestOperationOf(run.type), run.outcome, tookMs, run.count);
+    this.#recordOperations(requestOperationOf(run.type), run.outcome, tookMs, run.count);
   }
 
-  #note(operation: RequestOperation, outcome: RequestOutcome, tookMs: number, count: number): void {
+  #recordOperations(operation: RequestOperation, outcome: RequestOutcome, tookMs: number, count: number): void {
     if (count === 0) return;
     const handles = this.#handles.get(operation)?.get(outcome);
     handles?.count.add(count);

@@ -64,7 +64,7 @@ export interface Transaction {
   readonly arrivedMs: number;
 }
 
-export interface CoordinationParts {
+export interface CoordinationDependencies {
   readonly host: TransactionHost;
   readonly finisher: Finisher;
   readonly attempts: Readonly<Record<'decided' | 'conflict' | 'aborted' | 'unknown', Counter>>;
@@ -85,7 +85,7 @@ const ATTEMPTS_MAX = 3;
 const STRIDE = 12;
 
 export class Coordination {
-  readonly #parts: CoordinationParts;
+  readonly #dependencies: CoordinationDependencies;
   #transaction: Transaction;
   readonly #shares: Shares;
   readonly #home: GroupReplica;
@@ -101,10 +101,15 @@ export class Coordination {
    */
   readonly #strode = new Set<GroupId>();
 
-  constructor(parts: CoordinationParts, home: GroupReplica, transaction: Transaction, done: Waiter['reply']) {
-    this.#parts = parts;
+  constructor(
+    dependencies: CoordinationDependencies,
+    home: GroupReplica,
+    transaction: Transaction,
+    done: Waiter['reply'],
+  ) {
+    this.#dependencies = dependencies;
     this.#transaction = transaction;
-    this.#shares = divide(parts.host.layout(), home.group, transaction.command);
+    this.#shares = divide(dependencies.host.layout(), home.group, transaction.command);
     this.#home = home;
     this.#done = done;
   }
@@ -139,7 +144,7 @@ export class Coordination {
   /** Rule 1. */
   #prepareAtOnce(shares: readonly Share[]): void {
     if (shares.length === 0) return this.#decide();
-    const { host } = this.#parts;
+    const { host } = this.#dependencies;
     const isWave = host.shareSync(shares.map(({ group }) => group));
     let left = shares.length;
     let worst: Problem | undefined;
@@ -159,7 +164,7 @@ export class Coordination {
   /** Rule 2. */
   #prepareInOrder([share, ...rest]: readonly Share[]): void {
     if (share === undefined) return this.#decide();
-    const ageMs = Math.floor(this.#parts.host.clock.monotonicMs() - this.#transaction.arrivedMs);
+    const ageMs = Math.floor(this.#dependencies.host.clock.monotonicMs() - this.#transaction.arrivedMs);
     // The intent in the way may be an orphan with the same base, which must be resolved.
     this.#strode.delete(share.group);
     this.#prepare(share, ageMs, (problem) => {
@@ -192,7 +197,7 @@ export class Coordination {
 
   #drop(group: GroupId): void {
     const intent = this.#votes.get(group)?.intent;
-    if (intent !== undefined) this.#parts.finisher.abortAtOnce(intent);
+    if (intent !== undefined) this.#dependencies.finisher.abortAtOnce(intent);
     this.#votes.delete(group);
   }
 
@@ -201,7 +206,7 @@ export class Coordination {
     const { group, checks, operations } = share;
     const { after } = this.#transaction.request;
     // A prepare that names a reservation waits for none.
-    const hasIntents = this.#votes.size > 0 && supports(this.#parts.host.layout(), 'reservations');
+    const hasIntents = this.#votes.size > 0 && supports(this.#dependencies.host.layout(), 'reservations');
     const reservation = hasIntents ? this.#reservation : this.#transaction.request.reservation;
     const { key } = this.#transaction.command;
     const home = this.#home.group;
@@ -217,7 +222,7 @@ export class Coordination {
     } as const;
     const plain = nodeRequest(group, command, after);
     const request = reservation === undefined ? plain : extended(plain, { reservation });
-    this.#parts.host.sendToLeader(onBehalfOf(this.#transaction.request, request), {
+    this.#dependencies.host.sendToLeader(onBehalfOf(this.#transaction.request, request), {
       reply: (reply) => {
         const vote = voteIn(soleOutcome(reply), share);
         if ('code' in vote) return done(vote);
@@ -228,7 +233,7 @@ export class Coordination {
   }
 
   #decide(intentUses?: readonly GroupUse[]): void {
-    const { host, finisher, attempts } = this.#parts;
+    const { host, finisher, attempts } = this.#dependencies;
     const { owners } = this.#shares;
     const [own, ...others] = this.#shares.shares;
     const votes = others.map((share) => this.#votes.get(share.group) as Vote);
@@ -269,7 +274,7 @@ export class Coordination {
   }
 
   #finish(intent: IntentId, verdict: Verdict | undefined): void {
-    const { finisher } = this.#parts;
+    const { finisher } = this.#dependencies;
     const isListed = verdict?.intents.some(
       ({ group, revision }) => group === intent.group && revision === intent.revision,
     );
@@ -280,7 +285,7 @@ export class Coordination {
   }
 
   #abort(problem: Problem): void {
-    const { finisher, attempts } = this.#parts;
+    const { finisher, attempts } = this.#dependencies;
     const isConflict = problem.code === 'conflict';
     mark(isConflict ? 'transaction-conflict' : 'transaction-aborted');
     attempts[isConflict ? 'conflict' : 'aborted'].add(1);
@@ -292,7 +297,7 @@ export class Coordination {
     } else if (!isConflict || this.#attempts === ATTEMPTS_MAX)
       this.#refuse(refusal(isConflict ? 'busy' : problem.code, problem.message));
     else if (this.#attempts > 1 && this.#transaction.command.yields) this.#yield();
-    else if (this.#attempts > 1 && supports(this.#parts.host.layout(), 'reservations')) this.#awaitGaps();
+    else if (this.#attempts > 1 && supports(this.#dependencies.host.layout(), 'reservations')) this.#awaitGaps();
     else this.attempt();
   }
 
@@ -320,7 +325,7 @@ export class Coordination {
     for (const share of this.#shares.shares) {
       const keys = keysOf(share);
       const command = { type: 'reserve', key: keys[0] as Uint8Array, reads: [], writes: keys } as const;
-      this.#parts.host.sendToLeader(extended(nodeRequest(share.group, command), sender), {
+      this.#dependencies.host.sendToLeader(extended(nodeRequest(share.group, command), sender), {
         reply: () => (left -= 1) === 0 && this.attempt(),
       });
     }
@@ -344,7 +349,7 @@ export class Coordination {
     intentUses: DecideRequest['intentUses'],
     reply: Waiter['reply'],
   ): void {
-    const { host } = this.#parts;
+    const { host } = this.#dependencies;
     const home = this.#home;
     if (host.replicas.get(home.group) !== home) return reply(notLeader(home.group, 0));
     const { request, sequence, idempotency } = this.#transaction;

@@ -11,7 +11,7 @@ import type { DistributedCommand, ResolveCommand } from '@kvorum/common/internal
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { nodeRequest, soleCommand } from '../sole-command.ts';
 import { refusal } from '../replies.ts';
-import type { CoordinationParts } from './coordination.ts';
+import type { CoordinationDependencies } from './coordination.ts';
 import { Coordination } from './coordination.ts';
 import { Finisher } from './finisher.ts';
 import { LargeQueue } from './large-queue.ts';
@@ -29,7 +29,7 @@ const STOPPED = refusal('unavailable', 'this node is closing its replicas');
 export class Coordinator {
   readonly large: LargeQueue;
   readonly #node: TransactionHost;
-  readonly #parts: CoordinationParts;
+  readonly #dependencies: CoordinationDependencies;
   readonly #running = new Map<string, Running>();
   readonly #refused = new Map<string, { readonly arrivedMs: number; roundsLeft: number }>();
   #isStopped = false;
@@ -43,7 +43,7 @@ export class Coordinator {
       admit: (replica, request, waiter) =>
         this.#isStopped ? waiter.reply(STOPPED) : node.admit(replica, request, waiter),
     };
-    const count = (outcome: keyof CoordinationParts['attempts']): Counter =>
+    const count = (outcome: keyof CoordinationDependencies['attempts']): Counter =>
       metrics.counter('transaction_attempts_total', { outcome });
     const attempts = {
       decided: count('decided'),
@@ -52,8 +52,8 @@ export class Coordinator {
       unknown: count('unknown'),
     };
     this.#node = node;
-    this.#parts = { host, finisher: new Finisher(host), attempts };
-    this.large = new LargeQueue(this.#parts);
+    this.#dependencies = { host, finisher: new Finisher(host), attempts };
+    this.large = new LargeQueue(this.#dependencies);
   }
 
   /** Concurrent transactions share syncs anyway, and would only wait for each other's waves. */
@@ -62,7 +62,7 @@ export class Coordinator {
   }
 
   onHeartbeatRound(): void {
-    this.#parts.finisher.onHeartbeatRound();
+    this.#dependencies.finisher.onHeartbeatRound();
     this.large.onHeartbeatRound();
     for (const [name, refused] of this.#refused) if ((refused.roundsLeft -= 1) === 0) this.#refused.delete(name);
   }
@@ -90,7 +90,7 @@ export class Coordinator {
       for (const each of waiters) each.reply(reply);
     };
     const transaction = { request, sequence, command, idempotency, arrivedMs };
-    const coordination = new Coordination(this.#parts, home, transaction, done);
+    const coordination = new Coordination(this.#dependencies, home, transaction, done);
     this.#running.set(name, { coordination, waiters });
     coordination.attempt();
   }
@@ -102,10 +102,10 @@ export class Coordinator {
     const intents = command.intents.filter(({ revision, base }) =>
       command.kind === 'part'
         ? base !== this.large.base
-        : !this.#parts.finisher.isFinishing({ group: command.group, revision }) &&
+        : !this.#dependencies.finisher.isFinishing({ group: command.group, revision }) &&
           !running.some((each) => each.mayOwn(command.group, revision, base)),
     );
     if (intents.length === 0) waiter.reply(refusal('busy', 'the transactions are still running'));
-    else this.#parts.host.admit(home, nodeRequest(home.group, { ...command, intents }), waiter);
+    else this.#dependencies.host.admit(home, nodeRequest(home.group, { ...command, intents }), waiter);
   }
 }

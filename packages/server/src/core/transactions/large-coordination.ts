@@ -15,7 +15,7 @@ import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { nodeRequest, soleCommand, soleOutcome } from '../sole-command.ts';
 import { notLeader, refusal } from '../replies.ts';
 import { NO_OWNER, PageOwners } from '../state/usage/page-owners.ts';
-import type { CoordinationParts } from './coordination.ts';
+import type { CoordinationDependencies } from './coordination.ts';
 import { onBehalfOf, voteIn } from './coordination.ts';
 import type { Fate } from './finisher.ts';
 import type { DecideRequest } from './intent-uses.ts';
@@ -27,7 +27,7 @@ const ROUNDS_MAX = 1200;
 const STEP_BYTES = 128;
 
 export class LargeCoordination {
-  readonly #parts: CoordinationParts;
+  readonly #dependencies: CoordinationDependencies;
   readonly #home: GroupReplica;
   readonly #onEnded: () => void;
   readonly #startMs: number;
@@ -44,11 +44,11 @@ export class LargeCoordination {
   #idleRounds = 0;
   #isEnding = false;
 
-  constructor(parts: CoordinationParts, home: GroupReplica, onEnded: () => void) {
-    this.#parts = parts;
+  constructor(dependencies: CoordinationDependencies, home: GroupReplica, onEnded: () => void) {
+    this.#dependencies = dependencies;
     this.#home = home;
     this.#onEnded = onEnded;
-    this.#startMs = parts.host.clock.monotonicMs();
+    this.#startMs = dependencies.host.clock.monotonicMs();
   }
 
   get base(): Version {
@@ -56,7 +56,7 @@ export class LargeCoordination {
   }
 
   get #isHosted(): boolean {
-    return this.#parts.host.replicas.get(this.#home.group) === this.#home;
+    return this.#dependencies.host.replicas.get(this.#home.group) === this.#home;
   }
 
   /** Aborts a transaction that is idle or too old, or whose home no longer serves (rule 7). */
@@ -114,7 +114,7 @@ export class LargeCoordination {
 
   /** Rule 2. */
   #prepare(request: ExecuteRequest, part: PartCommand): void {
-    const { host, finisher } = this.#parts;
+    const { host, finisher } = this.#dependencies;
     const { key, number, checks, operations } = part;
     const group = groupOfKey(host.layout(), key);
     const bytes = this.#bytes + request.commands.weight + STEP_BYTES * (checks.length + operations.length);
@@ -148,17 +148,17 @@ export class LargeCoordination {
   }
 
   #limitExceededBy(group: GroupId, bytes: number): string | undefined {
-    const bytesMax = this.#parts.host.partBytesMax();
+    const bytesMax = this.#dependencies.host.partBytesMax();
     if (bytes > bytesMax) return `${showSize(bytesMax)} in the nodes' memory; split it, or raise --memory`;
     if (this.#rounds > ROUNDS_MAX) return `${ROUNDS_MAX} heartbeat rounds; split it`;
-    const { partsMax, partitionsMax } = widthLimitsOf(this.#parts.host.layout());
+    const { partsMax, partitionsMax } = widthLimitsOf(this.#dependencies.host.layout());
     if (this.#intents.length === partsMax) return `${partsMax} parts; split it`;
     const { size } = new Set(this.#intents.map((intent) => intent.group)).add(group);
     return size > partitionsMax ? `${partitionsMax} partitions; give its keys a tag` : undefined;
   }
 
   #commit(request: ExecuteRequest): void {
-    const { host } = this.#parts;
+    const { host } = this.#dependencies;
     if (!this.#owners.areKnown) return this.#fail(NO_OWNER);
     if (host.layout().quotas === undefined) return this.#decide(request, undefined);
     askIntentUses(host, this.#intents, (uses) => ('code' in uses ? this.#fail(uses) : this.#decide(request, uses)));
@@ -172,7 +172,7 @@ export class LargeCoordination {
     const commands = encodeCommands([{ sequence: soleCommand(request)?.sequence ?? 0, command }]);
     const after = Math.max(request.after, ...intents.map(({ revision }) => revision));
     const decide: DecideRequest = { ...request, after, commands, intentUses };
-    this.#parts.host.admit(this.#home, decide, { reply: (reply) => this.#onDecided(reply) });
+    this.#dependencies.host.admit(this.#home, decide, { reply: (reply) => this.#onDecided(reply) });
   }
 
   #onDecided(reply: GroupReply): void {
@@ -213,10 +213,14 @@ export class LargeCoordination {
   }
 
   /** Counts the outcome, starts to finish the parts, and replies (rule 6). */
-  #end(outcome: keyof CoordinationParts['attempts'], fates: readonly Fate[], reply: GroupReply | undefined): void {
+  #end(
+    outcome: keyof CoordinationDependencies['attempts'],
+    fates: readonly Fate[],
+    reply: GroupReply | undefined,
+  ): void {
     this.#isEnding = true;
-    this.#parts.attempts[outcome].add(1);
-    this.#parts.finisher.finishParts(fates, this.#onEnded);
+    this.#dependencies.attempts[outcome].add(1);
+    this.#dependencies.finisher.finishParts(fates, this.#onEnded);
     if (reply !== undefined) this.#reply(reply);
   }
 }

@@ -10,33 +10,33 @@ import type { EndPartsCommand, PartCommand, Reserved } from '@kvorum/common/inte
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { soleCommand } from '../sole-command.ts';
 import { refusal } from '../replies.ts';
-import type { CoordinationParts } from './coordination.ts';
+import type { CoordinationDependencies } from './coordination.ts';
 import { LargeCoordination } from './large-coordination.ts';
 
 const PLACE_ROUNDS = 10;
 const WAITING_MAX = 1024;
 
 export class LargeQueue {
-  readonly #parts: CoordinationParts;
-  /** The heartbeat rounds for which each keeps its place. */
+  readonly #dependencies: CoordinationDependencies;
+  /** The heartbeat rounds for which each waiting transaction keeps its place. */
   readonly #waiting = new Map<string, number>();
-  #present: { readonly name: string; readonly coordination: LargeCoordination } | undefined;
+  #running: { readonly name: string; readonly coordination: LargeCoordination } | undefined;
 
-  constructor(parts: CoordinationParts) {
-    this.#parts = parts;
+  constructor(dependencies: CoordinationDependencies) {
+    this.#dependencies = dependencies;
   }
 
-  /** The base of the parts that must not be resolved. */
+  /** The running transaction's base revision. Its intents must not be aborted as stale. */
   get base(): Version | undefined {
-    return this.#present?.coordination.base;
+    return this.#running?.coordination.base;
   }
 
   get isActive(): boolean {
-    return this.#present !== undefined;
+    return this.#running !== undefined;
   }
 
   onHeartbeatRound(): void {
-    this.#present?.coordination.onHeartbeatRound();
+    this.#running?.coordination.onHeartbeatRound();
     for (const [name, rounds] of this.#waiting) {
       if (rounds === 0) this.#waiting.delete(name);
       else this.#waiting.set(name, rounds - 1);
@@ -46,22 +46,25 @@ export class LargeQueue {
   take(home: GroupReplica, request: ExecuteRequest, waiter: Waiter): void {
     const command = soleCommand(request)?.decode() as PartCommand | EndPartsCommand;
     const name = `${request.principal ?? 0} ${request.reservation ?? 0}`;
-    if (command.type === 'part' && command.number === 0 && this.#present?.name !== name) {
+    if (command.type === 'part' && command.number === 0 && this.#running?.name !== name) {
       if (this.#waiting.size >= WAITING_MAX && !this.#waiting.has(name))
         return waiter.reply(refusal('busy', 'too many large transactions are waiting; retry later'));
-      const [first] = this.#waiting.set(name, PLACE_ROUNDS).keys();
-      if (this.#present !== undefined || first !== name) return replyState(home, 'waiting', waiter);
+      this.#waiting.set(name, PLACE_ROUNDS);
+      const [first] = this.#waiting.keys();
+      if (this.#running !== undefined || first !== name) return replyState(home, 'waiting', waiter);
       this.#waiting.delete(name);
-      this.#present = {
+      this.#running = {
         name,
-        coordination: new LargeCoordination(this.#parts, home, () => (this.#present = undefined)),
+        coordination: new LargeCoordination(this.#dependencies, home, () => {
+          this.#running = undefined;
+        }),
       };
     }
-    if (this.#present?.name === name && this.#present.coordination.take(request, command, waiter)) return;
+    if (this.#running?.name === name && this.#running.coordination.take(request, command, waiter)) return;
     this.#waiting.delete(name);
     if (command.type === 'part') replyState(home, 'ended', waiter);
     // Rule 4: the log answers with `ended`, or with the stored verdict.
-    else this.#parts.host.admit(home, request, waiter);
+    else this.#dependencies.host.admit(home, request, waiter);
   }
 }
 

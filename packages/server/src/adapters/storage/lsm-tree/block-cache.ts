@@ -5,8 +5,8 @@
  * blocks would be evicted before their next use, and allocating memory for each costs more than reading it. So a first
  * miss is read into a scratch buffer. An entry that is too large for that buffer is cached at once.
  *
- * Eviction: two generations approximate LRU. New entries go to the present generation, and a hit in the past one copies
- * the entry there. When the present generation reaches half of the limit, it becomes the past one, and the former past
+ * Eviction: two generations approximate LRU. New entries go to the current generation, and a hit in the past one copies
+ * the entry there. When the current generation reaches half of the limit, it becomes the past one, and the former past
  * one is dropped.
  *
  * State: the two generations, and a hash table of recent misses.
@@ -32,9 +32,9 @@ type Name = number | string;
 
 export class BlockCache {
   readonly #bytesMax: number;
-  #present = new Map<Name, Uint8Array>();
-  #past = new Map<Name, Uint8Array>();
-  #presentBytes = 0;
+  #currentGeneration = new Map<Name, Uint8Array>();
+  #pastGeneration = new Map<Name, Uint8Array>();
+  #currentBytes = 0;
   #piece = new Uint8Array(0);
   #pieceEnd = 0;
   /** The names of recent misses. On a hash collision, the later one overwrites the earlier. */
@@ -78,9 +78,9 @@ export class BlockCache {
   }
 
   clear(): void {
-    this.#present.clear();
-    this.#past.clear();
-    this.#presentBytes = 0;
+    this.#currentGeneration.clear();
+    this.#pastGeneration.clear();
+    this.#currentBytes = 0;
   }
 
   #admits(table: number, place: number): boolean {
@@ -107,9 +107,9 @@ export class BlockCache {
   }
 
   #get(name: Name): Uint8Array | undefined {
-    const bytes = this.#present.get(name);
+    const bytes = this.#currentGeneration.get(name);
     if (bytes !== undefined) return bytes;
-    const past = this.#past.get(name);
+    const past = this.#pastGeneration.get(name);
     // Copies the entry, so that it does not keep a buffer of the past generation alive.
     return past && this.#addCopy(name, past);
   }
@@ -121,13 +121,13 @@ export class BlockCache {
   }
 
   #add(name: Name, bytes: Uint8Array): Uint8Array {
-    if (this.#presentBytes + bytes.length > this.#bytesMax / 2) {
-      this.#past = this.#present;
-      this.#present = new Map();
-      this.#presentBytes = 0;
+    if (this.#currentBytes + bytes.length > this.#bytesMax / 2) {
+      this.#pastGeneration = this.#currentGeneration;
+      this.#currentGeneration = new Map();
+      this.#currentBytes = 0;
     }
-    this.#present.set(name, bytes);
-    this.#presentBytes += bytes.length;
+    this.#currentGeneration.set(name, bytes);
+    this.#currentBytes += bytes.length;
     return bytes;
   }
 }
