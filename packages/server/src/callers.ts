@@ -8,7 +8,7 @@ import { credentialIdOf } from './adapters/clients/origin.ts';
 import type { DialingNode } from './adapters/http/caller-dialer.ts';
 import { callerDialer } from './adapters/http/caller-dialer.ts';
 
-/** Smaller than an application's, because a node buffers for all its event streams. */
+/** These buffers are smaller than an application's, because a node buffers for all its event streams. */
 const WATCH_BUFFERS = { watchBufferBytes: 128 * 1024, watchCreditBytes: 128 * 1024, watchReadsMax: 2 };
 
 /** `authorization` is the header that carries the token to the other nodes. */

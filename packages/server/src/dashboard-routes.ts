@@ -13,7 +13,7 @@ export interface Viewer {
   readonly prefixes: readonly Uint8Array[];
 }
 
-/** Reads its files as the server starts. */
+/** The page reads its files as the server starts. */
 const page = dashboardPage();
 
 export function dashboardRoutes(node: ObservingNode, viewerOf: (request: IncomingMessage) => Viewer): Route[] {
@@ -46,7 +46,7 @@ export function dashboardRoutes(node: ObservingNode, viewerOf: (request: Incomin
         const view = await observer.view(node, client);
         return {
           status: 200,
-          // In a header, because viewers share the body.
+          // The read-only flag goes in a header, because viewers share the body.
           headers: { 'content-type': 'application/json', 'kvorum-read-only': String(isReadOnly) },
           body: prefixes.length === 0 ? view : JSON.stringify(withVisibleQuotas(prefixes, JSON.parse(view) as object)),
         };

@@ -92,6 +92,7 @@ export interface ServerFlags {
   readonly formationGiven: boolean;
 }
 
+/** The fields of ServerFlags that are computed or renamed from the parsed options. */
 type Derived =
   | 'join'
   | 'allowedHosts'
@@ -136,10 +137,11 @@ export function parseFlags(argv: readonly string[], env: NodeJS.ProcessEnv = pro
   try {
     for (const warning of checkUnknownVariables(env)) warn(printable(warning));
     settings = applyVariablesAndFile(command, env);
-    return combine(command);
+    return toServerFlags(command);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    return command.error([`error: ${error.message}`, ...origins(error.message, settings)].map(printable).join('\n'));
+    const lines = [`error: ${error.message}`, ...originLines(error.message, settings)];
+    return command.error(lines.map(printable).join('\n'));
   }
 }
 
@@ -151,11 +153,11 @@ function warn(message: string): void {
  * The lines that say where the flags in an error message were set, since the operator may have used a variable or the
  * file.
  */
-function origins(message: string, settings: readonly Setting[]): string[] {
+function originLines(message: string, settings: readonly Setting[]): string[] {
   const words = message.split(/[^\w-]+/);
-  return settings
-    .filter(({ option: { name, short } }) => words.includes(`--${name}`) || (short && words.includes(`-${short}`)))
-    .map(({ option, origin }) => `(--${option.name} is set by ${origin})`);
+  const isMentioned = ({ option: { name, short } }: Setting): boolean =>
+    words.includes(`--${name}`) || (short !== undefined && words.includes(`-${short}`));
+  return settings.filter(isMentioned).map(({ option, origin }) => `(--${option.name} is set by ${origin})`);
 }
 
 /** Makes control characters visible, such as the CR that an environment file from Windows leaves in a value. */
@@ -163,9 +165,7 @@ function printable(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Cf}]/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`);
 }
 
-function combine(command: Command): ServerFlags {
-  const raw = withSizeOfSeeds(command);
-  const replication = raw.replication ?? Math.min(REPLICATION_DEFAULT, raw.clusterSize);
+function checkReplication(raw: RawFlags, replication: number): void {
   if (replication > raw.clusterSize) {
     throw new ConfigError(
       `--replication ${replication} needs at least as many nodes, but --cluster-size is ${raw.clusterSize}; ` +
@@ -178,7 +178,12 @@ function combine(command: Command): ServerFlags {
       `--replication ${replication} survives no more failures than ${odd} would, and needs one more node for each write`,
     );
   }
-  if (raw.server !== undefined && raw.port !== 0 && raw.server.port === raw.port && raw.server.host === raw.host) {
+}
+
+/** Checks the flags that name ports and other servers, and those that depend on them. */
+function checkAddresses(raw: RawFlags): void {
+  const joinsItself = raw.port !== 0 && raw.server?.port === raw.port && raw.server.host === raw.host;
+  if (joinsItself) {
     throw new ConfigError(
       '-s is the address of this server; name another node, or omit -s on the bootstrap node of a new cluster',
     );
@@ -190,6 +195,13 @@ function combine(command: Command): ServerFlags {
   if (raw.replace !== undefined && raw.server === undefined && raw.seeds === undefined) {
     throw new ConfigError('--replace needs -s or --seeds to find the cluster of the lost node');
   }
+}
+
+function toServerFlags(command: Command): ServerFlags {
+  const raw = withSizeOfSeeds(command);
+  const replication = raw.replication ?? Math.min(REPLICATION_DEFAULT, raw.clusterSize);
+  checkReplication(raw, replication);
+  checkAddresses(raw);
   const {
     server: join,
     dataDir = `.kvorum/node-${raw.port}`,
@@ -200,9 +212,10 @@ function combine(command: Command): ServerFlags {
     shutdownDelay: shutdownDelayMs,
     httpKeepAlive: httpIdleMs,
     redisWait: redisWaitMs,
-    ...others
+    heartbeatRound: heartbeatRoundMs,
+    electionTimeout: electionTimeoutMs = heartbeatRoundMs,
+    ...rest
   } = raw;
-  const { heartbeatRound: heartbeatRoundMs, electionTimeout: electionTimeoutMs = heartbeatRoundMs, ...rest } = others;
   if (electionTimeoutMs < heartbeatRoundMs) {
     throw new ConfigError(
       `--election-timeout ${electionTimeoutMs} is shorter than --heartbeat-round ${heartbeatRoundMs}: a leader would time out ` +
@@ -253,9 +266,9 @@ function withSizeOfSeeds(command: Command): RawFlags {
   }
   const [seed] = seeds;
   if (seed !== undefined && seeds.length === 1 && mayBeShared(seed.host, raw.host)) {
-    const isOne = (name: 'clusterSize' | 'replication'): boolean => !isGiven(command, name) || raw[name] === 1;
+    const isOneOrUnset = (name: 'clusterSize' | 'replication'): boolean => !isGiven(command, name) || raw[name] === 1;
     const isAdvertised = raw.advertise?.host === seed.host && (raw.advertise.port ?? raw.port) === seed.port;
-    const mayBeSole = isAdvertised && isOne('clusterSize') && isOne('replication');
+    const mayBeSole = isAdvertised && isOneOrUnset('clusterSize') && isOneOrUnset('replication');
     return { ...raw, seedName: { address: seed, mayBeSole } };
   }
   if (isGiven(command, 'clusterSize') && raw.clusterSize !== seeds.length) {
@@ -274,11 +287,12 @@ function mayBeShared(seedHost: string, ownHost: string): boolean {
 
 /** Returns a warning that the unsecured server is exposed to the network; undefined on loopback. */
 export function exposureWarning(host: string): string | undefined {
-  const loopback = host === 'localhost' || host === '::1' || (isIPv4(host) && host.startsWith('127.'));
-  return loopback
-    ? undefined
-    : `listens on ${host} without authentication or encryption: anyone who can reach the port can read and write all data; ` +
-        'secure it with "kvorum security init" and --security-dir, or listen on 127.0.0.1';
+  const isLoopback = host === 'localhost' || host === '::1' || (isIPv4(host) && host.startsWith('127.'));
+  if (isLoopback) return undefined;
+  return (
+    `listens on ${host} without authentication or encryption: anyone who can reach the port can read and write all data; ` +
+    'secure it with "kvorum security init" and --security-dir, or listen on 127.0.0.1'
+  );
 }
 
 function createCommand(): Command {

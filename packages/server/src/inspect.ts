@@ -36,7 +36,7 @@ export async function main(): Promise<void> {
 }
 
 function describe(found: Inspection): string {
-  const { directory, format, usedBy, node, cluster, starts, layout, commits, groups, damage } = found;
+  const { directory, format, usedBy, node, cluster, starts, layout, commits, groups } = found;
   const own = layout?.nodes.find(({ id }) => id === node);
   const use = usedBy === undefined ? 'not in use' : `in use by process ${usedBy}`;
   const facts = [
@@ -47,17 +47,16 @@ function describe(found: Inspection): string {
     ['log', commits === undefined ? '' : `${commits} commits`],
   ].filter(([, value]) => value !== '');
   const header = ['GROUP', 'PROTOCOL', 'LOG', 'LOG BYTES', 'APPLIED', 'KEYS', 'STATE BYTES'];
+  const groupLines = groups.length === 0 ? [] : ['', ...textTable([header, ...groups.map(row)]), ''];
+  return [...textTable(facts), ...groupLines, ...tagLines(groups), ...damageLines(found)].join('\n');
+}
+
+function damageLines({ damage, directory }: Inspection): string[] {
+  if (damage.length === 0) return ['No corruption found.'];
   return [
-    ...textTable(facts),
-    ...(groups.length === 0 ? [] : ['', ...textTable([header, ...groups.map(row)]), '']),
-    ...tagLines(groups),
-    ...(damage.length === 0
-      ? ['No corruption found.']
-      : [
-          ...damage.map((each) => `DAMAGE: ${each}`),
-          `Run "kvorum server repair ${directory}" to recover the data from the other nodes.`,
-        ]),
-  ].join('\n');
+    ...damage.map((each) => `DAMAGE: ${each}`),
+    `Run "kvorum server repair ${directory}" to recover the data from the other nodes.`,
+  ];
 }
 
 /** Lists the largest routing tags, because the keys of one tag cannot be spread over several groups. */

@@ -5,14 +5,19 @@ import { startStorageThreadEarly } from './adapters/process/storage-thread.ts';
 import { catchSignals } from './signals.ts';
 
 export async function main(): Promise<void> {
-  if (process.argv[2] === 'inspect') {
-    await (await import('./inspect.ts')).main();
-  } else if (process.argv[2] === 'repair') {
-    await (await import('./repair.ts')).main();
-  } else if (process.argv[2] === 'salvage') {
-    await (await import('./salvage/main.ts')).main();
+  const subcommand = process.argv[2];
+  if (subcommand === 'inspect') {
+    const inspect = await import('./inspect.ts');
+    await inspect.main();
+  } else if (subcommand === 'repair') {
+    const repair = await import('./repair.ts');
+    await repair.main();
+  } else if (subcommand === 'salvage') {
+    const salvage = await import('./salvage/main.ts');
+    await salvage.main();
   } else {
     catchSignals();
+    // Importing command-line.ts parses the flags, and importing server.ts starts the server.
     await import('./command-line.ts');
     startStorageThreadEarly();
     await import('./server.ts');

@@ -14,7 +14,7 @@ import type { NodeObserver } from './core/node-options.ts';
 const EVENTS_MAX = 32;
 
 const READS = [...new Set(queryTypes.map(requestOperationOf))];
-/** Clients send these on their own. */
+/** The operations that a client sends without a call from its application. */
 const OVERHEAD: readonly RequestOperation[] = ['open-session', 'revision'];
 const WRITES = requestOperations.filter((operation) => !READS.includes(operation) && !OVERHEAD.includes(operation));
 
@@ -76,7 +76,7 @@ export class NodeActivity implements NodeObserver {
         ...this.#disk,
         residentBytes: process.memoryUsage.rss(),
         memoryBudgetBytes: this.#memoryBudgetBytes,
-        failures: requestOperations.reduce((sum, operation) => sum + (this.#failedBuckets(operation).at(-1) ?? 0), 0),
+        failures: this.#failureCount(),
         reads: requests(READS),
         writes: requests(WRITES),
         fsyncs: bucketCounts([this.#metrics.buckets('log_sync_duration_seconds')]),
@@ -84,6 +84,13 @@ export class NodeActivity implements NodeObserver {
       // Ages, unlike times, need no agreement between clocks.
       events: this.#events.map(({ atMs, fields }) => ({ ...fields, ageMs: Math.round(nowMs - atMs) })),
     };
+  }
+
+  #failureCount(): number {
+    let count = 0;
+    // The buckets are cumulative, so the last one holds the total.
+    for (const operation of requestOperations) count += this.#failedBuckets(operation).at(-1) ?? 0;
+    return count;
   }
 
   #servedBuckets(operation: RequestOperation): number[] {
@@ -97,15 +104,20 @@ export class NodeActivity implements NodeObserver {
   }
 
   #record(fields: StatusEvent): void {
-    if (this.#events.push({ atMs: this.#clock.monotonicMs(), fields }) > EVENTS_MAX) this.#events.shift();
+    this.#events.push({ atMs: this.#clock.monotonicMs(), fields });
+    if (this.#events.length > EVENTS_MAX) this.#events.shift();
   }
 }
 
 /** Adds up histograms with cumulative buckets. Returns the count within each bucket, without trailing zeros. */
 function bucketCounts(histograms: readonly (readonly number[])[]): number[] {
   const counts: number[] = [];
-  for (const cumulative of histograms)
-    for (const [bucket, count] of cumulative.entries())
-      counts[bucket] = (counts[bucket] ?? 0) + count - (cumulative[bucket - 1] ?? 0);
-  return counts.slice(0, counts.findLastIndex((count) => count > 0) + 1);
+  for (const cumulative of histograms) {
+    for (const [bucket, count] of cumulative.entries()) {
+      const countInBucket = count - (cumulative[bucket - 1] ?? 0);
+      counts[bucket] = (counts[bucket] ?? 0) + countInBucket;
+    }
+  }
+  const lastUsedBucket = counts.findLastIndex((count) => count > 0);
+  return counts.slice(0, lastUsedBucket + 1);
 }

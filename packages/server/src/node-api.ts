@@ -34,9 +34,8 @@ export function createNodeApi(parts: NodeApiParts, admit: Admit): HttpApi {
     routes: dashboardRoutes(parts.node, viewerOf),
     authenticate: (request) => {
       const admitted = admit(request);
-      return 'status' in admitted
-        ? admitted
-        : callerOf(parts, admitted.claim.credential, request.headers.authorization, admitted);
+      if ('status' in admitted) return admitted;
+      return callerOf(parts, admitted.claim.credential, request.headers.authorization, admitted);
     },
     onAnswered: requestCounter(parts.metrics),
     onError: (error) => {
@@ -46,7 +45,7 @@ export function createNodeApi(parts: NodeApiParts, admit: Admit): HttpApi {
   });
 }
 
-/** Keeps the handles, because looking one up by its labels is too slow for each request. */
+/** Counts requests by route and status. It caches the counters, because a lookup by labels per request is too slow. */
 function requestCounter(metrics: Metrics): (route: Route | undefined, status: number) => void {
   const byRoute = new Map<Route | undefined, Map<number, Counter>>();
   return (route, status) => {
@@ -54,7 +53,8 @@ function requestCounter(metrics: Metrics): (route: Route | undefined, status: nu
     let counter = byStatus.get(status);
     if (counter === undefined) {
       counter = metrics.counter('http_requests_total', { route: route?.id ?? 'none', status: String(status) });
-      byRoute.set(route, byStatus.set(status, counter));
+      byStatus.set(status, counter);
+      byRoute.set(route, byStatus);
     }
     counter.add(1);
   };

@@ -14,7 +14,7 @@ import { ceilingOf, leaseBytesWithin, limitsWithin, sharesOf } from './config/me
 import type { ProcessMemory } from './core/admission/member-budgets.ts';
 import { limitSegmentPool } from './core/state/history/segment-memory.ts';
 
-interface MemoryParts {
+interface MemoryDependencies {
   /**
    * The node's limits, which change in place while memory is short. The owners of client queues read them at each use.
    */
@@ -43,11 +43,11 @@ const PRESSURES: readonly Pressure[] = ['none', 'short', 'full'];
 
 export function watchMemory(
   budget: MemoryBudget,
-  { limits, logger, metrics, storages, registry }: MemoryParts,
+  { limits, logger, metrics, storages, registry }: MemoryDependencies,
 ): NodeMemory {
   const gauge = metrics.gauge('memory_pressure');
   limitSegmentPool(sharesOf(budget.bytes).segmentPool);
-  const describe = (pressure: Pressure): string => {
+  const pressureWarning = (pressure: Pressure): string => {
     const effect =
       pressure === 'full'
         ? 'refuses more of the leases, locks or replies that fill it'
@@ -58,7 +58,7 @@ export function watchMemory(
     Object.assign(limits, limitsWithin(budget.bytes, pressure !== 'none'));
     setOptimizing(pressure === 'none');
     gauge.set(PRESSURES.indexOf(pressure));
-    if (pressure !== 'none') logger.warn(describe(pressure), { event: `memory.${pressure}` });
+    if (pressure !== 'none') logger.warn(pressureWarning(pressure), { event: `memory.${pressure}` });
   };
   const host: MemoryHost = {
     clock: systemClock,
@@ -91,7 +91,7 @@ export function watchMemory(
       return watch.pressure === 'full';
     },
     get warning() {
-      return watch.pressure === 'none' ? budget.warning : describe(watch.pressure);
+      return watch.pressure === 'none' ? budget.warning : pressureWarning(watch.pressure);
     },
   };
 }

@@ -13,15 +13,15 @@ export class NodeMetrics {
   readonly #clients: Gauge;
   readonly #backupsMissed: Gauge;
   readonly #states: ReadonlyMap<State, Gauge>;
-  readonly #tellsMarks: boolean;
+  readonly #reportsMarks: boolean;
   /** The counts of the coverage marks at the last collection. */
   #marks: Readonly<Record<string, number>> = {};
   #buildInfo: { readonly node: NodeId; readonly gauge: Gauge } | undefined;
-  /** Bound with the first recorded backup, because an age of 0 would look like a fresh one. */
+  /** This gauge is created at the first recorded backup, because an age of 0 would look like a fresh one. */
   #backupAge: Gauge | undefined;
 
-  constructor(metrics: Metrics, version: string, tellsMarks: boolean) {
-    this.#tellsMarks = tellsMarks;
+  constructor(metrics: Metrics, version: string, reportsMarks: boolean) {
+    this.#reportsMarks = reportsMarks;
     this.#metrics = metrics;
     this.#version = version;
     this.#clients = metrics.gauge('client_connections');
@@ -32,10 +32,14 @@ export class NodeMetrics {
   /** `status` is undefined while the node is just starting. */
   collect(status: NodeStatus | undefined, clientConnections: number, stopping: boolean): void {
     this.#clients.set(clientConnections);
-    const now = stopping ? 'stopping' : (status?.state ?? 'forming');
-    for (const [state, gauge] of this.#states) gauge.set(state === now ? 1 : 0);
+    const currentState = stopping ? 'stopping' : (status?.state ?? 'forming');
+    for (const [state, gauge] of this.#states) gauge.set(state === currentState ? 1 : 0);
     this.#collectBackups(status);
-    if (this.#tellsMarks) this.#tellMarks();
+    if (this.#reportsMarks) this.#collectMarks();
+    this.#collectBuildInfo(status);
+  }
+
+  #collectBuildInfo(status: NodeStatus | undefined): void {
     if (status?.state !== 'member' || status.node === this.#buildInfo?.node) return;
     // A removed node that is added again has a new id.
     this.#buildInfo?.gauge.set(0);
@@ -53,10 +57,12 @@ export class NodeMetrics {
     this.#backupAge?.set(ageMs === null ? NaN : ageMs / 1000);
   }
 
-  #tellMarks(): void {
+  #collectMarks(): void {
     const marks = marksPassed();
-    for (const [mark, passed] of Object.entries(marks))
-      this.#metrics.counter('marks_total', { mark }).add(passed - (this.#marks[mark] ?? 0));
+    for (const [mark, passed] of Object.entries(marks)) {
+      const passedBefore = this.#marks[mark] ?? 0;
+      this.#metrics.counter('marks_total', { mark }).add(passed - passedBefore);
+    }
     this.#marks = marks;
   }
 }

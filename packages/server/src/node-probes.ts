@@ -31,29 +31,29 @@ export function nodeProbes(
   { turnMsMax }: Timings,
   isStopping: () => boolean,
 ): ProbeSources {
-  const look = (): NodeStatus | undefined => parts.node?.report();
-  const readiness = (view: NodeStatus | undefined): readonly Check[] =>
-    readinessChecks({ state: undefined, ...view, stopping: isStopping() });
+  const currentStatus = (): NodeStatus | undefined => parts.node?.report();
+  const readiness = (status: NodeStatus | undefined): readonly Check[] =>
+    readinessChecks({ state: undefined, ...status, stopping: isStopping() });
   const certificate = (): Check => certificateCheck(parts.security?.certificates.current.expiresAtMs, Date.now());
   return {
     liveness: () => livenessChecks({ sinceTurnMs: loop.sinceTurnMs, turnMsMax, storageFailure: parts.storageFailure }),
-    readiness: () => readiness(look()),
+    readiness: () => readiness(currentStatus()),
     serving: () => {
-      const view = look();
+      const status = currentStatus();
       return [
-        ...readiness(view),
-        ...(view?.state === 'member' ? servingChecks(view) : []),
-        newcomerCheck(view),
+        ...readiness(status),
+        ...(status?.state === 'member' ? servingChecks(status) : []),
+        newcomerCheck(status),
         certificate(),
       ];
     },
     health: () => {
-      const view = look();
-      const groups = view?.groups ?? [];
+      const status = currentStatus();
+      const groups = status?.groups ?? [];
       return [
-        ...healthChecks(parts.node?.healthy === true, groups, view),
+        ...healthChecks(parts.node?.healthy === true, groups, status),
         catchUpCheck(groups),
-        newcomerCheck(view),
+        newcomerCheck(status),
         certificate(),
         shutdownCheck(isStopping()),
       ];

@@ -29,12 +29,15 @@ export class RedisFailover {
     this.update();
   }
 
-  /** To be called whenever the node may have lost or regained its quorum. */
+  /** The port's owner calls this whenever the node may have lost or regained its quorum. */
   update(): void {
     if (this.#port.reachesQuorum()) {
       this.#cancelTimer();
       if (this.#state === 'closed') this.#reopen();
-    } else if (this.#state === 'open') this.#timer ??= setTimeout(() => this.#close(), CLOSE_AFTER_MS).unref();
+    } else if (this.#state === 'open' && this.#timer === undefined) {
+      this.#timer = setTimeout(() => this.#close(), CLOSE_AFTER_MS);
+      this.#timer.unref();
+    }
   }
 
   stop(): void {

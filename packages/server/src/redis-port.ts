@@ -41,7 +41,7 @@ import { packageVersion } from './flags.ts';
 import { RedisFailover } from './redis-failover.ts';
 import { RedisPortUnusable } from './start-failure.ts';
 
-export interface RedisPortParts {
+export interface RedisPortDependencies {
   readonly flags: Pick<ServerFlags, 'redisAdvertise' | 'redisFailover' | 'redisSentinelName'>;
   readonly settings: Settings;
   readonly logger: Logger;
@@ -58,7 +58,7 @@ export interface RedisPortParts {
   readonly announceLargeRequest: () => void;
   readonly status: () => NodeStatus | undefined;
   readonly tokenOf: Node['tokenOf'];
-  /** Undefined while the node is starting. */
+  /** Returns the node that the gateway's clients dial through; undefined while it is starting. */
   readonly dialingNode: () => DialingNode | undefined;
 }
 
@@ -84,27 +84,28 @@ const DISCONNECT_MS = 500;
 /** A node that still has a quorum waits longer: a client may resend a running command that gets no reply. */
 const DISMISSAL_MS = 2000;
 
-export async function openRedisPort(at: Address, parts: RedisPortParts): Promise<RedisPort> {
-  const { flags, settings, logger, metrics, budget, guard } = parts;
+export async function openRedisPort(at: Address, dependencies: RedisPortDependencies): Promise<RedisPort> {
+  const { flags, settings, logger, metrics, budget, guard } = dependencies;
   let directory: RedisDirectory | undefined;
   let failover: RedisFailover | undefined;
   let hasCaughtUp = false;
   const isRejoining = (): boolean => {
-    const status = hasCaughtUp ? undefined : parts.status();
-    hasCaughtUp ||= status?.caughtUpSinceStart === true;
+    if (hasCaughtUp) return false;
+    const status = dependencies.status();
+    hasCaughtUp = status?.caughtUpSinceStart === true;
     return !hasCaughtUp && status?.state === 'member' && status.reachesQuorum !== true;
   };
   const gateway = new RedisGateway({
     node: {
-      layout: parts.layout,
-      quotas: parts.quotas,
-      revisionOf: parts.revisionOf,
-      historyLimitsOf: parts.historyLimitsOf,
-      earlierMembers: parts.earlierMembers,
+      layout: dependencies.layout,
+      quotas: dependencies.quotas,
+      revisionOf: dependencies.revisionOf,
+      historyLimitsOf: dependencies.historyLimitsOf,
+      earlierMembers: dependencies.earlierMembers,
       isRejoining,
       directory: () => directory,
-      announceLargeRequest: parts.announceLargeRequest,
-      connect: () => ownClientOf(parts.dialingNode() as DialingNode),
+      announceLargeRequest: dependencies.announceLargeRequest,
+      connect: () => ownClientOf(dependencies.dialingNode() as DialingNode),
     },
     settings,
     metrics,
@@ -128,16 +129,17 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
   const keepAlive = { keepAlive: true, keepAliveInitialDelay: settings.timings.keepAliveMs };
   const server = createServer({ allowHalfOpen: true, noDelay: true, ...keepAlive }, (accepted) => {
     const serve = (stream: Socket): void => {
-      const node = parts.dialingNode();
+      const node = dependencies.dialingNode();
       if (node === undefined || !server.listening) stream.destroy();
-      else gateway.serve(stream, peerOf(node, parts, { accepted, stream }));
+      else gateway.serve(stream, peerOf(node, dependencies, { accepted, stream }));
     };
     budget.onAccepted(accepted);
     if (acceptor === undefined) serve(accepted);
     else acceptor.accept(accepted, serve);
   });
   const listen = async (host: string, port: number): Promise<void> => {
-    await once(server.listen(port, host, BACKLOG), 'listening');
+    server.listen(port, host, BACKLOG);
+    await once(server, 'listening');
   };
   await listen(at.host, at.port).catch((cause: NodeJS.ErrnoException) => {
     throw new RedisPortUnusable(at, cause);
@@ -160,13 +162,16 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
   return {
     address: { host: at.host, port },
     get warning() {
-      return certificateWarning(parts);
+      return certificateWarning(dependencies);
     },
     attach: (node, nodeAddress) => {
       const closable = { reachesQuorum: () => node.reachesCluster, close, reopen: () => listen(boundHost, port) };
       if (flags.redisFailover === true) failover = new RedisFailover(closable, logger);
       directory = node.openRedisDirectory({
-        address: () => ({ host: (flags.redisAdvertise ?? nodeAddress).host, port: flags.redisAdvertise?.port ?? port }),
+        address: () => ({
+          host: flags.redisAdvertise?.host ?? nodeAddress.host,
+          port: flags.redisAdvertise?.port ?? port,
+        }),
         isListening: () => server.listening,
         isSaturated: watchSaturation(),
         dismissClients,
@@ -184,7 +189,7 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
   };
 }
 
-function certificateWarning({ flags, guard }: RedisPortParts): string | undefined {
+function certificateWarning({ flags, guard }: RedisPortDependencies): string | undefined {
   const host = flags.redisAdvertise?.host;
   if (host === undefined || guard === undefined) return undefined;
   if (isValidFor(guard.tls.certificates.current.certificate, host)) return undefined;
@@ -195,15 +200,18 @@ function certificateWarning({ flags, guard }: RedisPortParts): string | undefine
 }
 
 /** A connection counts as a client's from its first login on. Until then it has the deadline of a handshake. */
-function peerOf(node: DialingNode, { registry, tokenOf }: RedisPortParts, sockets: Sockets): Peer {
+function peerOf(node: DialingNode, { registry, tokenOf }: RedisPortDependencies, sockets: Sockets): Peer {
   let connection: ClientConnection | undefined;
   const { remoteAddress = '', remotePort = 0, localAddress = '', localPort = 0 } = sockets.stream;
   return {
     address: formatAddress({ host: remoteAddress, port: remotePort }),
     localAddress: formatAddress({ host: localAddress, port: localPort }),
     takesTokens: node.tls !== undefined,
-    seesAllKeys: (token) =>
-      node.tls === undefined || token === undefined || tokenOf(tokenCredential(token))?.prefixes.length === 0,
+    seesAllKeys: (password) => {
+      if (node.tls === undefined || password === undefined) return true;
+      const token = tokenOf(tokenCredential(password));
+      return token?.prefixes.length === 0;
+    },
     mayRead: (password, scope) => {
       if (node.tls === undefined || password === undefined) return true;
       const token = tokenOf(tokenCredential(password));

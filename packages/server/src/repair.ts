@@ -40,7 +40,9 @@ export async function main(): Promise<void> {
     process.exit();
   });
   try {
-    const { cluster, node, setAside } = await repair(directory, force, () => (hasBegun = true));
+    const { cluster, node, setAside } = await repair(directory, force, () => {
+      hasBegun = true;
+    });
     const whereabouts =
       setAside.length === 0 ? 'missing, so nothing was set aside' : `in ${setAside.join(' and ')} now`;
     process.stdout.write(

@@ -27,18 +27,20 @@ export function openSeedName(
 ): SeedNamePort | undefined {
   if (seedName === undefined) return undefined;
   const name = seedName.address.host;
-  const isChosen = advertise !== undefined && advertise.host !== name;
+  const isSetByOperator = advertise !== undefined && advertise.host !== name;
   const advertiseNear = (hosts: readonly string[]): void => {
-    if (isChosen) return;
-    const own = isWildcard(host) ? nearestHost(hosts, localHosts(hosts, host)) : host;
-    if (own !== undefined && (security === undefined || isValidFor(security.certificates.current.certificate, own)))
-      advertised.host = own;
+    if (isSetByOperator) return;
+    const ownHost = isWildcard(host) ? nearestHost(hosts, localHosts(hosts, host)) : host;
+    if (ownHost === undefined) return;
+    if (security !== undefined && !isValidFor(security.certificates.current.certificate, ownHost)) return;
+    advertised.host = ownHost;
   };
   // A member chooses its address from the stored layout. It must be able to start without DNS, and DNS may list its
   // former address for a while.
-  const node = readIdentity(records)?.node;
-  const former = readStoredLayout(records)?.nodes.find(({ id }) => id === node)?.address.host;
-  if (former !== undefined && (isIP(former) !== 0 || former === host)) advertiseNear([former]);
+  const ownId = readIdentity(records)?.node;
+  const storedNode = readStoredLayout(records)?.nodes.find(({ id }) => id === ownId);
+  const formerHost = storedNode?.address.host;
+  if (formerHost !== undefined && (isIP(formerHost) !== 0 || formerHost === host)) advertiseNear([formerHost]);
   const tls = security?.tls;
   return {
     dialer: createWsDialer(tls && { dial: (address, attempt) => tls.dial({ ...address, seedName: name }, attempt) }),
@@ -53,10 +55,9 @@ export function openSeedName(
  * `wanted`.
  */
 function localHosts(wanted: readonly string[], wildcard: string): readonly string[] {
-  const external = Object.values(networkInterfaces())
-    .flatMap((addresses) => addresses ?? [])
-    // Skip link-local addresses: they need a zone, which differs between machines.
-    .flatMap(({ address, internal, scopeid }) => (internal || scopeid ? [] : address));
+  const interfaces = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
+  // Skip link-local addresses: they need a zone, which differs between machines.
+  const external = interfaces.filter(({ internal, scopeid }) => !internal && !scopeid).map(({ address }) => address);
   const loopback = wanted.filter((each) => each.startsWith('127.') || each === '::1');
   return [...external, ...loopback].filter((each) => wildcard === '::' || isIP(each) === 4);
 }
@@ -64,10 +65,12 @@ function localHosts(wanted: readonly string[], wildcard: string): readonly strin
 /** The candidate that shares the longest prefix with one of `hosts`, in the same address family. */
 export function nearestHost(hosts: readonly string[], candidates: readonly string[]): string | undefined {
   for (let ignoredBits = 0; ignoredBits <= 128; ignoredBits += 1) {
-    for (const [version, family, bits] of FAMILIES) {
+    for (const { version, family, bits } of FAMILIES) {
       if (ignoredBits > bits) continue;
       const subnets = new BlockList();
-      for (const each of hosts) if (isIP(each) === version) subnets.addSubnet(each, bits - ignoredBits, family);
+      for (const each of hosts) {
+        if (isIP(each) === version) subnets.addSubnet(each, bits - ignoredBits, family);
+      }
       const found = candidates.find((each) => isIP(each) === version && subnets.check(each, family));
       if (found !== undefined) return found;
     }
@@ -76,6 +79,6 @@ export function nearestHost(hosts: readonly string[], candidates: readonly strin
 }
 
 const FAMILIES = [
-  [4, 'ipv4', 32],
-  [6, 'ipv6', 128],
+  { version: 4, family: 'ipv4', bits: 32 },
+  { version: 6, family: 'ipv6', bits: 128 },
 ] as const;

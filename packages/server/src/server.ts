@@ -86,14 +86,20 @@ const settings = settingsWith({
   },
 });
 const metrics = new MetricsRegistry();
-const terminal = process.stderr.isTTY;
-const writer = createLogger({
+const isTerminal = process.stderr.isTTY;
+const autoLogFormat = isTerminal ? 'text' : 'json';
+const logWriter = createLogger({
   level: flags.logLevel,
-  format: flags.logFormat === 'auto' ? (terminal ? 'text' : 'json') : flags.logFormat,
-  color: terminal && process.env['NO_COLOR'] === undefined && process.env['TERM'] !== 'dumb',
+  format: flags.logFormat === 'auto' ? autoLogFormat : flags.logFormat,
+  color: isTerminal && process.env['NO_COLOR'] === undefined && process.env['TERM'] !== 'dumb',
   droppedLines: metrics.counter('log_lines_dropped_total'),
 });
-const logger = throttledLogger(writer, systemClock, settings.timings.logThrottleMs, settings.limits.loggedSubjectsMax);
+const logger = throttledLogger(
+  logWriter,
+  systemClock,
+  settings.timings.logThrottleMs,
+  settings.limits.loggedSubjectsMax,
+);
 /** The parts that have started so far. Until they are set, a connection is told that the node is just starting. */
 const running: {
   security?: NodeSecurity;
@@ -106,7 +112,7 @@ const running: {
   storages?: Storages;
   storageFailure?: string;
 } = {};
-const shutdown = new Shutdown(logger, writer, settings.timings);
+const shutdown = new Shutdown(logger, logWriter, settings.timings);
 
 useNativeCrc32(crc32);
 
@@ -132,9 +138,13 @@ process.on('uncaughtException', (error) => {
 
 startServer(flags, logger).catch((error: unknown) => fail(describeFailure(error, flags)));
 
+/** Loads the certificates, opens the storage and then the ports, and starts the node on them. */
 async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise<void> {
-  const security = flags.security && (await loadSecurity(flags.security, advertisedHost(flags), { logger, metrics }));
-  if (security !== undefined) running.security = security;
+  if (flags.security !== undefined) {
+    running.security = await loadSecurity(flags.security, advertisedHost(flags), { logger, metrics });
+  }
+  const { security } = running;
+
   // The port is checked first, so that a start that cannot listen creates no data directory.
   await checkIsFree(flags);
   const directory = claimDirectory(path.resolve(flags.dataDir));
@@ -146,10 +156,11 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     fail(describeStorageFailure(error, directory.path, flags));
   };
   const onFull = (isFull: boolean): void => {
-    if (isFull) logger.warn(fullDisk(directory.path));
+    if (isFull) logger.warn(fullDiskWarning(directory.path));
     else logger.info(`disk space is available in ${directory.path} again; writing resumed`);
   };
   const events = { onFailure: onStorageFailure, onFull };
+  // The node sets the format through `onClusterVersion`, once it knows its cluster's version.
   let dataFormat = 0;
   const storages = await openStorages(directory.path, events, {
     dataFormat: () => dataFormat,
@@ -159,6 +170,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     logger,
     ...settings,
   });
+
   // V8's flags must change only after the storage thread has started, which it has by now.
   tuneV8(flags.memory.bytes < MEMORY_BYTES_DEFAULT / 2);
   const countForOptimizer = paceOptimizer();
@@ -166,13 +178,14 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     countForOptimizer(bytes);
     running.memory?.onTraffic(bytes);
   };
-  const onGone = (error: Error): void => {
+  const onDirectoryGone = (error: Error): void => {
     running.storageFailure = error.message;
     fail(describeFailure(error, flags));
   };
-  watchDirectory(directory.path, settings.timings.directoryWatchMs, onGone, () => storages.isErasing);
+  watchDirectory(directory.path, settings.timings.directoryWatchMs, onDirectoryGone, () => storages.isErasing);
   // Check that the node may run without security. The node checks this too, but only after the port has opened.
   if (security === undefined) checkMayRunOpen(storages.records);
+
   const processMetrics = watchProcess(metrics, systemClock, settings.timings, directory.path);
   const budget = socketBudget(flags);
   const registry = new ClientRegistry({
@@ -185,15 +198,13 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   });
   const memory = watchMemory(flags.memory, { limits: settings.limits, logger, metrics, storages, registry });
   running.memory = memory;
+
   const guard = security && new RequestGuard(security.tls, { logger, metrics, node: () => running.node });
   const redis = await startRedis(flags, budget, registry, guard);
   const web = await startWeb(flags, security, processMetrics, budget, registry, guard);
   const address = advertisedAddress(flags, web.address);
-  logger.info(`listens on ${formatAddress(web.address)}, data in ${directory.path}`);
-  if (redis !== undefined) logger.info(`serves the Redis protocol on ${formatAddress(redis.address)}`);
-  if (redis?.warning !== undefined) logger.warn(redis.warning);
-  const exposed = security === undefined ? exposureWarning(flags.host) : undefined;
-  if (exposed !== undefined) logger.warn(exposed);
+  logListening(flags, web, redis, directory.path);
+
   const seedName = openSeedName(flags, address, storages.records, security);
   const transport = new WsPeerTransport(logger, address, metrics, settings, security?.tls);
   transport.onTraffic = onTraffic;
@@ -231,17 +242,14 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       release: packageVersion(),
       clients: registry,
       observer: new NodeActivity(systemClock, metrics, processMetrics.disk, flags.memory.bytes, redis?.address.port),
-      warnings: () =>
-        [
-          storages.warning,
-          memory.warning,
-          budget.warning,
-          redis?.warning,
-          ...(security?.certificates.warnings ?? []),
-        ].filter((each) => each !== undefined),
+      warnings: () => {
+        const certificateWarnings = security?.certificates.warnings ?? [];
+        const warnings = [storages.warning, memory.warning, budget.warning, redis?.warning, ...certificateWarnings];
+        return warnings.filter((warning) => warning !== undefined);
+      },
       onClusterVersion: (version) => {
         raiseDataFormat(directory.path, version.dataFormat);
-        ({ dataFormat } = version);
+        dataFormat = version.dataFormat;
         transport.restrictTo(peerProtocolsAt(version));
       },
       security: security && {
@@ -256,6 +264,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       onRejected: (reason) => fail({ message: reason }),
     },
   );
+
   running.storages = storages;
   running.transport = transport;
   running.node = node;
@@ -267,7 +276,15 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   shutdown.onStarted({ node, transport, web, redis, storages, directory }, flags.shutdownDelayMs ?? 0);
 }
 
-function fullDisk(directory: string): string {
+function logListening(flags: ServerFlags, web: WebServer, redis: RedisPort | undefined, directory: string): void {
+  logger.info(`listens on ${formatAddress(web.address)}, data in ${directory}`);
+  if (redis !== undefined) logger.info(`serves the Redis protocol on ${formatAddress(redis.address)}`);
+  if (redis?.warning !== undefined) logger.warn(redis.warning);
+  const exposure = flags.security === undefined ? exposureWarning(flags.host) : undefined;
+  if (exposure !== undefined) logger.warn(exposure);
+}
+
+function fullDiskWarning(directory: string): string {
   return (
     `no disk space left in ${directory}: this node stops writing, and other nodes take over leadership where they can; ` +
     'free some space or raise the quota, and it resumes without a restart'
@@ -302,9 +319,10 @@ async function startRedis(
   const { openRedisPort } = await import('./redis-port.ts');
   const dialingNode = () => {
     const { node, address, memory } = running;
-    return node && address && { node, address, tls: guard?.tls, registry, memory };
+    if (node === undefined || address === undefined) return undefined;
+    return { node, address, tls: guard?.tls, registry, memory };
   };
-  return (running.redis = await openRedisPort(
+  running.redis = await openRedisPort(
     { host, port },
     {
       flags,
@@ -324,7 +342,8 @@ async function startRedis(
       historyLimitsOf: (group) => running.node?.historyLimitsOf(group),
       earlierMembers: () => running.node?.earlierMembers ?? [],
     },
-  ));
+  );
+  return running.redis;
 }
 
 async function startWeb(
@@ -350,14 +369,7 @@ async function startWeb(
       hostNames: acceptedHostNames(flags, security),
       guard,
       createApi: api && ((admit) => api.createNodeApi(apiParts(), admit)),
-      pages: pageSources(processMetrics, () => {
-        processMetrics.collect();
-        budget.collect();
-        running.storages?.collect();
-        running.transport?.collect();
-        running.node?.collectMetrics();
-        nodeMetrics.collect(running.node?.report(), web.clientConnections, shutdown.hasBegun);
-      }),
+      pages: pageSources(processMetrics, collectMetrics),
       onClient: (socket, stream, credential, account) => {
         if (running.node === undefined) socket.terminate();
         else clients.attach(socket, stream, running.node, credential, account);
@@ -366,13 +378,23 @@ async function startWeb(
       checkPeer: (request) => {
         const caller = readPeerHeaders(request.headers);
         if (caller !== undefined) running.node?.onStranger(caller.address, caller.clusterId);
-        return running.transport?.check(request) ?? (running.transport ? undefined : 'this node is just starting');
+        if (running.transport === undefined) return 'this node is just starting';
+        return running.transport.check(request);
       },
       peerHeaders: () => running.transport?.headers() ?? [],
       onPeer: (socket, request) => running.transport?.accept(socket, request),
     },
   );
   return web;
+
+  function collectMetrics(): void {
+    processMetrics.collect();
+    budget.collect();
+    running.storages?.collect();
+    running.transport?.collect();
+    running.node?.collectMetrics();
+    nodeMetrics.collect(running.node?.report(), web.clientConnections, shutdown.hasBegun);
+  }
 
   function apiParts(): NodeApiParts {
     // Both fields are set, because the node is created in the same event loop turn in which the port opens.
@@ -414,8 +436,9 @@ function pageSources(processMetrics: ProcessMetrics, collect: () => void): PageS
 function warnOfIgnoredFlags(flags: ServerFlags, { formed }: Node): void {
   // A seed name needs no warning, because every node behind it keeps the flags that the cluster was formed with.
   if (!flags.formationGiven || formed === undefined || flags.seedName !== undefined) return;
+  const size = `${counted(formed.nodes, 'node')} and ${counted(formed.partitions, 'partition')}`;
   logger.warn(
-    `the cluster already exists, with ${counted(formed.nodes, 'node')} and ${counted(formed.partitions, 'partition')}; --cluster-size, --replication and ` +
+    `the cluster already exists, with ${size}; --cluster-size, --replication and ` +
       '--partitions count only when a cluster is formed. "kvorum cluster" changes its nodes and its replication factor',
   );
 }
@@ -424,7 +447,8 @@ function warnOfIgnoredFlags(flags: ServerFlags, { formed }: Node): void {
  * The host at which others reach this node. A wildcard address is useless to them, so the machine's name replaces it.
  */
 function advertisedHost({ host, advertise }: ServerFlags): string {
-  return advertise?.host ?? (isWildcard(host) ? hostname() : host);
+  if (advertise !== undefined) return advertise.host;
+  return isWildcard(host) ? hostname() : host;
 }
 
 function advertisedAddress(flags: ServerFlags, listening: Address): Address {

@@ -39,7 +39,7 @@ export class Shutdown {
   readonly #logger: ThrottledLogger;
   readonly #writer: LogWriter;
   readonly #timings: Timings;
-  #signalledMs: number | undefined;
+  #signalledAtMs: number | undefined;
   #endDelay: (() => void) | undefined;
   #isExiting = false;
 
@@ -50,14 +50,18 @@ export class Shutdown {
   }
 
   get hasBegun(): boolean {
-    return this.#signalledMs !== undefined || this.#isExiting;
+    return this.#signalledAtMs !== undefined || this.#isExiting;
   }
 
   /** Makes stop signals shut the server down gracefully. */
   onStarted(server: RunningServer, delayMs: number): void {
     signalActions.stop = (signal) => {
-      if (!this.hasBegun) void this.#shutDown(signal, server, delayMs);
-      else if (performance.now() - (this.#signalledMs ?? 0) > SIGNAL_ECHO_MS) this.#endDelay?.();
+      if (!this.hasBegun) {
+        void this.#shutDown(signal, server, delayMs);
+        return;
+      }
+      const sinceFirstSignalMs = performance.now() - (this.#signalledAtMs ?? 0);
+      if (sinceFirstSignalMs > SIGNAL_ECHO_MS) this.#endDelay?.();
     };
   }
 
@@ -71,7 +75,7 @@ export class Shutdown {
   async #shutDown(signal: NodeJS.Signals, server: RunningServer, delayMs: number): Promise<void> {
     const { node, transport, web, redis, storages, directory } = server;
     const { shutdownMsMax } = this.#timings;
-    this.#signalledMs = performance.now();
+    this.#signalledAtMs = performance.now();
     node.announceStop();
     web.endKeepAlive();
     // No load balancer sends requests to a node that is not a member.
@@ -79,7 +83,9 @@ export class Shutdown {
       this.#logger.info(
         `${signal}: the probes fail now, and the server shuts down in ${delayMs / 1000} s; repeat the signal to skip the delay`,
       );
-      await waitAtMost(delayMs, (end) => (this.#endDelay = end));
+      await waitAtMost(delayMs, (end) => {
+        this.#endDelay = end;
+      });
     }
     this.#logger.info(`${signal}: shuts down`);
     await Promise.all([web.drainApi(shutdownMsMax), redis?.drain(shutdownMsMax)]);
@@ -104,6 +110,7 @@ export class Shutdown {
   }
 }
 
+/** Calls `start`, and resolves when `end` is called or the timeout passes. */
 function waitAtMost(timeoutMs: number, start: (end: () => void) => void): Promise<void> {
   return new Promise((resolve) => {
     const timer = setTimeout(resolve, timeoutMs);

@@ -23,7 +23,8 @@ export function catchSignals(): void {
   process.on('SIGHUP', () => signalActions.reload());
   // A server that another program has forked ends with that program.
   process.once('disconnect', () => signalActions.stop('SIGTERM'));
-  if (wasSignalled || (process.send !== undefined && !process.connected)) signalActions.stop('SIGTERM');
+  const hasLostParent = process.send !== undefined && !process.connected;
+  if (wasSignalled || hasLostParent) signalActions.stop('SIGTERM');
 }
 
 /**
@@ -32,8 +33,14 @@ export function catchSignals(): void {
  */
 function hasMissedStopSignal(): boolean {
   if (process.pid !== 1 || !existsSync(OWN_STATUS)) return false;
-  const mask = /^SigCgt:\s*([0-9a-f]+)$/m.exec(readFileSync(OWN_STATUS, 'utf8'))?.[1] ?? '0';
-  const caught = STOP_SIGNALS.filter((signal) => (BigInt(`0x${mask}`) >> BigInt(constants.signals[signal] - 1)) & 1n);
+  const status = readFileSync(OWN_STATUS, 'utf8');
+  // SigCgt is a mask in which bit N - 1 is set if signal N has a handler.
+  const maskHex = /^SigCgt:\s*([0-9a-f]+)$/m.exec(status)?.[1] ?? '0';
+  const mask = BigInt(`0x${maskHex}`);
+  const caught = STOP_SIGNALS.filter((signal) => {
+    const bit = 1n << BigInt(constants.signals[signal] - 1);
+    return (mask & bit) !== 0n;
+  });
   return caught.length === 1 && STOP_SIGNALS.every((signal) => process.listenerCount(signal) === 0);
 }
 

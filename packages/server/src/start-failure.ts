@@ -22,7 +22,7 @@ export interface Failure {
   readonly fields?: LogFields;
 }
 
-type Where = Pick<ServerFlags, 'host' | 'port' | 'dataDir'>;
+type LocationFlags = Pick<ServerFlags, 'host' | 'port' | 'dataDir'>;
 
 export class RedisPortUnusable extends Error {
   constructor(at: Address, { code, message }: NodeJS.ErrnoException) {
@@ -31,13 +31,13 @@ export class RedisPortUnusable extends Error {
   }
 }
 
-export function describeFailure(error: unknown, where: Where): Failure {
+export function describeFailure(error: unknown, flags: LocationFlags): Failure {
   if (error instanceof DirectoryInUse || error instanceof DirectoryUnusable) return { message: error.message };
   if (error instanceof UnknownDirectoryFormat || error instanceof UnusableSecurityFile)
     return { message: error.message };
   if (error instanceof UnknownFormat || error instanceof UnknownProtocol) {
     return {
-      message: `${error.message}; start the version of Kvorum that wrote ${where.dataDir}`,
+      message: `${error.message}; start the version of Kvorum that wrote ${flags.dataDir}`,
     };
   }
   if (error instanceof InvalidSettings || error instanceof OtherProtocol) return { message: error.message };
@@ -46,39 +46,37 @@ export function describeFailure(error: unknown, where: Where): Failure {
   if (error instanceof CorruptRecord) {
     return {
       message:
-        `the data in ${where.dataDir} cannot be used: ${error.message}. ${mountAdvice(where.dataDir)}The other nodes keep serving while a majority is up. ` +
+        `the data in ${flags.dataDir} cannot be used: ${error.message}. ${mountAdvice(flags.dataDir)}The other nodes keep serving while a majority is up. ` +
         'If this node was serving, start it again: it rebuilds from its peers when that is safe. Otherwise ' +
-        `"kvorum server repair ${where.dataDir}" moves the corrupt files aside, and the node recovers from its peers at its next start; repair one node at a time. ` +
+        `"kvorum server repair ${flags.dataDir}" moves the corrupt files aside, and the node recovers from its peers at its next start; repair one node at a time. ` +
         'If records/ is corrupt, start the node with an empty --data-dir and --replace NODE instead, and keep the old directory until it has caught up',
     };
   }
   // During startup, a write does not wait for disk space.
-  if (error instanceof NoRoom) return describeFailure(error.cause, where);
-  if (!isSystemError(error)) return describeOwnFault(error);
-  const sentence = describeSystemError(error, where);
+  if (error instanceof NoRoom) return describeFailure(error.cause, flags);
+  if (!isSystemError(error)) return describeInternalError(error);
+  const sentence = describeSystemError(error, flags);
   if (sentence !== undefined) return { message: sentence };
-  return { message: `cannot continue: ${systemSays(error)}`, fields: { stack: error.stack } };
+  return { message: `cannot continue: ${systemMessage(error)}`, fields: { stack: error.stack } };
 }
 
 /** Why a running server stops after a storage write failed in `directory`, the resolved path of its data directory. */
-export function describeStorageFailure(error: Error, directory: string, where: Where): Failure {
-  if (
-    error instanceof CorruptRecord ||
-    error instanceof ThreadDied ||
-    (error as NodeJS.ErrnoException).code === 'EFBIG'
-  )
-    return describeFailure(error, where);
+export function describeStorageFailure(error: Error, directory: string, flags: LocationFlags): Failure {
+  const isFileTooLarge = (error as NodeJS.ErrnoException).code === 'EFBIG';
+  if (error instanceof CorruptRecord || error instanceof ThreadDied || isFileTooLarge) {
+    return describeFailure(error, flags);
+  }
   if (isOutOfDescriptors(error)) {
-    const { message } = describeFailure(error, where);
+    const { message } = describeFailure(error, flags);
     return { message: `${message}. The data in ${directory} is intact (${error.message})` };
   }
   return {
-    message: `a write to ${directory} failed: ${systemErrorOf(error).message}${roomIn(directory)}; every acknowledged write is on disk. Free disk space, or replace the disk and copy the data directory to it, then start again`,
+    message: `a write to ${directory} failed: ${systemErrorOf(error).message}${describeFreeSpace(directory)}; every acknowledged write is on disk. Free disk space, or replace the disk and copy the data directory to it, then start again`,
   };
 }
 
-/** Some file systems report a lack of space with another error than ENOSPC. */
-function roomIn(directory: string): string {
+/** Describes the free space, because some file systems report a full disk with an error other than ENOSPC. */
+function describeFreeSpace(directory: string): string {
   try {
     const space = new SpaceMeter(directory).measureBlocking();
     return space === undefined ? '' : `, with ${Math.floor(space.freeBytes / 2 ** 20)} MiB left there`;
@@ -88,7 +86,7 @@ function roomIn(directory: string): string {
 }
 
 /** Describes a bug in Kvorum, which the operator can only report. */
-function describeOwnFault(error: unknown): Failure {
+function describeInternalError(error: unknown): Failure {
   const { message, stack } = error instanceof Error ? error : new Error(describeThrown(error));
   const line = message.replaceAll(/\s*\n\s*/g, ' ') || 'an error without a message';
   return {
@@ -106,15 +104,18 @@ function describeThrown(thrown: unknown): string {
  * codes too.
  */
 function isSystemError(error: unknown): error is NodeJS.ErrnoException {
-  return error instanceof Error && ('syscall' in error || /^E(?!RR_)[A-Z0-9_]+$/.test(systemErrorOf(error).code ?? ''));
+  if (!(error instanceof Error)) return false;
+  if ('syscall' in error) return true;
+  const code = systemErrorOf(error).code ?? '';
+  return /^E(?!RR_)[A-Z0-9_]+$/.test(code);
 }
 
-function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir }: Where): string | undefined {
-  const at = formatAddress({ host, port });
-  const listening = error.syscall === 'listen' || error.syscall === 'bind';
+function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir }: LocationFlags): string | undefined {
+  const address = formatAddress({ host, port });
+  const isListenError = error.syscall === 'listen' || error.syscall === 'bind';
   switch (systemErrorOf(error).code) {
     case 'EADDRINUSE':
-      return `${at} is in use by another program; choose another port with -p`;
+      return `${address} is in use by another program; choose another port with -p`;
     case 'EADDRNOTAVAIL':
       return `${host} is not an address of this machine; choose another with --host`;
     case 'ENOTFOUND':
@@ -123,19 +124,19 @@ function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir
     case 'EAFNOSUPPORT':
       return `this machine does not support the address family of ${host}; choose another with --host`;
     case 'EINVAL':
-      return listening ? `cannot listen on ${at}; choose another address with --host` : undefined;
+      return isListenError ? `cannot listen on ${address}; choose another address with --host` : undefined;
     case 'EACCES':
     case 'EPERM':
-      if (listening && port > 0 && port < 1024) {
+      if (isListenError && port > 0 && port < 1024) {
         return `port ${port} is reserved for privileged programs; choose one of 1024 or above with -p`;
       }
-      if (listening) return `no permission to listen on ${at}; choose another with --host or -p`;
-      return `no permission: ${systemSays(error)}; give this user access to ${dataDir}, or ${elsewhere(dataDir)}`;
+      if (isListenError) return `no permission to listen on ${address}; choose another with --host or -p`;
+      return `no permission: ${systemMessage(error)}; give this user access to ${dataDir}, or ${elsewhere(dataDir)}`;
     case 'ENOTDIR':
     case 'EISDIR':
     case 'EEXIST':
     case 'EROFS':
-      return `${dataDir} cannot be used: ${systemSays(error)}; ${elsewhere(dataDir)}`;
+      return `${dataDir} cannot be used: ${systemMessage(error)}; ${elsewhere(dataDir)}`;
     case 'ENOSPC':
       return `there is no disk space left in ${dataDir}; free some, or ${elsewhere(dataDir)}`;
     case 'EDQUOT':
@@ -147,16 +148,16 @@ function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir
     case 'ENFILE':
       return 'too many files are open: the system is out of file descriptors; stop other programs or raise its limit (sysctl fs.file-max), and start again';
     case 'ENOMEM':
-      return `the system is out of memory: ${systemSays(error)}; free some and start again`;
+      return `the system is out of memory: ${systemMessage(error)}; free some and start again`;
     case 'EIO':
-      return `disk I/O failed: ${systemSays(error)}; replace the disk, or ${elsewhere(dataDir)}`;
+      return `disk I/O failed: ${systemMessage(error)}; replace the disk, or ${elsewhere(dataDir)}`;
     default:
       return undefined;
   }
 }
 
 /** Returns the system's message together with its error code, or the code alone if there is no message. */
-function systemSays(error: NodeJS.ErrnoException): string {
+function systemMessage(error: NodeJS.ErrnoException): string {
   const { message, code = '' } = systemErrorOf(error);
   if (message === '') return code;
   return message.includes(code) ? message : `${message} (${code})`;

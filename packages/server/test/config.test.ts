@@ -12,7 +12,7 @@ import { configOption, serverOptions, variableOf } from '../src/config/options.t
 import { parseFlags } from '../src/flags.ts';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-config-'));
-const at = (...names: string[]): string => path.join(directory, ...names);
+const pathOf = (...names: string[]): string => path.join(directory, ...names);
 let stderr = '';
 
 beforeEach(() => {
@@ -30,9 +30,10 @@ afterAll(() => rmSync(directory, { recursive: true }));
 
 const parse = (flags: readonly string[], env: NodeJS.ProcessEnv = {}) => parseFlags(['node', 'server', ...flags], env);
 
-function config(content: string | Buffer): string[] {
-  writeFileSync(at('kvorum.toml'), content);
-  return ['--config', at('kvorum.toml')];
+/** Writes the configuration file, and returns the flags that name it. */
+function writeConfig(content: string | Buffer): string[] {
+  writeFileSync(pathOf('kvorum.toml'), content);
+  return ['--config', pathOf('kvorum.toml')];
 }
 
 it.each(['--redis-sentinel-name=two words', '--redis-advertise=0.0.0.0'])('refuses %s', (flag) => {
@@ -68,35 +69,35 @@ describe('flags, variables and the configuration file', () => {
     'log-level': 'debug',
     'log-format': 'json',
   };
-  const sampleOfKind: Record<string, string | number | true> = { path: at('some file'), switch: true, integer: 77 };
+  const sampleOfKind: Record<string, string | number | true> = { path: pathOf('some file'), switch: true, integer: 77 };
 
   it.each(serverOptions.filter((option) => option !== configOption))('agree on $name', (option) => {
     const { name, kind } = option;
     const value = samples[name] ?? sampleOfKind[kind];
-    const base = [
-      ...config(''),
-      ...(name === 'security-dir' ? [] : ['--security-dir=a']),
-      ...(name === 'replace' ? ['-s', 'a:1'] : []),
-    ];
+    const base = writeConfig('');
+    if (name !== 'security-dir') base.push('--security-dir=a');
+    if (name === 'replace') base.push('-s', 'a:1');
     const items = kind === 'repeated' ? (value as string[]) : [String(value)];
-    const expected = parse([...base, ...items.map((item) => (kind === 'switch' ? `--${name}` : `--${name}=${item}`))]);
+    const optionFlags = items.map((item) => (kind === 'switch' ? `--${name}` : `--${name}=${item}`));
+    const expected = parse([...base, ...optionFlags]);
     expect(expected).not.toEqual(parse(base));
     expect(parse(base, { [variableOf(option)]: String(value) })).toEqual(expected);
-    config(stringify({ [name]: value }));
+    writeConfig(stringify({ [name]: value }));
     expect(parse(base)).toEqual(expected);
   });
 
   it('take precedence in that order', () => {
     const zone = fc.option(fc.stringMatching(/^[a-z]{1,8}$/), { nil: undefined });
     const property = fc.property(zone, zone, zone, (flag, variable, key) => {
-      const flags = [...config(stringify({ zone: key })), ...(flag === undefined ? [] : ['--zone', flag])];
+      const flags = writeConfig(stringify({ zone: key }));
+      if (flag !== undefined) flags.push('--zone', flag);
       expect(parse(flags, { KVORUM_ZONE: variable }).zone).toBe(flag ?? variable ?? key);
     });
     fc.assert(property, { seed: 1, numRuns: 40 });
   });
 
   it('do not join lists, and let a variable turn a switch off', () => {
-    const file = config('allowed-host = ["file"]\nmetrics-debug = true');
+    const file = writeConfig('allowed-host = ["file"]\nmetrics-debug = true');
     const flags = parse([...file, '--allowed-host=flag'], {
       KVORUM_ALLOWED_HOST: 'env',
       KVORUM_METRICS_DEBUG: 'false',
@@ -108,11 +109,11 @@ describe('flags, variables and the configuration file', () => {
     expect(parse([]).httpApi).toBe(true);
     expect(parse(['--no-http-api']).httpApi).toBe(false);
     expect(parse([], { KVORUM_NO_HTTP_API: 'true' }).httpApi).toBe(false);
-    expect(parse(config('no-http-api = true'), { KVORUM_NO_HTTP_API: 'false' }).httpApi).toBe(true);
+    expect(parse(writeConfig('no-http-api = true'), { KVORUM_NO_HTTP_API: 'false' }).httpApi).toBe(true);
   });
 
   it('name the origin of options that contradict each other', () => {
-    expect(() => parse(config('cluster-size = 5'), { KVORUM_SEEDS: 'a:1, b:2, c:3' })).toThrow(
+    expect(() => parse(writeConfig('cluster-size = 5'), { KVORUM_SEEDS: 'a:1, b:2, c:3' })).toThrow(
       /--cluster-size is 5, but --seeds names 3.*\n\(--seeds is set by KVORUM_SEEDS\)\n\(--cluster-size is set by .*kvorum.toml\)/,
     );
   });
@@ -138,7 +139,7 @@ describe('variables', () => {
       KVORUM_LOCK_NAME: 'a',
       KVORUM_FENCING_TOKEN: '1',
     };
-    const file = config('port = 7000');
+    const file = writeConfig('port = 7000');
     expect(parse(file, { ...Object.fromEntries(injected), ...client, KVORUM_ZONE: '' })).toEqual(parse(file));
     expect(stderr).toBe('');
   });
@@ -161,7 +162,7 @@ describe('variables', () => {
     [{ KVORUM_TLS_PEER_NAMES: '' }, 'KVORUM_TLS_PEER_NAMES is empty'],
     [{ KVORUM_SECRUITY_DIR: 'a' }, 'unknown variable KVORUM_SECRUITY_DIR; did you mean KVORUM_SECURITY_DIR?'],
     [{ KVORUM_TLS_CERT_FILE: 'a' }, 'unknown variable KVORUM_TLS_CERT_FILE'],
-    [{ KVORUM_CONFIG: at('absent.toml') }, `cannot read the configuration file ${at('absent.toml')}: ENOENT`],
+    [{ KVORUM_CONFIG: pathOf('absent.toml') }, `cannot read the configuration file ${pathOf('absent.toml')}: ENOENT`],
   ])('refuse %j', (env, message) => {
     expect(() => parse([], env)).toThrow(`status 1: error: ${message}`);
   });
@@ -169,8 +170,8 @@ describe('variables', () => {
 
 describe('the file', () => {
   it('has paths relative to itself', () => {
-    expect(parse(config('data-dir = "data"\nsecurity-dir = "~/db-1"'))).toMatchObject({
-      dataDir: at('data'),
+    expect(parse(writeConfig('data-dir = "data"\nsecurity-dir = "~/db-1"'))).toMatchObject({
+      dataDir: pathOf('data'),
       security: { keyFile: path.join(homedir(), 'db-1', 'node.key') },
     });
   });
@@ -182,7 +183,7 @@ describe('the file', () => {
     ['UTF-16BE without a mark', Buffer.from(text, 'utf16le').swap16()],
     ['CR line endings', Buffer.from(text.replaceAll('\n', ''))],
   ])('may have %s', (_name, bytes) => {
-    expect(parse(config(bytes))).toMatchObject({ port: 7000, dataDir: at('dätä') });
+    expect(parse(writeConfig(bytes))).toMatchObject({ port: 7000, dataDir: pathOf('dätä') });
   });
 
   it.each([
@@ -200,26 +201,26 @@ describe('the file', () => {
     [Buffer.from('zone = "ä"', 'latin1'), 'FILE is not UTF-8 text'],
     ['#'.repeat(300_000), 'FILE is larger than 256 KiB'],
   ])('is refused, case %#', (content, message) => {
-    expect(() => parse([...config(content), '-p', '1'])).toThrow(
-      `status 1: error: ${message.replace('FILE', at('kvorum.toml'))}`,
+    expect(() => parse([...writeConfig(content), '-p', '1'])).toThrow(
+      `status 1: error: ${message.replace('FILE', pathOf('kvorum.toml'))}`,
     );
   });
 });
 
 describe('security options', () => {
-  mkdirSync(at('db-1'));
-  for (const file of ['ca.key', 'db-1/admin.token.sha256']) writeFileSync(at(file), '');
+  mkdirSync(pathOf('db-1'));
+  for (const file of ['ca.key', 'db-1/admin.token.sha256']) writeFileSync(pathOf(file), '');
 
   it('are absent by default', () => {
     expect(parse([], { KVORUM_SECURITY_TRANSITION: 'false' })).not.toHaveProperty('security');
   });
 
   it('default to the files in --security-dir, unless a flag names another', () => {
-    expect(parse(['--security-dir', at('db-1'), '--tls-ca', 'bundle.pem']).security).toEqual({
-      certFile: at('db-1', 'node.crt'),
-      keyFile: at('db-1', 'node.key'),
+    expect(parse(['--security-dir', pathOf('db-1'), '--tls-ca', 'bundle.pem']).security).toEqual({
+      certFile: pathOf('db-1', 'node.crt'),
+      keyFile: pathOf('db-1', 'node.key'),
       caFile: 'bundle.pem',
-      adminHashFile: at('db-1', 'admin.token.sha256'),
+      adminHashFile: pathOf('db-1', 'admin.token.sha256'),
       isTransitional: false,
     });
   });

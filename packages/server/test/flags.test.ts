@@ -1,5 +1,5 @@
 /**
- * Command lines that are wrong, and what is said of them; process/bad-flags.release.test.ts has those that only a
+ * Invalid command lines and their error messages. process/bad-flags.release.test.ts covers those that only a running
  * server can refuse.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
@@ -9,18 +9,18 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-/** What a server with these flags says, and the status it ends with. */
-function refusal(flags: readonly string[]): { readonly status: unknown; readonly said: string } {
-  let said = '';
+/** Parses invalid flags, and returns the exit status and the error output. */
+function refusal(flags: readonly string[]): { readonly status: unknown; readonly stderr: string } {
+  let stderr = '';
   vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
-    said += text.toString();
+    stderr += text.toString();
     return true;
   });
   const exit = vi.spyOn(process, 'exit').mockImplementation(() => {
     throw new Error('the process has ended');
   });
   expect(() => parseFlags(['node', 'server', ...flags])).toThrow('the process has ended');
-  return { status: exit.mock.calls[0]?.[0], said };
+  return { status: exit.mock.calls[0]?.[0], stderr };
 }
 
 describe('exits with status 1 and an explanation for', () => {
@@ -88,10 +88,10 @@ describe('exits with status 1 and an explanation for', () => {
     ['an unknown log format', ['--log-format', 'xml'], /Allowed choices are auto, text, json/],
     ['an unknown log level', ['--log-level', 'loud'], /Allowed choices are error, warn, info, debug/],
   ])('%s', (_what, flags, message) => {
-    const { status, said } = refusal(flags);
+    const { status, stderr } = refusal(flags);
     expect(status).toBe(1);
-    expect(said).toMatch(message);
-    expect(said).toMatch(/--help/);
+    expect(stderr).toMatch(message);
+    expect(stderr).toMatch(/--help/);
   });
 });
 

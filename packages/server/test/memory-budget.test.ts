@@ -20,9 +20,8 @@ test.for(budgets)('the shares of %d bytes add up, and give limits that admit the
 });
 
 test('no limit of the state machine depends on the budget', () => {
-  expect(Object.keys(limitsWithin(256 * MIB)).filter((name) => /session|^key|^value|^entry|expir/i.test(name))).toEqual(
-    [],
-  );
+  const budgetedLimits = Object.keys(limitsWithin(256 * MIB));
+  expect(budgetedLimits.filter((name) => /session|^key|^value|^entry|expir/i.test(name))).toEqual([]);
 });
 
 test('the default budget keeps the default flush, cache and pending-write limits', () => {

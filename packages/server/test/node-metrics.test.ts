@@ -1,21 +1,22 @@
-/** What the server tells of its node besides what the core measures. */
+/** The metrics that the server samples from its node, in addition to those that the core records. */
 import { declareMarks, MetricsRegistry } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { NodeMetrics } from '../src/node-metrics.ts';
 
 it('marks_total counts the coverage marks that were passed, and only if it is enabled', () => {
   const mark = declareMarks('this test', ['here', 'there']);
-  const [silent, telling] = [new MetricsRegistry(), new MetricsRegistry()];
-  const nodes = [new NodeMetrics(silent, '1', false), new NodeMetrics(telling, '1', true)];
+  const withoutMarks = new MetricsRegistry();
+  const withMarks = new MetricsRegistry();
+  const nodes = [new NodeMetrics(withoutMarks, '1', false), new NodeMetrics(withMarks, '1', true)];
   const collect = (): void => nodes.forEach((node) => node.collect(undefined, 0, false));
   mark('here');
   mark('here');
   collect();
   mark('here');
   collect();
-  expect(telling.value('marks_total', { mark: 'here' })).toBe(3);
-  expect(telling.value('marks_total', { mark: 'there' })).toBeUndefined();
-  expect(silent.value('marks_total', { mark: 'here' })).toBeUndefined();
+  expect(withMarks.value('marks_total', { mark: 'here' })).toBe(3);
+  expect(withMarks.value('marks_total', { mark: 'there' })).toBeUndefined();
+  expect(withoutMarks.value('marks_total', { mark: 'here' })).toBeUndefined();
 });
 
 it('build_info follows the id of a node that is added again', () => {

@@ -15,17 +15,20 @@ export interface CgroupMemory {
 export function cgroupMemory(read = readIfPresent): CgroupMemory {
   const cgroups = read('/proc/self/cgroup') ?? '';
   /** Reads one limit. A container may see its own cgroup at the root of the mount, whatever path /proc gives. */
-  const bytesOf = (mount: string, own: string | undefined, file: string): number => {
-    const text = own === undefined ? undefined : (read(`${mount}${own}/${file}`) ?? read(`${mount}/${file}`));
-    return Number(text) > 0 ? Number(text) : Infinity;
+  const bytesOf = (mount: string, cgroupPath: string | undefined, file: string): number => {
+    if (cgroupPath === undefined) return Infinity;
+    const text = read(`${mount}${cgroupPath}/${file}`) ?? read(`${mount}/${file}`);
+    const bytes = Number(text);
+    return bytes > 0 ? bytes : Infinity;
   };
-  const v1 = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*?)\/?$/m.exec(cgroups)?.[1];
-  if (v1 !== undefined)
-    return { limitBytes: bytesOf('/sys/fs/cgroup/memory', v1, 'memory.limit_in_bytes'), throttleBytes: Infinity };
-  const v2 = /^0::(.*?)\/?$/m.exec(cgroups)?.[1];
+  // The line is "ID:CONTROLLERS:PATH" on cgroup v1, and "0::PATH" on v2.
+  const v1Path = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*?)\/?$/m.exec(cgroups)?.[1];
+  if (v1Path !== undefined)
+    return { limitBytes: bytesOf('/sys/fs/cgroup/memory', v1Path, 'memory.limit_in_bytes'), throttleBytes: Infinity };
+  const v2Path = /^0::(.*?)\/?$/m.exec(cgroups)?.[1];
   return {
-    limitBytes: bytesOf('/sys/fs/cgroup', v2, 'memory.max'),
-    throttleBytes: bytesOf('/sys/fs/cgroup', v2, 'memory.high'),
+    limitBytes: bytesOf('/sys/fs/cgroup', v2Path, 'memory.max'),
+    throttleBytes: bytesOf('/sys/fs/cgroup', v2Path, 'memory.high'),
   };
 }
 

@@ -24,7 +24,8 @@ const EXPECTED: Readonly<Record<Kind, string>> = {
 };
 
 export function readConfigFile(file: string): Setting[] {
-  return Object.entries(parseToml(readText(file), file)).map(([key, value]) => {
+  const table = parseToml(readText(file), file);
+  return Object.entries(table).map(([key, value]) => {
     if (isTable(value)) {
       throw new ConfigError(
         `${file} has the table [${key}]; write every option at the top level, such as port = 45678`,
@@ -48,10 +49,11 @@ function parseToml(text: string, file: string): Record<string, unknown> {
 /** Guesses the cause of a syntax error, since the parser names only the symptom. */
 function syntaxHint(line: string): string {
   const syntax = line.replaceAll(/"[^"]*"|'[^']*'|#.*/g, '');
-  const foreign = /[^\t -~]/u.exec(syntax)?.[0].codePointAt(0);
+  const nonAsciiCodePoint = /[^\t -~]/u.exec(syntax)?.[0].codePointAt(0);
   if (/^\s*(?:\/\/|;)/.test(syntax)) return 'a comment begins with "#"';
-  if (foreign !== undefined) {
-    return `the line has the character U+${foreign.toString(16).toUpperCase().padStart(4, '0')}; use plain quotes and spaces`;
+  if (nonAsciiCodePoint !== undefined) {
+    const hex = nonAsciiCodePoint.toString(16).toUpperCase().padStart(4, '0');
+    return `the line has the character U+${hex}; use plain quotes and spaces`;
   }
   if (/"[^"]*\\/.test(line)) return 'put a path with backslashes in single quotes';
   return 'write each option once, as port = 45678 or host = "db-1"';
@@ -61,8 +63,8 @@ function findOption(key: string, file: string): ServerOption {
   const option = fileOptions.find(({ name }) => name === key);
   if (option !== undefined) return option;
   const names = fileOptions.map(({ name }) => name);
-  const meant = closestName(key.replace(/^(?:--|KVORUM_)/, '').replaceAll('_', '-'), names);
-  const hint = meant === undefined ? `the keys are ${names.join(', ')}` : `did you mean "${meant}"?`;
+  const suggestion = closestName(key.replace(/^(?:--|KVORUM_)/, '').replaceAll('_', '-'), names);
+  const hint = suggestion === undefined ? `the keys are ${names.join(', ')}` : `did you mean "${suggestion}"?`;
   throw new ConfigError(`unknown key "${key}" in ${file}; ${hint}`);
 }
 
@@ -86,7 +88,9 @@ function itemsOf(option: ServerOption, value: unknown, directory: string): reado
     case 'text':
       return typeof value === 'string' ? [value] : undefined;
     case 'path':
-      return typeof value === 'string' ? [value && path.resolve(directory, expandHome(value))] : undefined;
+      if (typeof value !== 'string') return undefined;
+      // An empty path stays empty, so that the option's parser refuses it.
+      return value === '' ? [''] : [path.resolve(directory, expandHome(value))];
     case 'list':
     case 'repeated':
       if (typeof value === 'string') return splitItems(option, value);

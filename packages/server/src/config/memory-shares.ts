@@ -60,14 +60,14 @@ const CACHE_BYTES_MAX = 1792 * MIB;
 const BESIDE_LEASES_BYTES = 58 * MIB;
 
 /** Returns 0 at the smallest budget, and 1 at the default. */
-function extraOf(budgetBytes: number): number {
+function scaleOf(budgetBytes: number): number {
   return Math.max(0, budgetBytes - MEMORY_BYTES_MIN) / (MEMORY_BYTES_DEFAULT - MEMORY_BYTES_MIN);
 }
 
 /** Returns the shares in bytes. A budget below the smallest gets the shares of the smallest. */
 export function sharesOf(budgetBytes: number): MemoryPlan {
-  const extra = extraOf(budgetBytes);
-  const entries = Object.entries(SHARES).map(([name, [low, high]]) => [name, (low + extra * (high - low)) * MIB]);
+  const scale = scaleOf(budgetBytes);
+  const entries = Object.entries(SHARES).map(([name, [low, high]]) => [name, (low + scale * (high - low)) * MIB]);
   return Object.fromEntries(entries) as MemoryPlan;
 }
 
@@ -105,18 +105,20 @@ export function limitsWithin(budgetBytes: number, isShort = false): Partial<Limi
     watchesPerNodeMax: defaultLimits.watchesPerNodeMax * countShare,
     subscriptionsPerNodeMax: defaultLimits.subscriptionsPerNodeMax * countShare,
     httpEventStreamsMax: defaultLimits.httpEventStreamsMax * countShare,
-    httpListingsMax: Math.max(1, defaultLimits.httpListingsMax * extraOf(budgetBytes)),
+    httpListingsMax: Math.max(1, defaultLimits.httpListingsMax * scaleOf(budgetBytes)),
     deferredReadsPerNodeMax: defaultLimits.deferredReadsPerNodeMax * countShare,
     redisBufferedBytesMax: shares.redisBuffers * overdraft,
     redisResultBytesMax: shares.redisResults,
     redisCacheBytes: shares.redisCaches,
-    readerThreadsMax: Math.max(1, defaultLimits.readerThreadsMax * extraOf(budgetBytes)),
-    threadGarbageBytesMax: (6 + 58 * extraOf(budgetBytes)) * MIB,
+    readerThreadsMax: Math.max(1, defaultLimits.readerThreadsMax * scaleOf(budgetBytes)),
+    threadGarbageBytesMax: (6 + 58 * scaleOf(budgetBytes)) * MIB,
   };
   const cachePart = Math.floor(Math.min(shares.caches, CACHE_BYTES_MAX) / 7);
   const limits = { blockCacheBytes: 4 * cachePart, recordCacheBytes: cachePart };
-  for (const [name, bound] of Object.entries(bounds))
-    Object.assign(limits, { [name]: Math.min(Math.ceil(bound), defaultLimits[name as keyof Limits]) });
+  for (const [name, bound] of Object.entries(bounds)) {
+    const limit = Math.min(Math.ceil(bound), defaultLimits[name as keyof Limits]);
+    Object.assign(limits, { [name]: limit });
+  }
   return limits;
 }
 

@@ -20,15 +20,17 @@ export function readText(file: string): string {
   throw new ConfigError(`${file} is not UTF-8 text; save it as UTF-8`);
 }
 
-/** A pipe or a device has no size to check beforehand. */
+/** Reads at most `bytesMax` bytes, because a pipe or a device has no size to check beforehand. */
 function readUpTo(file: string, bytesMax: number): Buffer {
   const buffer = Buffer.alloc(bytesMax);
   let fd: number | undefined;
   try {
     fd = openSync(file, 'r');
     let length = 0;
-    for (let read = -1; read !== 0 && length < bytesMax; length += read) {
-      read = readSync(fd, buffer, length, bytesMax - length, null);
+    while (length < bytesMax) {
+      const bytesRead = readSync(fd, buffer, length, bytesMax - length, null);
+      if (bytesRead === 0) break;
+      length += bytesRead;
     }
     return buffer.subarray(0, length);
   } catch (error) {

@@ -10,7 +10,7 @@ export interface SecurityFlags {
   readonly certFile: string;
   readonly keyFile: string;
   readonly caFile: string;
-  /** Holds the SHA-256 hash of the first admin token, in hexadecimal. */
+  /** The file that holds the SHA-256 hash of the first admin token, in hexadecimal. */
   readonly adminHashFile?: string;
   /** A client certificate counts as a node only if it is valid for one of these names. */
   readonly peerNames?: readonly string[];
@@ -57,10 +57,12 @@ export function securityFlags(options: SecurityOptions): SecurityFlags | undefin
     '--admin-hash-file': adminHashFile,
     '--security-transition': isTransitional,
   });
-  const [given] = [...files, ...others].find(([, value]) => value) ?? [];
-  if (given === undefined) return undefined;
+  const firstGiven = [...files, ...others].find(([, value]) => Boolean(value));
+  if (firstGiven === undefined) return undefined;
+  const [givenFlag] = firstGiven;
   const missing = files.filter(([, file]) => file === undefined).map(([flag]) => flag);
-  throw new ConfigError(`${given} also needs ${new Intl.ListFormat('en-GB').format(missing)}, or else --security-dir`);
+  const missingFlags = new Intl.ListFormat('en-GB').format(missing);
+  throw new ConfigError(`${givenFlag} also needs ${missingFlags}, or else --security-dir`);
 }
 
 function ifExists(file: string | undefined): string | undefined {

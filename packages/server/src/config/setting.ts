@@ -11,7 +11,7 @@ export class ConfigError extends Error {}
 export interface Setting {
   readonly option: ServerOption;
   readonly value: unknown;
-  /** For messages: the variable, or the key and the file. */
+  /** Where the value was set, as messages name it: the variable, or the key and the file. */
   readonly origin: string;
 }
 
@@ -19,7 +19,8 @@ export interface Setting {
 export function parseSetting(option: ServerOption, items: readonly string[], origin: string): Setting {
   const { kind, choices, parse = (text): unknown => text } = option;
   let value: unknown;
-  for (const text of kind === 'list' ? [items.join(',')] : items) {
+  const texts = kind === 'list' ? [items.join(',')] : items;
+  for (const text of texts) {
     try {
       if (choices?.includes(text) === false)
         throw new InvalidArgumentError(`Allowed choices are ${choices.join(', ')}.`);

@@ -11,7 +11,9 @@ import type { Setting } from './setting.ts';
 import { readVariable } from './variables.ts';
 
 export function toFlag({ name, short, argument, help, parse, choices, default: fallback }: ServerOption): Option {
-  const flag = new Option(`${short ? `-${short}, ` : ''}--${name}${argument ? ` <${argument}>` : ''}`, help);
+  const shortForm = short ? `-${short}, ` : '';
+  const placeholder = argument ? ` <${argument}>` : '';
+  const flag = new Option(`${shortForm}--${name}${placeholder}`, help);
   if (parse !== undefined) flag.argParser((text, before) => parse(text, before as never));
   if (choices !== undefined) flag.choices(choices);
   return flag.default(fallback);
@@ -26,24 +28,17 @@ export function isGiven(command: Command, attribute: string): boolean {
 export function applyVariablesAndFile(command: Command, env: NodeJS.ProcessEnv): Setting[] {
   const attributeOf = (option: ServerOption): string => toFlag(option).attributeName();
   const isUnset = (option: ServerOption): boolean => !isGiven(command, attributeOf(option));
-  const apply = (settings: Setting[], source: 'env' | 'config'): Setting[] => {
+  const apply = (settings: Setting[], source: 'env' | 'config'): void => {
     for (const { option, value } of settings) {
       // Commander stores --no-x as x: false.
       command.setOptionValueWithSource(attributeOf(option), toFlag(option).negate ? !value : value, source);
     }
-    return settings;
   };
-  const variables = apply(
-    serverOptions.filter(isUnset).flatMap((option) => readVariable(option, env) ?? []),
-    'env',
-  );
+  const variables = serverOptions.filter(isUnset).flatMap((option) => readVariable(option, env) ?? []);
+  apply(variables, 'env');
   const file = command.getOptionValue(attributeOf(configOption)) as string | undefined;
   if (file === undefined) return variables;
-  return [
-    ...variables,
-    ...apply(
-      readConfigFile(file).filter(({ option }) => isUnset(option)),
-      'config',
-    ),
-  ];
+  const fileSettings = readConfigFile(file).filter(({ option }) => isUnset(option));
+  apply(fileSettings, 'config');
+  return [...variables, ...fileSettings];
 }

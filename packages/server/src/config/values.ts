@@ -96,7 +96,7 @@ export function transferRate(text: string): number {
   );
 }
 
-/** NaN for text that is not a duration. */
+/** Returns whole milliseconds, or NaN for text that is not a duration. */
 function durationMs(text: string, bareUnit?: 'ms'): number {
   return Math.round(readDuration(text, bareUnit) ?? NaN);
 }
@@ -128,8 +128,8 @@ export function addresses(text: string): readonly Address[] {
   if (text === '') throw new InvalidArgumentError('It must name at least one node.');
   const names = text.split(',');
   if (names.length > NODES_MAX) throw new InvalidArgumentError(`No more than ${NODES_MAX} nodes.`);
-  const twice = names.find((name, place) => names.indexOf(name) !== place);
-  if (twice !== undefined) throw new InvalidArgumentError(`${twice} is listed twice.`);
+  const duplicate = names.find((name, index) => names.indexOf(name) !== index);
+  if (duplicate !== undefined) throw new InvalidArgumentError(`${duplicate} is listed twice.`);
   return names.map((name) => {
     const parsed = parseAddress(name);
     if (parsed !== undefined) return parsed;

@@ -37,15 +37,15 @@ export function readVariable(option: ServerOption, env: NodeJS.ProcessEnv): Sett
 
 /** Returns a warning for each unknown variable. One that looks like a security option is an error. */
 export function checkUnknownVariables(env: NodeJS.ProcessEnv): string[] {
-  const known = serverOptions.map(variableOf);
+  const knownVariables = serverOptions.map(variableOf);
   const names = serverOptions.map(({ name }) => name);
   return Object.entries(env).flatMap(([name, text = '']) => {
-    if (!name.startsWith(VARIABLE_PREFIX) || known.includes(name)) return [];
+    if (!name.startsWith(VARIABLE_PREFIX) || knownVariables.includes(name)) return [];
     if (CLIENT_VARIABLE.test(name) || isInjected(name, text)) return [];
     const closest = closestName(name.slice(VARIABLE_PREFIX.length).replaceAll('_', '-'), names);
-    const meant = known.find((_, index) => names[index] === closest);
-    const hint = meant === undefined ? '' : `; did you mean ${meant}?`;
-    if (SECURITY_VARIABLE.test(meant ?? name)) throw new ConfigError(`unknown variable ${name}${hint}`);
+    const suggestion = knownVariables.find((_, index) => names[index] === closest);
+    const hint = suggestion === undefined ? '' : `; did you mean ${suggestion}?`;
+    if (SECURITY_VARIABLE.test(suggestion ?? name)) throw new ConfigError(`unknown variable ${name}${hint}`);
     return [`ignoring the unknown variable ${name}${hint}`];
   });
 }

@@ -38,7 +38,10 @@ describe.runIf(isPosix)('a SIGTERM during startup ends the server', () => {
     import fs from 'node:fs';
     import { syncBuiltinESMExports } from 'node:module';
     const { linkSync } = fs;
-    fs.linkSync = (...args) => (process.kill(process.pid, 'SIGTERM'), linkSync(...args));
+    fs.linkSync = (...args) => {
+      process.kill(process.pid, 'SIGTERM');
+      return linkSync(...args);
+    };
     syncBuiltinESMExports();`);
   const beforeMain = preload(`process.kill(process.pid, 'SIGTERM');`);
 
