@@ -11,11 +11,15 @@ export class Streams {
   readonly error = new PassThrough();
   #out = '';
   #err = '';
-  #read = 0;
+  #seenLength = 0;
 
   constructor() {
-    this.output.on('data', (chunk: Buffer) => (this.#out += chunk.toString()));
-    this.error.on('data', (chunk: Buffer) => (this.#err += chunk.toString()));
+    this.output.on('data', (chunk: Buffer) => {
+      this.#out += chunk.toString();
+    });
+    this.error.on('data', (chunk: Buffer) => {
+      this.#err += chunk.toString();
+    });
   }
 
   get out(): string {
@@ -38,10 +42,10 @@ export class Streams {
   /** Waits until `text` is written after what was seen before. */
   async see(text: string): Promise<void> {
     await until(
-      () => this.screen.includes(text, this.#read),
-      () => `"${text}" in "${this.screen.slice(this.#read)}"`,
+      () => this.screen.includes(text, this.#seenLength),
+      () => `"${text}" in "${this.screen.slice(this.#seenLength)}"`,
     );
-    this.#read = this.screen.indexOf(text, this.#read) + text.length;
+    this.#seenLength = this.screen.indexOf(text, this.#seenLength) + text.length;
   }
 
   async seeError(text: string): Promise<void> {

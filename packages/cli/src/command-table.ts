@@ -1,5 +1,5 @@
 /**
- * The list of all commands, and the way from words to one of them. Parsing, help and completion all read this list.
+ * The list of all commands, and the parser that selects one. Parsing, help and completion all read this list.
  */
 import type { Given } from './arguments/command-arguments.ts';
 import { splitFlags, unquoteFlags } from './arguments/command-arguments.ts';
@@ -53,7 +53,7 @@ const help = defineCommand({
   run: showHelp,
 });
 
-/** In the order of the help. */
+/** All commands, in the order in which the help lists them. */
 export const commandTable: readonly Command[] = [
   ...readCommands,
   du,
@@ -129,8 +129,8 @@ function showHelp(subject: HelpSubject, { output }: CommandContext): Report {
 
 function unknownCommand({ text, bytes }: Word, rest: readonly Word[], otherNames: readonly string[] = []): string {
   const names = commandTable.flatMap((spec) => [spec.name, ...spec.aliases]);
-  const meant = equivalentCommand(text) ?? didYouMean(text, [...names, ...otherNames]);
-  const hint = meant === undefined ? '"help" lists the commands' : `did you mean "${meant}"?`;
+  const suggestion = equivalentCommand(text) ?? didYouMean(text, [...names, ...otherNames]);
+  const hint = suggestion === undefined ? '"help" lists the commands' : `did you mean "${suggestion}"?`;
   const typed = [text, ...rest.map((word) => word.text)];
   const cause = explainName(text) ?? explainShellCommand(typed, (name) => names.includes(name));
   return `unknown command "${showBytes(bytes)}"; ${cause ?? hint}`;

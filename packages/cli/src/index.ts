@@ -1,6 +1,6 @@
 /// <reference types="node" preserve="true" />
 /**
- * The command line as a part of other programs: opens the prompt, or runs a script, on a client that is already there.
+ * Embeds the command line in another program: opens the prompt, or runs a script, on an existing client.
  */
 import type { Readable, Writable } from 'node:stream';
 import type { Client, ReadLevel } from '@kvorum/client';
@@ -21,23 +21,25 @@ export { findCommand } from './command-table.ts';
 export { didYouMean } from './text/did-you-mean.ts';
 
 export interface SessionOptions {
-  /** Is not closed by the session. */
+  /** The client that runs the commands. The session does not close it. */
   readonly client: Client;
-  /** Default: process.stdin. */
+  /** The stream of input. Default: process.stdin. */
   readonly input?: Readable;
-  /** Gets data. Default: process.stdout. */
+  /** The stream for results. Default: process.stdout. */
   readonly output?: Writable;
-  /** Gets everything else. Default: process.stderr. */
+  /** The stream for errors and notices. Default: process.stderr. */
   readonly error?: Writable;
-  /** Results as JSON objects. Default: false. */
+  /** Whether to print results as JSON objects. Default: false. */
   readonly json?: boolean;
-  /** A prompt, or a script of one command per line. Default: a prompt if input and output are terminals. */
+  /**
+   * Whether to open a prompt instead of running the input as a script. Default: true if input and output are terminals.
+   */
   readonly interactive?: boolean;
   /** How long a command may take. Default: 5000. */
   readonly timeoutMs?: number;
-  /** What reads promise that name no level. Default: 'linearizable', or what the protocol of the cluster gives. */
+  /** The level of reads that specify none. Default: 'linearizable', or what the cluster's protocol provides. */
   readonly level?: ReadLevel | undefined;
-  /** So many lines of a script are worked on at a time; what they show stays in order. Default: 1. */
+  /** The most lines of a script that run concurrently. Their output stays in order. Default: 1. */
   readonly parallel?: number;
   /** The first line above the prompt. */
   readonly welcome?: string;
@@ -45,7 +47,7 @@ export interface SessionOptions {
   readonly dashboard?: string;
   /** The words that begin a command which repeats a write. @internal */
   readonly program?: readonly string[];
-  /** Lines that somebody should see while the session lasts; they stand above the prompt, or go to the error stream. */
+  /** Notifications to print during the session: above the prompt, or for a script on the error stream. */
   readonly news?: AsyncIterableIterator<string>;
   /** Ends the session. */
   readonly signal?: AbortSignal;
@@ -62,40 +64,43 @@ export type Commands =
 const WELCOME = 'Kvorum. "help" lists the commands, Tab completes, Ctrl-D exits.';
 
 /**
- * Opens the prompt on a terminal, or runs the commands of a stream, until somebody leaves or the input ends. Resolves
+ * Opens the prompt on a terminal, or runs the commands of a stream, until the user exits or the input ends. Resolves
  * with the exit status.
  */
 export function runSession(options: SessionOptions): Promise<number> {
   const { input = process.stdin, output = process.stdout, env = process.env } = options;
   const interactive = options.interactive ?? (isTerminal(input) && isTerminal(output));
   const history = interactive ? new HistoryFile(historyPath(env)) : undefined;
-  return withSession(options, { values: new ValueSource() }, history, async (parts) => {
+  return withSession(options, { values: new ValueSource() }, history, async (opened) => {
     const { client, news, welcome = WELCOME, parallel = 1 } = options;
     if (history !== undefined) {
-      // A single command starts sooner without it.
+      // The REPL is loaded on demand, so that a single command starts sooner.
       const { runRepl } = await import('./repl/repl.ts');
-      return runRepl({ ...parts, client, input, history, welcome, news });
+      return runRepl({ ...opened, client, input, history, welcome, news });
     }
     return withNews(
       news,
-      (line) => parts.output.notice(line),
-      () => runLines(input, { ...parts, client, parallel }),
+      (line) => opened.output.notice(line),
+      () => runLines(input, { ...opened, client, parallel }),
     );
   });
 }
 
 /** Runs one command, or those of a text. Resolves with the exit status. */
 export function runCommands(options: SessionOptions, commands: Commands): Promise<number> {
-  const values = new ValueSource(commands.type === 'command' ? (options.input ?? process.stdin) : undefined);
+  const input = options.input ?? process.stdin;
+  const values = new ValueSource(commands.type === 'command' ? input : undefined);
   const { client, parallel = 1 } = options;
-  return withSession(options, { values, input: options.input ?? process.stdin }, undefined, async (parts) => {
-    if (commands.type === 'text') return runText(commands.text, { ...parts, client, parallel });
-    const signal = AbortSignal.any([parts.signal, parts.output.broken]);
-    return (await parts.session.run([commands.words.map(shellWord)], { signal })).status;
+  return withSession(options, { values, input }, undefined, async (opened) => {
+    if (commands.type === 'text') return runText(commands.text, { ...opened, client, parallel });
+    const signal = AbortSignal.any([opened.signal, opened.output.broken]);
+    const words = commands.words.map(shellWord);
+    const { status } = await opened.session.run([words], { signal });
+    return status;
   });
 }
 
-interface Parts {
+interface OpenSession {
   readonly session: Session;
   readonly output: Output;
   readonly signal: AbortSignal;
@@ -105,7 +110,7 @@ async function withSession(
   options: SessionOptions,
   sources: Pick<SessionContext, 'values' | 'input'>,
   history: HistoryFile | undefined,
-  run: (parts: Parts) => Promise<number>,
+  run: (opened: OpenSession) => Promise<number>,
 ): Promise<number> {
   const { client, json = false, level, timeoutMs = DEFAULT_TIMEOUT_MS, env = process.env } = options;
   const { signal = new AbortController().signal } = options;
@@ -114,6 +119,6 @@ async function withSession(
   const context = { client, output, json, level, timeoutMs, dashboard, program, ...sources };
   const session = new Session(history === undefined ? context : { ...context, history: () => history.lines });
   const status = await run({ session, output, signal });
-  const ended = session.end();
-  return output.finish(status || ended);
+  const endStatus = session.end();
+  return output.finish(status || endStatus);
 }

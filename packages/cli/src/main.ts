@@ -1,5 +1,5 @@
 /**
- * The program `kvorum client`: flags, one client, one session, the exit status.
+ * The entry point of `kvorum client`: parses the flags, runs one session on one client, and returns the exit status.
  */
 import { CommanderError } from 'commander';
 import type { Client } from '@kvorum/client';
@@ -22,10 +22,10 @@ export { clusterMain } from './cluster/cluster-program.ts';
 export { enforceMain } from './access/enforce-program.ts';
 export { tokenMain } from './access/token-program.ts';
 
-/** With all servers refusing, waiting on is of little use; one that is being started still gets this long. */
+/** How long the client retries while all servers refuse connections, in case one of them is just starting. */
 const GIVE_UP_REFUSED_MS = 2000;
 
-const signals = { SIGHUP: 1, SIGINT: 2, SIGTERM: 15 } as const;
+const SIGNAL_NUMBERS = { SIGHUP: 1, SIGINT: 2, SIGTERM: 15 } as const;
 
 export async function main(argv: readonly string[]): Promise<number> {
   guardStandardOutput();
@@ -44,23 +44,24 @@ export async function main(argv: readonly string[]): Promise<number> {
     if (error instanceof CommanderError) return error.exitCode === 0 ? exitStatus.done : exitStatus.usage;
     throw error;
   }
-  // These are for the program of `lock`. Without a listener, SIGUSR1 opens the debugger of Node.js.
+  // These signals are for the program that `lock` runs. Without a listener, SIGUSR1 opens the debugger of Node.js.
   for (const name of ['SIGUSR1', 'SIGUSR2']) process.on(name, () => undefined);
   process.once('SIGINT', endByInterrupt);
   const stop = new AbortController();
-  let signalled = 0;
-  for (const name of Object.keys(signals) as (keyof typeof signals)[]) {
+  let signalStatus = 0;
+  for (const name of Object.keys(SIGNAL_NUMBERS) as (keyof typeof SIGNAL_NUMBERS)[]) {
     process.once(name, () => {
       // `lock` listens too while it runs a program. It passes the signal on, and the program decides the exit status.
       const isPassedOn = invocation.words.length > 0 && process.listenerCount(name) > 0;
-      if (!isPassedOn) signalled = SIGNALLED + signals[name];
+      if (!isPassedOn) signalStatus = SIGNALLED + SIGNAL_NUMBERS[name];
       stop.abort();
     });
   }
   const { servers, localPort, timeoutMs, after, security } = invocation;
   const giveUpRefusedMs = Math.min(GIVE_UP_REFUSED_MS, timeoutMs);
-  // The library reads the variable.
-  const name = invocation.name ?? (process.env['KVORUM_CLIENT_NAME'] ? undefined : 'kvorum-client');
+  // The library reads KVORUM_CLIENT_NAME itself if it is given no name.
+  const defaultName = process.env['KVORUM_CLIENT_NAME'] ? undefined : 'kvorum-client';
+  const name = invocation.name ?? defaultName;
   let client: Client;
   try {
     client = createClient({ servers, name, localPort, timeoutMs, giveUpRefusedMs, after, ...security });
@@ -70,7 +71,7 @@ export async function main(argv: readonly string[]): Promise<number> {
   }
   try {
     const status = await run(invocation, client, stop.signal);
-    return status === exitStatus.unknown || signalled === 0 ? status : signalled;
+    return status === exitStatus.unknown || signalStatus === 0 ? status : signalStatus;
   } finally {
     await client.close({ timeoutMs: 0 });
     // A script that was left early would otherwise go on waiting for its input.
@@ -80,14 +81,15 @@ export async function main(argv: readonly string[]): Promise<number> {
 
 async function run(invocation: Invocation, client: Client, signal: AbortSignal): Promise<number> {
   const { json, level, timeoutMs, parallel, words, execute } = invocation;
-  const [dashboard, program] = [dashboardLink(invocation), programWords(invocation)];
+  const dashboard = dashboardLink(invocation);
+  const program = programWords(invocation);
   const options = { client, json, level, timeoutMs, parallel, signal, dashboard, program };
   if (words.length > 0) return runCommands(options, { type: 'command', words });
   if (execute !== undefined) return runCommands(options, { type: 'text', text: execute });
   const interactive = isTerminal(process.stdin) && isTerminal(process.stdout);
   if (interactive) {
-    const failed = await waitForCluster(options);
-    if (failed !== undefined) return failed;
+    const failureStatus = await waitForCluster(options);
+    if (failureStatus !== undefined) return failureStatus;
   }
   return runSession({ ...options, interactive });
 }
@@ -102,10 +104,12 @@ function dashboardLink({ servers, security }: Invocation): string {
   const { KVORUM_CA_FILE, KVORUM_TOKEN_FILE } = process.env;
   const credentials = [security.tls, security.tokenFile, KVORUM_CA_FILE, KVORUM_TOKEN_FILE];
   const usesTls = credentials.some(Boolean) || servers.some((server) => /^(?:wss|https):/i.test(server));
-  return `${usesTls ? 'https' : 'http'}://${servers[0]?.replaceAll(/^\w+:\/\/|\/$/gi, '')}/ui/`;
+  const scheme = usesTls ? 'https' : 'http';
+  const hostAndPort = servers[0]?.replaceAll(/^\w+:\/\/|\/$/gi, '');
+  return `${scheme}://${hostAndPort}/ui/`;
 }
 
-/** Undefined when the prompt can be opened: there is a cluster, or one that is being formed. */
+/** Returns undefined if the prompt can open, because a cluster exists or is forming; otherwise the exit status. */
 async function waitForCluster(options: {
   readonly client: Client;
   readonly json: boolean;
@@ -118,7 +122,8 @@ async function waitForCluster(options: {
     await withSpinner(output, 'connecting ...', () => client.ready({ signal }));
     return undefined;
   } catch (error) {
-    const status = new Session({ ...options, output, values: new ValueSource() }).showError(error);
+    const session = new Session({ ...options, output, values: new ValueSource() });
+    const status = session.showError(error);
     return client.connected.length > 0 && !signal.aborted ? undefined : status;
   } finally {
     await output.release();

@@ -17,16 +17,16 @@ export interface Invocation {
   readonly localPort: number | undefined;
   readonly name: string | undefined;
   readonly json: boolean;
-  /** Of the session that this one goes on from. */
+  /** The token of an earlier session that this one continues. */
   readonly after: string | undefined;
-  /** What reads promise that name no level. */
+  /** The consistency level of reads that do not specify one. */
   readonly level: ReadLevel | undefined;
   readonly timeoutMs: number;
-  /** So many lines of a script at a time. */
+  /** The most lines of a script that run concurrently. */
   readonly parallel: number;
   /** The commands of -e. */
   readonly execute: string | undefined;
-  /** A command given as arguments; empty: none. */
+  /** The words of a command that was given as arguments; empty if there is none. */
   readonly words: readonly string[];
 }
 
@@ -183,8 +183,8 @@ export function parseInvocation(argv: readonly string[]): Invocation {
   };
 }
 
-function help(what: string, standard: string, example: string): string {
-  return `${what} (default: ${standard}; example: ${example})`;
+function help(description: string, defaultValue: string, example: string): string {
+  return `${description} (default: ${defaultValue}; example: ${example})`;
 }
 
 function collect(text: string, before: string[] = []): string[] {

@@ -3,13 +3,17 @@ import { CommandReader } from '../src/input/command-reader.ts';
 import type { Word } from '../src/text/words.ts';
 import { UsageError } from '../src/text/words.ts';
 
+/** Feeds the lines to a new reader, and returns its result for the last one. */
 const read = (...lines: string[]): Word[][] | undefined => {
   const reader = new CommandReader();
-  return lines.map((line) => reader.push(line)).at(-1);
+  let commands: Word[][] | undefined;
+  for (const line of lines) commands = reader.push(line);
+  return commands;
 };
 const bytesOf = (word: Word): Buffer => Buffer.from(word.bytes);
-const texts = (...lines: string[]): string[] => (read(...lines)?.[0] ?? []).map((word) => bytesOf(word).toString());
-const hex = (line: string): string[] => (read(line)?.[0] ?? []).map((word) => bytesOf(word).toString('hex'));
+const firstCommand = (...lines: string[]): Word[] => read(...lines)?.[0] ?? [];
+const texts = (...lines: string[]): string[] => firstCommand(...lines).map((word) => bytesOf(word).toString());
+const hex = (line: string): string[] => firstCommand(line).map((word) => bytesOf(word).toString('hex'));
 
 test.each([
   ['put city Stockholm', ['put', 'city', 'Stockholm']],

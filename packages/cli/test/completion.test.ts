@@ -13,9 +13,19 @@ test.each([
   ['du --s', ['--separator ']],
   [
     'cas --',
-    '--absent --version --ttl --lease --keep-ttl --lock --fencing-token --idempotency-key --json --timeout --help '.split(
-      /(?<= )/,
-    ),
+    [
+      '--absent ',
+      '--version ',
+      '--ttl ',
+      '--lease ',
+      '--keep-ttl ',
+      '--lock ',
+      '--fencing-token ',
+      '--idempotency-key ',
+      '--json ',
+      '--timeout ',
+      '--help ',
+    ],
   ],
   ['lease ', ['grant ', 'list ', 'show ', 'keep ', 'revoke ']],
   ['mget city cit', ['cities ', 'city ']],

@@ -62,7 +62,8 @@ test.skipIf(process.platform === 'win32')('a file that is not regular is left al
 });
 
 test('trimming a history file through a symbolic link keeps the link', () => {
-  const [link, target] = [newPath(), newPath()];
+  const link = newPath();
+  const target = newPath();
   writeFileSync(target, 'get a\n'.repeat(2 * HISTORY_LINES_MAX));
   symlinkSync(target, link);
   new HistoryFile(link);
@@ -89,13 +90,13 @@ test('reverse search finds the newest match, Ctrl-R an older one, and Enter runs
 });
 
 test('Ctrl-C cancels a search, and an arrow key ends it to edit the match', () => {
-  const at = () => {
+  const searchForAb = () => {
     const search = new ReverseSearch(['get a', 'get ab']);
     search.onData(Buffer.from('abc\x7f'));
     return search;
   };
-  expect(at().onData(Buffer.from('\x03'))).toMatchObject({ type: 'cancelled' });
-  expect(at().onData(Buffer.from('\x1b[C'))).toMatchObject({
+  expect(searchForAb().onData(Buffer.from('\x03'))).toMatchObject({ type: 'cancelled' });
+  expect(searchForAb().onData(Buffer.from('\x1b[C'))).toMatchObject({
     type: 'edit',
     line: 'get ab',
     rest: Buffer.from('\x1b[C'),

@@ -14,6 +14,9 @@ const PROMPT = 'kvorum node-1.invalid:45678> ';
 const CTRL_C = '\x03';
 const CTRL_D = '\x04';
 const CTRL_R = '\x12';
+const CTRL_Z = '\x1a';
+const ARROW_UP = '\x1b[A';
+const ARROW_DOWN = '\x1b[B';
 
 interface Repl {
   readonly cluster: TestCluster;
@@ -24,19 +27,20 @@ interface Repl {
   readonly status: Promise<number>;
 }
 
-const open: Repl[] = [];
+const openRepls: Repl[] = [];
 afterEach(async () => {
-  for (const { terminal, status } of open.splice(0)) {
+  const repls = openRepls.splice(0);
+  for (const { terminal, status } of repls) {
     terminal.input.end();
     await status;
   }
 });
 
-async function start(
+async function startRepl({
   history = join(temporaryDirectory(), 'history'),
   terminal = new Streams(),
   nodes = 1,
-): Promise<Repl> {
+} = {}): Promise<Repl> {
   const cluster = await newCluster(nodes);
   const { client } = cluster;
   const calls = recordCalls(client);
@@ -46,13 +50,13 @@ async function start(
   const session = { client, input, output, error, interactive: true, env, news: news.subscribe([]) };
   const status = runSession(session);
   const repl = { cluster, calls, terminal, history, news, status };
-  open.push(repl);
+  openRepls.push(repl);
   await terminal.see('.invalid:45678> ');
   return repl;
 }
 
 test('each command prints its result, followed by a new prompt', async () => {
-  const { terminal } = await start();
+  const { terminal } = await startRepl();
   terminal.type('put a 1\r');
   await terminal.see('OK version 2\n');
   await terminal.see(PROMPT);
@@ -62,7 +66,7 @@ test('each command prints its result, followed by a new prompt', async () => {
 });
 
 test('a paste of many lines runs all of them in order', async () => {
-  const { calls, terminal } = await start();
+  const { calls, terminal } = await startRepl();
   terminal.type('put a 1\nput a 2\nget a\nget b\nput b\nput c 3\n');
   await terminal.see('OK version 2\nOK version 3\n2\n');
   await terminal.see('OK version 4\n');
@@ -72,27 +76,27 @@ test('a paste of many lines runs all of them in order', async () => {
 });
 
 test('Ctrl-D exits with status 0', async () => {
-  const { terminal, status } = await start();
+  const { terminal, status } = await startRepl();
   terminal.type(CTRL_D);
   expect(await status).toBe(0);
 });
 
 test('"exit" ends with status 0, and later lines do not run', async () => {
-  const { calls, terminal, status } = await start();
+  const { calls, terminal, status } = await startRepl();
   terminal.type('exit\rput a 1\r');
   expect(await status).toBe(0);
   expect(calls).toEqual([]);
 });
 
 test('when the input ends, what was typed still runs', async () => {
-  const { calls, terminal, status } = await start();
+  const { calls, terminal, status } = await startRepl();
   terminal.input.end('put a 1\nput b 2\n');
   expect(await status).toBe(0);
   expect(calls).toEqual(['put a', 'put b']);
 });
 
 test('Ctrl-C during a put drops the queued lines and reports the outcome as unknown', async () => {
-  const { cluster, calls, terminal } = await start();
+  const { cluster, calls, terminal } = await startRepl();
   // A first write opens the session, without which the put would not be sent.
   await cluster.client.persist('a');
   cluster.partition([1], [cluster.client]);
@@ -110,7 +114,7 @@ test('Ctrl-C during a put drops the queued lines and reports the outcome as unkn
 });
 
 test('Ctrl-C clears the line', async () => {
-  const { calls, terminal } = await start();
+  const { calls, terminal } = await startRepl();
   terminal.type('put a ');
   await terminal.see('put a ');
   terminal.type(CTRL_C);
@@ -121,7 +125,7 @@ test('Ctrl-C clears the line', async () => {
 });
 
 test('text typed during a command stays on the line after Ctrl-C cancels that command', async () => {
-  const { cluster, calls, terminal } = await start();
+  const { cluster, calls, terminal } = await startRepl();
   cluster.partition([1], [cluster.client]);
   terminal.type('get a\r');
   await until(() => calls.length === 1);
@@ -135,7 +139,7 @@ test('text typed during a command stays on the line after Ctrl-C cancels that co
 });
 
 test('"history" lists the typed commands, and with a word also the changes of that key', async () => {
-  const { terminal } = await start();
+  const { terminal } = await startRepl();
   terminal.type('put city Oslo\rget other\rhistory\r');
   await terminal.see('\nput city Oslo\nget other\nhistory\n');
   terminal.type('history city\r');
@@ -146,11 +150,11 @@ test('"history" lists the typed commands, and with a word also the changes of th
 });
 
 test('a new session recalls saved commands with Ctrl-R and the up arrow', async () => {
-  const first = await start();
+  const first = await startRepl();
   first.terminal.type('put city 1\rget other\rexit\r');
   await first.status;
   expect(readFileSync(first.history, 'utf8')).toBe('put city 1\nget other\nexit\n');
-  const second = await start(first.history);
+  const second = await startRepl({ history: first.history });
   second.terminal.type(`${CTRL_R}cit`);
   await second.terminal.see('(search) cit: put city 1');
   second.terminal.type('\r');
@@ -158,13 +162,13 @@ test('a new session recalls saved commands with Ctrl-R and the up arrow', async 
   second.terminal.type(`${CTRL_R}other\r`);
   await until(() => second.calls.length === 2);
   expect(second.calls).toEqual(['put city', 'get other']);
-  second.terminal.type('\x1b[A\r');
+  second.terminal.type(`${ARROW_UP}\r`);
   await until(() => second.calls.length === 3);
   expect(second.calls[2]).toBe('get other');
 });
 
 test('the REPL prompts for missing arguments, and accepts answers typed ahead', async () => {
-  const { calls, terminal } = await start();
+  const { calls, terminal } = await startRepl();
   terminal.type('put\r');
   await terminal.see('KEY:');
   terminal.type('city\rNew York\rget city\r');
@@ -177,7 +181,7 @@ test.each([
   ['Ctrl-C', CTRL_C],
   ['Ctrl-D', CTRL_D],
 ])('%s at an argument prompt cancels the command', async (_name, key) => {
-  const { calls, terminal } = await start();
+  const { calls, terminal } = await startRepl();
   terminal.type('get\r');
   await terminal.see('KEY:');
   terminal.type(key);
@@ -189,7 +193,7 @@ test.each([
 });
 
 test('a delete that prompted for its key asks for confirmation, and defaults to no', async () => {
-  const { calls, terminal } = await start();
+  const { calls, terminal } = await startRepl();
   terminal.type('put a 1\r');
   await terminal.see('OK');
   await terminal.see(PROMPT);
@@ -203,17 +207,17 @@ test('a delete that prompted for its key asks for confirmation, and defaults to 
 });
 
 test('"node" without an argument offers a list and shows the chosen node', async () => {
-  const { terminal } = await start(undefined, undefined, 3);
+  const { terminal } = await startRepl({ nodes: 3 });
   terminal.type('node\r');
   await terminal.see('Which node?');
-  terminal.type('\x1b[B');
+  terminal.type(ARROW_DOWN);
   await terminal.see('❯ n2');
   terminal.type('\r');
   await terminal.see(' node-2.invalid:45678\nstate ');
 });
 
 test('a disconnect and a reconnect are reported, and the half-typed line is redrawn', async () => {
-  const { cluster, terminal } = await start();
+  const { cluster, terminal } = await startRepl();
   terminal.type('get ci');
   await terminal.see('get ci');
   cluster.kill(1);
@@ -224,7 +228,7 @@ test('a disconnect and a reconnect are reported, and the half-typed line is redr
 });
 
 test('a notification keeps the half-typed line, and is deferred during a Ctrl-R search', async () => {
-  const { terminal, news } = await start();
+  const { terminal, news } = await startRepl();
   terminal.type('get ci');
   await terminal.see('get ci');
   news.push('n2 died');
@@ -241,14 +245,14 @@ test('a notification keeps the half-typed line, and is deferred during a Ctrl-R 
 });
 
 test('output to a stream that is not a terminal has no colours', async () => {
-  const { terminal } = await start();
+  const { terminal } = await startRepl();
   terminal.type('put a 1\r');
   await terminal.see('OK version 2');
   expect(terminal.out).not.toMatch(/\x1b\[3\dm/);
 });
 
 test('a value without a line end is not overwritten by the prompt', async () => {
-  const { terminal } = await start();
+  const { terminal } = await startRepl();
   terminal.type('put a 1\rget a --raw\r');
   await terminal.see('OK version 2\n');
   await terminal.see(PROMPT);
@@ -257,7 +261,7 @@ test('a value without a line end is not overwritten by the prompt', async () => 
 });
 
 test('semicolons separate commands', async () => {
-  const { calls, terminal } = await start();
+  const { calls, terminal } = await startRepl();
   terminal.type('put a 1; get a ;get b\r');
   await terminal.see('OK version 2\n1\n');
   await terminal.seeError('not found');
@@ -265,7 +269,7 @@ test('semicolons separate commands', async () => {
 });
 
 test('Ctrl-C also drops the later commands of the same line', async () => {
-  const { cluster, calls, terminal } = await start();
+  const { cluster, calls, terminal } = await startRepl();
   cluster.partition([1], [cluster.client]);
   terminal.type('put a 1; put b 1\r');
   await until(() => calls.length === 1);
@@ -275,7 +279,7 @@ test('Ctrl-C also drops the later commands of the same line', async () => {
 });
 
 test('JSON and apostrophes are stored as they were typed', async () => {
-  const { terminal } = await start();
+  const { terminal } = await startRepl();
   terminal.type('put j {"a":1,"b":"x y"}\rget j\r');
   await terminal.see('\n{"a":1,"b":"x y"}\n');
   terminal.type("put a it's\rget a\r");
@@ -283,7 +287,7 @@ test('JSON and apostrophes are stored as they were typed', async () => {
 });
 
 test('an unclosed quote continues on the next line, and Ctrl-C discards the command', async () => {
-  const { calls, terminal } = await start();
+  const { calls, terminal } = await startRepl();
   terminal.type('put a "one\r');
   await terminal.seeError('a double quote is open and continues on the next line; Ctrl-C discards it');
   await terminal.see('"> ');
@@ -302,14 +306,14 @@ test('an unclosed quote continues on the next line, and Ctrl-C discards the comm
 });
 
 test('pasted multi-line JSON is stored as one value', async () => {
-  const { calls, terminal } = await start();
+  const { calls, terminal } = await startRepl();
   terminal.type('put j {\n  "a": 1\n}\nget j\n');
   await terminal.see('{\\x0a  "a": 1\\x0a}\n');
   expect(calls).toEqual(['put j', 'get j']);
 });
 
 test('input that ends inside a quote reports an error and does not run the command', async () => {
-  const { calls, terminal, status } = await start();
+  const { calls, terminal, status } = await startRepl();
   terminal.input.end('put a "one\n');
   expect(await status).toBe(0);
   expect(terminal.err).toContain('a double quote is not closed');
@@ -317,6 +321,7 @@ test('input that ends inside a quote reports an error and does not run the comma
 });
 
 test.skipIf(process.platform === 'win32')('Ctrl-Z stops the job, and the prompt works when it continues', async () => {
+  // The steps are the changes of raw mode and the calls of process.kill, in order.
   const steps: unknown[] = [];
   const kill = vi.spyOn(process, 'kill').mockImplementation((...call) => {
     steps.push(call);
@@ -325,8 +330,8 @@ test.skipIf(process.platform === 'win32')('Ctrl-Z stops the job, and the prompt 
   onTestFinished(() => kill.mockRestore());
   const terminal = new Streams();
   Object.assign(terminal.input, { isTTY: true, setRawMode: (raw: boolean) => steps.push(raw) });
-  await start(undefined, terminal);
-  terminal.type('put a\x1a');
+  await startRepl({ terminal });
+  terminal.type(`put a${CTRL_Z}`);
   await terminal.see('put a');
   expect(steps).toEqual([true, false, [0, 'SIGTSTP'], true]);
   process.emit('SIGCONT');
@@ -337,7 +342,7 @@ test.skipIf(process.platform === 'win32')('Ctrl-Z stops the job, and the prompt 
 });
 
 test('bytes that are not UTF-8 are refused, not changed', async () => {
-  const { calls, terminal } = await start();
+  const { calls, terminal } = await startRepl();
   terminal.input.write(Buffer.from('put a Göteborg\r', 'latin1'));
   await terminal.seeError('the line is not UTF-8');
   expect(calls).toEqual([]);
@@ -347,8 +352,10 @@ test('@FILE may begin with "~"', async () => {
   const home = temporaryDirectory();
   writeFileSync(join(home, 'value'), 'from home');
   vi.stubEnv(process.platform === 'win32' ? 'USERPROFILE' : 'HOME', home);
-  onTestFinished(() => void vi.unstubAllEnvs());
-  const { terminal } = await start();
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+  });
+  const { terminal } = await startRepl();
   terminal.type('put a @~/value; get a\r');
   await terminal.see('from home\n');
 });

@@ -47,7 +47,7 @@ const level = defineCommand({
   run({ level }, { session }) {
     const current = session.level ?? 'linearizable';
     if (level === undefined) return { json: { command: 'level', level: current }, lines: [current] };
-    // As it starts: what the protocol of the cluster gives.
+    // "linearizable" restores the default, which is the level that the cluster's protocol provides.
     session.level = level === 'linearizable' ? undefined : level;
     return { notices: [`reads are ${level} now`] };
   },

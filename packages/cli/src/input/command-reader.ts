@@ -8,7 +8,7 @@
  * A word that is a JSON object or array is taken as it stands. A # at the start of a command begins a comment.
  * A ";" inside a password of `import` is plain text, or an error would show the rest of the password as a command.
  *
- * State: what of a line was read, and what is open at its end. A quote or JSON that is open goes on in the next line.
+ * State: the words read so far, and any unclosed quote or JSON value, which continues on the next line.
  */
 import { encodeUtf8 } from '@kvorum/common';
 import { isInsidePassword } from '../arguments/redis-url.ts';
@@ -17,7 +17,7 @@ import { explainLookalike } from '../text/lookalikes.ts';
 import type { Word } from '../text/words.ts';
 import { hexEscape, UsageError } from '../text/words.ts';
 
-/** What goes on in the next line; the name is what messages call it, the sign is what the prompt shows. */
+/** An unclosed quote or JSON value. Messages call it by `name`, and the continuation prompt shows `sign`. */
 export interface Open {
   readonly name: string;
   readonly sign: string;
@@ -60,35 +60,35 @@ export class UnreadableLine extends UsageError {
 
 export class CommandReader {
   #line = '';
-  #at = 0;
+  #position = 0;
   #open: Open | undefined;
   #commands: Word[][] = [];
   #words: Word[] = [];
   /** The word being read: runs of text, and single bytes from \xHH. Undefined between words. */
-  #parts: (string | number)[] | undefined;
-  #quoted = false;
+  #wordParts: (string | number)[] | undefined;
+  #isQuoted = false;
   #quotedFlag: string | undefined;
-  /** The command has had the word "--". */
-  #verbatim = false;
-  /** Whether what was read last is unquoted text of a word. */
-  #inText = false;
-  /** The JSON that is open: its lines so far. */
+  /** Whether the current command contains the word "--". */
+  #isVerbatim = false;
+  /** Whether the last character was unquoted text of a word. */
+  #isInText = false;
+  /** The scanner of the unclosed JSON value, and the value's lines so far. */
   #json = { scan: new JsonScan(), lines: '' };
 
-  /** Undefined when the next line begins a new command. */
+  /** The unclosed quote or JSON value; undefined when the next line begins a new command. */
   get open(): Open | undefined {
     return this.#open;
   }
 
   /**
-   * The commands that end with this line; undefined while something is open. After a UsageError it begins anew.
-   * `lineBreak` joins the line to a value that is open.
+   * Returns the commands that end with this line; undefined while a quote or JSON value is open. An error resets the
+   * reader. `lineBreak` joins the line to a value that is open.
    */
   push(line: string, lineBreak = '\n'): Word[][] | undefined {
     this.#line = this.#open === undefined ? line : lineBreak + line;
-    this.#at = 0;
+    this.#position = 0;
     try {
-      while (this.#at < this.#line.length) this.#step();
+      while (this.#position < this.#line.length) this.#step();
     } catch (error) {
       const commands = this.#commands;
       this.reset();
@@ -101,15 +101,15 @@ export class CommandReader {
     return commands;
   }
 
-  /** Drops what is open. */
+  /** Discards the unfinished input. */
   reset(): void {
     this.#open = undefined;
     this.#commands = [];
     this.#words = [];
-    this.#parts = undefined;
-    this.#quoted = false;
-    this.#verbatim = false;
-    this.#inText = false;
+    this.#wordParts = undefined;
+    this.#isQuoted = false;
+    this.#isVerbatim = false;
+    this.#isInText = false;
   }
 
   #step(): void {
@@ -120,93 +120,96 @@ export class CommandReader {
   }
 
   #outside(): void {
-    const char = this.#line[this.#at] as string;
-    const startsWord = this.#parts === undefined;
+    const char = this.#line[this.#position] as string;
+    const startsWord = this.#wordParts === undefined;
     if (char === '#' && startsWord && this.#words.length === 0) {
-      this.#at = this.#line.length;
+      this.#position = this.#line.length;
       return;
     }
     if ((char === '{' || char === '[') && startsWord && this.#startJson()) return;
     if (blank.test(char)) this.#endWord();
     else if (char === ';' && !this.#isInsidePassword()) this.#endCommand();
-    else if (char === "'" && !this.#inText) this.#openQuote(singleQuote);
-    else if (char === '"' && this.#inText && this.#startsWithBracket()) throw notJson('its quotes would be lost');
+    else if (char === "'" && !this.#isInText) this.#openQuote(singleQuote);
+    else if (char === '"' && this.#isInText && this.#startsWithBracket()) throw notJson('its quotes would be lost');
     else if (char === '"') this.#openQuote(doubleQuote);
     else {
-      if (char === '\\' && !this.#verbatim) this.#escape(outsideEscapes, undefined);
+      if (char === '\\' && !this.#isVerbatim) this.#escape(outsideEscapes, undefined);
       else this.#add(char);
-      this.#inText = true;
+      this.#isInText = true;
     }
-    this.#at += 1;
+    this.#position += 1;
   }
 
   #isInsidePassword(): boolean {
-    if (!this.#inText || this.#words[0]?.text.toLowerCase() !== 'import') return false;
-    return isInsidePassword(String(this.#parts?.[0]), this.#line.slice(this.#at + 1));
+    if (!this.#isInText || this.#words[0]?.text.toLowerCase() !== 'import') return false;
+    return isInsidePassword(String(this.#wordParts?.[0]), this.#line.slice(this.#position + 1));
   }
 
   // ---- quotes ----
 
   #openQuote(quote: Open): void {
     this.#open = quote;
-    const before = String(this.#parts?.[0]);
-    if (!this.#quoted) this.#quotedFlag = this.#verbatim ? undefined : /^(--[a-z-]+)=$/.exec(before)?.[1];
-    this.#quoted ||= !inlineFlags.has(before);
+    const before = String(this.#wordParts?.[0]);
+    if (!this.#isQuoted) this.#quotedFlag = this.#isVerbatim ? undefined : /^(--[a-z-]+)=$/.exec(before)?.[1];
+    this.#isQuoted ||= !inlineFlags.has(before);
     this.#add('');
   }
 
   #closeQuote(): void {
     this.#open = undefined;
-    this.#inText = false;
+    this.#isInText = false;
   }
 
   #insideSingleQuotes(): void {
-    const found = this.#line.indexOf("'", this.#at);
+    const found = this.#line.indexOf("'", this.#position);
     const end = found === -1 ? this.#line.length : found;
-    this.#add(this.#line.slice(this.#at, end));
+    this.#add(this.#line.slice(this.#position, end));
     if (found !== -1) this.#closeQuote();
-    this.#at = end + 1;
+    this.#position = end + 1;
   }
 
   #insideDoubleQuotes(): void {
-    const char = this.#line[this.#at] as string;
+    const char = this.#line[this.#position] as string;
     if (char === '"') this.#closeQuote();
-    else if (char === '\\') this.#escape(undefined, this.#verbatim ? verbatimQuoteEscapes : doubleQuoteEscapes);
+    else if (char === '\\') this.#escape(undefined, this.#isVerbatim ? verbatimQuoteEscapes : doubleQuoteEscapes);
     else this.#add(char);
-    this.#at += 1;
+    this.#position += 1;
   }
 
-  /** At a backslash; leaves `#at` on the last character of the escape. */
-  #escape(themselves: ReadonlySet<string> | undefined, named: Readonly<Record<string, string>> | undefined): void {
-    const byte = this.#verbatim ? undefined : hexEscape(this.#line, this.#at);
+  /** Reads the escape at a backslash, and leaves `#position` on the last character of the escape. */
+  #escape(
+    literalEscapes: ReadonlySet<string> | undefined,
+    namedEscapes: Readonly<Record<string, string>> | undefined,
+  ): void {
+    const byte = this.#isVerbatim ? undefined : hexEscape(this.#line, this.#position);
     if (byte !== undefined) {
       this.#add(byte);
-      this.#at += 3;
+      this.#position += 3;
       return;
     }
-    const next = this.#line[this.#at + 1] ?? '';
-    const char = themselves?.has(next) ? next : named?.[next];
+    const next = this.#line[this.#position + 1] ?? '';
+    const char = literalEscapes?.has(next) ? next : namedEscapes?.[next];
     this.#add(char ?? '\\');
     if (char === undefined) return;
-    this.#at += 1;
+    this.#position += 1;
   }
 
   // ---- JSON ----
 
-  /** At an opening bracket; false when it begins a word like any other. */
+  /** Starts a JSON value at an opening bracket. Returns false if the bracket begins an ordinary word. */
   #startJson(): boolean {
     const scan = new JsonScan();
-    const end = scan.end(this.#line, this.#at);
-    const text = this.#line.slice(this.#at, end);
-    const meant = looksLikeJson(this.#line.slice(this.#at));
+    const end = scan.end(this.#line, this.#position);
+    const text = this.#line.slice(this.#position, end);
+    const isMeantAsJson = looksLikeJson(this.#line.slice(this.#position));
     if (end === undefined) {
-      if (!meant) return false;
+      if (!isMeantAsJson) return false;
       this.#open = json;
       this.#json = { scan, lines: text };
-      this.#at = this.#line.length;
+      this.#position = this.#line.length;
       return true;
     }
-    if (!meant && (!this.#endsWord(end) || jsonTrouble(text) !== undefined)) return false;
+    if (!isMeantAsJson && (!this.#endsWord(end) || jsonTrouble(text) !== undefined)) return false;
     this.#endJson(text, end);
     return true;
   }
@@ -217,7 +220,7 @@ export class CommandReader {
     const text = lines + this.#line.slice(0, end);
     if (end === undefined) {
       this.#json = { scan, lines: text };
-      this.#at = this.#line.length;
+      this.#position = this.#line.length;
       return;
     }
     this.#open = undefined;
@@ -226,13 +229,16 @@ export class CommandReader {
 
   #endJson(text: string, end: number): void {
     const trouble = this.#endsWord(end) ? jsonTrouble(text) : 'there is text after its closing bracket';
-    if (trouble !== undefined) throw notJson(explainLookalike(text.replaceAll(/"[^"]*"/g, '')) ?? trouble);
+    if (trouble !== undefined) {
+      const outsideStrings = text.replaceAll(/"[^"]*"/g, '');
+      throw notJson(explainLookalike(outsideStrings) ?? trouble);
+    }
     this.#words.push({ bytes: encodeUtf8(text), text, literal: true });
-    this.#at = end;
+    this.#position = end;
   }
 
   #startsWithBracket(): boolean {
-    return /^[{[]/.test(String(this.#parts?.[0]));
+    return /^[{[]/.test(String(this.#wordParts?.[0]));
   }
 
   #endsWord(at: number): boolean {
@@ -243,31 +249,31 @@ export class CommandReader {
   // ---- words ----
 
   #add(part: string | number): void {
-    this.#parts ??= [];
-    const last = this.#parts.length - 1;
-    const before = this.#parts[last];
-    if (typeof part === 'string' && typeof before === 'string') this.#parts[last] = before + part;
-    else this.#parts.push(part);
+    this.#wordParts ??= [];
+    const last = this.#wordParts.length - 1;
+    const before = this.#wordParts[last];
+    if (typeof part === 'string' && typeof before === 'string') this.#wordParts[last] = before + part;
+    else this.#wordParts.push(part);
   }
 
   #endWord(): void {
-    this.#inText = false;
-    if (this.#parts === undefined) return;
-    const text = this.#parts.map((part) => (typeof part === 'string' ? part : String.fromCharCode(part))).join('');
-    const literal = this.#quoted || startsWithByte(this.#parts);
-    const word = { bytes: joinParts(this.#parts), text, literal };
-    const quotedFlag = this.#quoted ? this.#quotedFlag : undefined;
+    this.#isInText = false;
+    if (this.#wordParts === undefined) return;
+    const text = this.#wordParts.map((part) => (typeof part === 'string' ? part : String.fromCharCode(part))).join('');
+    const literal = this.#isQuoted || startsWithByte(this.#wordParts);
+    const word = { bytes: joinParts(this.#wordParts), text, literal };
+    const quotedFlag = this.#isQuoted ? this.#quotedFlag : undefined;
     this.#words.push(quotedFlag === undefined ? word : { ...word, quotedFlag });
-    this.#verbatim ||= text === '--' && !literal;
-    this.#parts = undefined;
-    this.#quoted = false;
+    this.#isVerbatim ||= text === '--' && !literal;
+    this.#wordParts = undefined;
+    this.#isQuoted = false;
   }
 
   #endCommand(): void {
     this.#endWord();
     if (this.#words.length > 0) this.#commands.push(this.#words);
     this.#words = [];
-    this.#verbatim = false;
+    this.#isVerbatim = false;
   }
 }
 

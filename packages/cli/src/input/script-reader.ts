@@ -26,39 +26,42 @@ export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
 
 export class ScriptReader {
   readonly #reader = new CommandReader();
-  #number = 0;
-  #length = 0;
+  #lineNumber = 0;
+  #commandBytes = 0;
   /** The previous command ended with a bare CR. In other scripts, a bare CR inside quotes is part of the value. */
   #endsLinesWithCr = false;
   /** The line where the command that was read last began. */
-  first = 1;
-  /** A line inside a quote cannot be read: what follows may be commands or the rest of a value. */
-  lost = false;
+  firstLineNumber = 1;
+  /** Whether a line inside a quote was unreadable, so that what follows may be commands or the rest of a value. */
+  isOutOfSync = false;
 
   get open(): Open | undefined {
     return this.#reader.open;
   }
 
-  /** The commands that end with this line; undefined while something is open. */
+  /** The commands that end with this line; undefined while a quote or JSON value is open. */
   push({ text, afterBareCr, fault }: TextLine): Word[][] | undefined {
-    this.#number += 1;
+    this.#lineNumber += 1;
     const continues = this.open !== undefined;
     if (!continues) {
-      this.first = this.#number;
-      this.#length = 0;
+      this.firstLineNumber = this.#lineNumber;
+      this.#commandBytes = 0;
       this.#endsLinesWithCr = afterBareCr;
     }
-    this.#length += Buffer.byteLength(text) + 1;
-    this.lost = continues;
-    if (fault === 'too-long' || this.#length > LINE_BYTES_MAX) {
+    this.#commandBytes += Buffer.byteLength(text) + 1;
+    this.isOutOfSync = continues;
+    if (fault === 'too-long' || this.#commandBytes > LINE_BYTES_MAX) {
       throw new UsageError(`the line is longer than ${LINE_BYTES_MAX} bytes`);
     }
     if (fault !== undefined && (continues || !/^\s*#/.test(text))) {
-      this.lost ||= opensQuote(text);
+      this.isOutOfSync ||= opensQuote(text);
       throw new UsageError(`the line is ${fault}; save the script as UTF-8, and write other bytes as \\xHH`);
     }
-    this.lost = false;
-    if (continues) return this.#reader.push(text, afterBareCr && !this.#endsLinesWithCr ? '\r' : '\n');
+    this.isOutOfSync = false;
+    if (continues) {
+      const lineBreak = afterBareCr && !this.#endsLinesWithCr ? '\r' : '\n';
+      return this.#reader.push(text, lineBreak);
+    }
     // Concatenated files have a byte order mark each, and DOS ends a file with Ctrl-Z.
     return text === '\x1a' ? [] : this.#reader.push(text.replace(/^\ufeff+/, ''));
   }

@@ -18,8 +18,8 @@ export interface CompletionSources {
 export function complete(line: string, sources: CompletionSources): [string[], string] {
   const { words, current } = splitTyped(line);
   const candidates = words.length === 0 ? commandNames() : candidatesAfter(words, current, sources);
-  const found = candidates.filter((candidate) => candidate.startsWith(current)).map((candidate) => `${candidate} `);
-  return [found, current];
+  const matches = candidates.filter((candidate) => candidate.startsWith(current));
+  return [matches.map((match) => `${match} `), current];
 }
 
 function commandNames(): string[] {
@@ -31,14 +31,15 @@ function candidatesAfter(words: readonly string[], current: string, sources: Com
   if (spec === undefined) return [];
   const flags = [...spec.flags, ...commonFlags];
   if (current.startsWith('-')) return words.includes('--') ? [] : flags.map((flag) => flag.name);
-  let place = 0;
+  // Count the arguments typed so far, skipping the flags and their values.
+  let argumentIndex = 0;
   for (let i = 1; i < words.length; i += 1) {
     const flag = flags.find((candidate) => candidate.name === words[i]);
-    if (flag === undefined) place += 1;
+    if (flag === undefined) argumentIndex += 1;
     else if (flag.value !== undefined) i += 1;
   }
   const last = spec.arguments.at(-1);
-  const argument = spec.arguments[place] ?? (last?.repeats ? last : undefined);
+  const argument = spec.arguments[argumentIndex] ?? (last?.repeats ? last : undefined);
   if (argument === undefined) return [];
   return [...(argument.choices ?? candidatesOf(argument.kind, sources))];
 }
@@ -65,8 +66,10 @@ function candidatesOf(kind: ArgumentKind, { client, keysSeen }: CompletionSource
 
 /** Quotes a displayed key, if necessary, so that it can be typed as one word. Its \xHH escapes are preserved. */
 export function quoteWord(shown: string): string {
-  if (/^[^\s"'\\;#@-][^\s"'\\;]*$/.test(shown) && !looksLikeJson(shown)) return shown;
-  return `"${shown.replaceAll(/\\(?!x[0-9a-f]{2})|"/g, (char) => `\\${char}`)}"`;
+  const isPlainWord = /^[^\s"'\\;#@-][^\s"'\\;]*$/.test(shown);
+  if (isPlainWord && !looksLikeJson(shown)) return shown;
+  const escaped = shown.replaceAll(/\\(?!x[0-9a-f]{2})|"/g, (char) => `\\${char}`);
+  return `"${escaped}"`;
 }
 
 /** Splits the line's last command into its finished words and the word being typed, including any quotes. */

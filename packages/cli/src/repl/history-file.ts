@@ -14,15 +14,16 @@ import { hideRedisPassword } from '../arguments/redis-url.ts';
 
 export const HISTORY_LINES_MAX = 1000;
 /** The file is shortened when it has grown to this many times the limit. */
-const SLACK = 2;
+const TRIM_FACTOR = 2;
 /** The length of the longest line that the history keeps. */
 const LINE_CHARS_MAX = 4096;
 const OWNER_ONLY = 0o600;
 
 /** Returns KVORUM_HISTFILE, or by default a file in the home directory; undefined if the variable is empty. */
 export function historyPath(env: Environment): string | undefined {
-  const named = env['KVORUM_HISTFILE'];
-  if (named !== undefined) return named === '' ? undefined : expandHome(named, env['HOME']);
+  const configured = env['KVORUM_HISTFILE'];
+  if (configured === '') return undefined;
+  if (configured !== undefined) return expandHome(configured, env['HOME']);
   return join(env['HOME'] ?? homedir(), '.kvorum_history');
 }
 
@@ -45,15 +46,18 @@ export class HistoryFile {
     if (line.trim() === '' || line.length > LINE_CHARS_MAX || line === this.#lines.at(-1)) return;
     this.#lines.push(line);
     if (this.#lines.length > HISTORY_LINES_MAX) this.#lines.shift();
-    this.#attempt((path) => appendFileSync(path, `${hideRedisPassword(hideTokens(line))}\n`, { mode: OWNER_ONLY }));
+    this.#withFile((path) => {
+      const redacted = hideRedisPassword(hideTokens(line));
+      appendFileSync(path, `${redacted}\n`, { mode: OWNER_ONLY });
+    });
   }
 
   #load(): void {
-    this.#attempt((path) => {
-      const found = statSync(path, { throwIfNoEntry: false });
-      if (found === undefined) return;
-      if (found.isDirectory()) throw new Error(`${path} is a directory`);
-      if (!found.isFile()) {
+    this.#withFile((path) => {
+      const stats = statSync(path, { throwIfNoEntry: false });
+      if (stats === undefined) return;
+      if (stats.isDirectory()) throw new Error(`${path} is a directory`);
+      if (!stats.isFile()) {
         this.#path = undefined;
         return;
       }
@@ -61,20 +65,21 @@ export class HistoryFile {
       chmodSync(path, OWNER_ONLY);
       const lines = content.split(/\r?\n/).filter((line) => line !== '');
       this.#lines = lines.slice(-HISTORY_LINES_MAX);
-      if (lines.length >= HISTORY_LINES_MAX * SLACK) this.#rewrite(realpathSync(path));
+      if (lines.length >= HISTORY_LINES_MAX * TRIM_FACTOR) this.#rewrite(realpathSync(path));
     });
   }
 
   #rewrite(path: string): void {
-    const next = `${path}.${process.pid}`;
-    writeFileSync(next, `${this.#lines.join('\n')}\n`, { mode: OWNER_ONLY });
-    renameSync(next, path);
+    const temporaryPath = `${path}.${process.pid}`;
+    writeFileSync(temporaryPath, `${this.#lines.join('\n')}\n`, { mode: OWNER_ONLY });
+    renameSync(temporaryPath, path);
   }
 
-  #attempt(act: (path: string) => void): void {
+  /** Runs `action` if there is a usable file. The first error ends all further use of the file. */
+  #withFile(action: (path: string) => void): void {
     if (this.#path === undefined || this.trouble !== undefined) return;
     try {
-      act(this.#path);
+      action(this.#path);
     } catch (error) {
       this.trouble = `the history cannot be saved: ${(error as Error).message}`;
     }

@@ -7,13 +7,14 @@ export async function withNews<T>(
   work: () => Promise<T>,
 ): Promise<T> {
   if (news === undefined) return work();
-  const shown = (async () => {
+  const showAll = async (): Promise<void> => {
     for await (const line of news) show(line);
-  })();
+  };
+  const allShown = showAll();
   try {
     return await work();
   } finally {
     await news.return?.();
-    await shown;
+    await allShown;
   }
 }

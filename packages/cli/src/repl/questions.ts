@@ -39,7 +39,10 @@ export class TerminalQuestions implements Questions {
   }
 
   ask(message: string, allowEmpty: boolean): Promise<string | undefined> {
-    const validate = (answer: string): true | string => allowEmpty || answer !== '' || 'it cannot be empty';
+    const validate = (answer: string): true | string => {
+      if (answer === '' && !allowEmpty) return 'it cannot be empty';
+      return true;
+    };
     return this.#prompt((prompt) => prompt<{ answer: string }>([{ type: 'input', name: 'answer', message, validate }]));
   }
 
@@ -58,28 +61,30 @@ export class TerminalQuestions implements Questions {
   async #prompt<T>(ask: (prompt: PromptModule) => Promise<{ answer: T }>): Promise<T | undefined> {
     const input = new PassThrough();
     const lines = new LineByLine(input);
-    const left = new AbortController();
-    const leave = (): void => left.abort();
-    const restore = this.#input.divert({
+    const cancellation = new AbortController();
+    const cancel = (): void => cancellation.abort();
+    const endDiversion = this.#input.divert({
       onData: (chunk) => {
-        if (chunk.includes(CTRL_D)) leave();
+        if (chunk.includes(CTRL_D)) cancel();
         else lines.push(chunk);
       },
-      onEnd: leave,
+      onEnd: cancel,
     });
     try {
-      const answered = ask(await promptModule(input, shield(this.#output), left.signal));
+      const prompt = await promptModule(input, keptOpen(this.#output), cancellation.signal);
+      const answered = ask(prompt);
       lines.start();
       const { answer } = await answered;
-      restore();
-      this.#input.unread(lines.stop());
+      endDiversion();
+      const typedAhead = lines.stop();
+      this.#input.unread(typedAhead);
       return answer;
     } catch (error) {
-      if (isLeaving(error)) return undefined;
+      if (isCancellation(error)) return undefined;
       throw error;
     } finally {
       lines.stop();
-      restore();
+      endDiversion();
     }
   }
 }
@@ -94,8 +99,9 @@ const INQUIRER_TURNS = 5;
 class LineByLine {
   readonly #target: PassThrough;
   #pending: Buffer = Buffer.alloc(0);
-  #waiting = true;
-  #stopped = false;
+  /** Whether inquirer is still starting, or consuming the last line. */
+  #isInquirerBusy = true;
+  #isStopped = false;
 
   constructor(target: PassThrough) {
     this.#target = target;
@@ -103,28 +109,28 @@ class LineByLine {
 
   push(chunk: Buffer): void {
     this.#pending = Buffer.concat([this.#pending, chunk]);
-    if (!this.#waiting) this.#handOver();
+    if (!this.#isInquirerBusy) this.#passNextLine();
   }
 
   start(): void {
-    afterTurns(INQUIRER_TURNS, () => this.#handOver());
+    afterTurns(INQUIRER_TURNS, () => this.#passNextLine());
   }
 
   /** Stops passing input on, and returns the bytes that inquirer has not received. */
   stop(): Buffer {
-    this.#stopped = true;
+    this.#isStopped = true;
     return this.#pending;
   }
 
-  #handOver(): void {
-    this.#waiting = this.#pending.length > 0;
-    if (!this.#waiting || this.#stopped) return;
+  #passNextLine(): void {
+    this.#isInquirerBusy = this.#pending.length > 0;
+    if (!this.#isInquirerBusy || this.#isStopped) return;
     const end = this.#pending.indexOf(ENTER);
     const length = end === -1 ? this.#pending.length : end + 1;
     const line = this.#pending.subarray(0, length);
     this.#pending = this.#pending.subarray(length);
     this.#target.write(line);
-    afterTurns(INQUIRER_TURNS, () => this.#handOver());
+    afterTurns(INQUIRER_TURNS, () => this.#passNextLine());
   }
 }
 
@@ -140,23 +146,23 @@ async function promptModule(input: Readable, output: Writable, signal: AbortSign
  * Wraps `output` to keep it open. Inquirer ends its output stream after each question, which only process.stdout would
  * survive.
  */
-function shield(output: Writable): Writable {
-  const shielded = new Writable({
+function keptOpen(output: Writable): Writable {
+  const wrapper = new Writable({
     write: (chunk: Buffer, _encoding, done) => {
       output.write(chunk);
       done();
     },
   });
   const terminal = output as Partial<WriteStream>;
-  return Object.assign(shielded, { isTTY: terminal.isTTY, columns: terminal.columns, rows: terminal.rows });
+  return Object.assign(wrapper, { isTTY: terminal.isTTY, columns: terminal.columns, rows: terminal.rows });
 }
 
-function afterTurns(turns: number, act: () => void): void {
-  if (turns === 0) act();
-  else setImmediate(() => afterTurns(turns - 1, act));
+function afterTurns(turns: number, action: () => void): void {
+  if (turns === 0) action();
+  else setImmediate(() => afterTurns(turns - 1, action));
 }
 
-function isLeaving(error: unknown): boolean {
+function isCancellation(error: unknown): boolean {
   return error instanceof Error && /^(?:Exit|Abort|Cancel)PromptError$/.test(error.name);
 }
 
@@ -169,35 +175,38 @@ export async function completeByAsking(
 ): Promise<Word[] | undefined> {
   const words = [shellWord(spec.name), ...given];
   for (const argument of spec.arguments.slice(given.length)) {
-    let answer: string | undefined;
-    switch (argument.kind) {
-      case 'node':
-        answer = await questions.choose('Which node?', nodeChoices(client));
-        break;
-      case 'group':
-        answer = await questions.choose('Which group?', groupChoices(client));
-        break;
-      case 'level':
-        answer = await questions.choose(
-          'Which consistency level should reads use?',
-          plainChoices(levelNames.filter((name) => name !== 'bounded:MS')),
-        );
-        break;
-      case 'switch':
-        answer = await questions.choose(`${spec.name}?`, plainChoices(['on', 'off']));
-        break;
-      default:
-        answer = await questions.ask(`${argument.name}:`, argument.kind === 'value');
-    }
+    const answer = await askForArgument(spec.name, argument, questions, client);
     if (answer === undefined) return undefined;
     // An answer is taken literally, even if it begins with a dash. However, @FILE still names a file.
     words.push({ ...shellWord(answer), literal: answer === '' || answer.startsWith('-') });
   }
   if (spec.name === 'delete') {
-    const sure = await questions.confirm(`Delete ${words[1]?.text ?? 'it'}?`);
-    if (sure !== true) return undefined;
+    const isConfirmed = await questions.confirm(`Delete ${words[1]?.text ?? 'it'}?`);
+    if (isConfirmed !== true) return undefined;
   }
   return words;
+}
+
+function askForArgument(
+  commandName: string,
+  argument: CommandSpec['arguments'][number],
+  questions: Questions,
+  client: Client,
+): Promise<string | undefined> {
+  switch (argument.kind) {
+    case 'node':
+      return questions.choose('Which node?', nodeChoices(client));
+    case 'group':
+      return questions.choose('Which group?', groupChoices(client));
+    case 'level': {
+      const levels = levelNames.filter((name) => name !== 'bounded:MS');
+      return questions.choose('Which consistency level should reads use?', plainChoices(levels));
+    }
+    case 'switch':
+      return questions.choose(`${commandName}?`, plainChoices(['on', 'off']));
+    default:
+      return questions.ask(`${argument.name}:`, argument.kind === 'value');
+  }
 }
 
 function plainChoices(values: readonly string[]): Choice[] {

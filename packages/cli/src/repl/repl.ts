@@ -52,18 +52,19 @@ class Repl {
   readonly #input: TerminalInput;
   readonly #editor: Interface;
   readonly #questions: Questions;
-  readonly #watch: HealthWatch;
+  readonly #healthWatch: HealthWatch;
   readonly #reader = new CommandReader();
+  /** Emits SIGINT to the running command for each Ctrl-C. */
   readonly #keyboard = new EventEmitter();
-  #queue: string[] = [];
-  #running: AbortController | undefined;
-  #pumping = false;
-  #searching = false;
+  #queuedLines: string[] = [];
+  #runningCommand: AbortController | undefined;
+  #isRunningLines = false;
+  #isSearching = false;
   /** Notifications deferred until the Ctrl-R search ends, because the search occupies the input line. */
-  #held: string[] = [];
-  #closed = false;
-  #leave: () => void = () => undefined;
-  #fail: (error: unknown) => void = () => undefined;
+  #deferredNews: string[] = [];
+  #isEditorClosed = false;
+  #endSession: () => void = () => undefined;
+  #failSession: (error: unknown) => void = () => undefined;
 
   constructor(options: ReplOptions) {
     this.#options = options;
@@ -81,22 +82,22 @@ class Repl {
       completer: (line: string) => this.#completions(line),
     });
     this.#questions = new TerminalQuestions(this.#input, options.output.data);
-    this.#watch = new HealthWatch(options.client, { onChange: (_health, news) => this.#onHealth(news) });
+    this.#healthWatch = new HealthWatch(options.client, { onChange: (_health, news) => this.#onHealth(news) });
     this.#input.setIntercept((chunk) => this.#intercept(chunk));
   }
 
   async run(): Promise<number> {
     const { output, welcome, signal, history } = this.#options;
-    const left = new Promise<void>((resolve, reject) => {
-      this.#leave = resolve;
-      this.#fail = reject;
+    const sessionEnded = new Promise<void>((resolve, reject) => {
+      this.#endSession = resolve;
+      this.#failSession = reject;
     });
     this.#editor.on('line', (line) => this.#onLine(line));
     this.#editor.on('SIGINT', () => this.#onInterrupt());
     this.#editor.on('close', () => this.#onEditorClosed());
     const stop = (): void => {
-      this.#queue = [];
-      this.#running?.abort();
+      this.#queuedLines = [];
+      this.#runningCommand?.abort();
       this.#editor.close();
     };
     signal.addEventListener('abort', stop, { once: true });
@@ -104,17 +105,17 @@ class Repl {
     output.notice(output.paintNotice('dim', welcome));
     if (history.trouble !== undefined) output.notice(history.trouble);
     if (signal.aborted) stop();
-    else this.#prompt();
+    else this.#showPrompt();
     try {
       await withNews(
         this.#options.news,
-        (line) => this.#tell(line),
-        () => left,
+        (line) => this.#notify(line),
+        () => sessionEnded,
       );
     } finally {
       signal.removeEventListener('abort', stop);
-      this.#watch.stop();
-      if (!this.#closed) this.#editor.close();
+      this.#healthWatch.stop();
+      if (!this.#isEditorClosed) this.#editor.close();
       this.#input.release();
     }
     return 0;
@@ -123,62 +124,64 @@ class Repl {
   // ---- lines ----
 
   #onLine(line: string): void {
-    this.#queue.push(line);
-    if (this.#pumping) return;
-    this.#pumping = true;
-    // Hide the prompt while commands run. The remaining lines of a paste arrive in this turn, before the pump starts.
+    this.#queuedLines.push(line);
+    if (this.#isRunningLines) return;
+    this.#isRunningLines = true;
+    // Hide the prompt while commands run. The remaining lines of a paste arrive in this turn, before the first one
+    // runs.
     this.#editor.setPrompt('');
     void Promise.resolve()
-      .then(() => this.#pump())
-      .catch((error: unknown) => this.#fail(error));
+      .then(() => this.#runQueuedLines())
+      .catch((error: unknown) => this.#failSession(error));
   }
 
-  async #pump(): Promise<void> {
-    for (let line = this.#queue.shift(); line !== undefined; line = this.#queue.shift()) {
+  async #runQueuedLines(): Promise<void> {
+    while (this.#queuedLines.length > 0) {
+      const line = this.#queuedLines.shift() as string;
       this.#options.history.add(line);
-      const exit = await this.#runLine(line);
-      if (exit) {
-        this.#leave();
+      const shouldExit = await this.#runLine(line);
+      if (shouldExit) {
+        this.#endSession();
         return;
       }
     }
-    this.#pumping = false;
-    if (this.#closed) this.#end();
-    else this.#prompt();
+    this.#isRunningLines = false;
+    if (this.#isEditorClosed) this.#onInputExhausted();
+    else this.#showPrompt();
   }
 
   /** Ends the session, once the input has closed and every queued line has run. */
-  #end(): void {
+  #onInputExhausted(): void {
     const { open } = this.#reader;
     if (open !== undefined) this.#options.session.showError(new UsageError(`${open.name} is not closed`));
-    this.#leave();
+    this.#endSession();
   }
 
   /** Runs one line of input. Returns whether the session should end. */
   async #runLine(line: string): Promise<boolean> {
     const { session, output } = this.#options;
-    this.#running = new AbortController();
+    this.#runningCommand = new AbortController();
     try {
-      const wasOpen = this.#reader.open;
+      const openBefore = this.#reader.open;
       const commands = this.#reader.push(line);
       if (commands === undefined) {
-        if (wasOpen === undefined && this.#queue.length === 0) this.#tellOpen();
+        if (openBefore === undefined && this.#queuedLines.length === 0) this.#explainContinuation();
         return false;
       }
-      const complete = await this.#complete(commands);
-      refuseUndecoded(complete);
-      const { exit } = await session.run(complete, { signal: this.#running.signal, keyboard: this.#keyboard });
+      const completed = await this.#askForMissingArguments(commands);
+      refuseUndecoded(completed);
+      const { exit } = await session.run(completed, { signal: this.#runningCommand.signal, keyboard: this.#keyboard });
       output.endLine();
       return exit;
     } catch (error) {
       session.showError(error);
       return false;
     } finally {
-      this.#running = undefined;
+      this.#runningCommand = undefined;
     }
   }
 
-  #tellOpen(): void {
+  #explainContinuation(): void {
     const { output } = this.#options;
     const open = this.#reader.open?.name ?? '';
     output.notice(output.paintNotice('dim', `${open} is open and continues on the next line; Ctrl-C discards it`));
@@ -188,18 +191,18 @@ class Repl {
    * Prompts for a command's missing arguments. It does not prompt during a paste or for a line with several commands,
    * where a missing argument is probably a mistake.
    */
-  async #complete(commands: Word[][]): Promise<Word[][]> {
+  async #askForMissingArguments(commands: Word[][]): Promise<Word[][]> {
     const [words] = commands;
     if (words === undefined || commands.length > 1) return commands;
-    if (this.#queue.length > 0 || this.#closed || this.#dumb) return commands;
+    if (this.#queuedLines.length > 0 || this.#isEditorClosed || this.#isDumbTerminal) return commands;
     try {
       parseCommand(words);
       return commands;
     } catch (error) {
       if (!(error instanceof IncompleteCommand)) return commands;
       const { client, output } = this.#options;
-      const complete = await completeByAsking(error.spec, error.words, this.#questions, client);
-      if (complete !== undefined) return [[...complete, ...error.flagWords]];
+      const completed = await completeByAsking(error.spec, error.words, this.#questions, client);
+      if (completed !== undefined) return [[...completed, ...error.flagWords]];
       output.notice('nothing was done');
       return [];
     }
@@ -207,72 +210,88 @@ class Repl {
 
   #completions(line: string): [string[], string] {
     const { client, session } = this.#options;
-    return this.#reader.open === undefined ? complete(line, { client, keysSeen: session.keysSeen }) : [[], line];
+    if (this.#reader.open !== undefined) return [[], line];
+    return complete(line, { client, keysSeen: session.keysSeen });
   }
 
   // ---- keys ----
 
   #onInterrupt(): void {
+    if (this.#runningCommand === undefined) this.#discardInput();
+    else this.#cancelCommand(this.#runningCommand);
+  }
+
+  /** Cancels the running command, and drops the lines that are queued behind it. */
+  #cancelCommand(command: AbortController): void {
     const { output } = this.#options;
-    if (this.#running !== undefined) {
-      const dropped = this.#queue.length;
-      this.#queue = [];
-      this.#keyboard.emit('SIGINT');
-      this.#running.abort();
-      output.printLine('^C');
-      if (dropped > 0) output.notice(`${dropped} more ${dropped === 1 ? 'line is' : 'lines are'} dropped`);
-      return;
-    }
+    const dropped = this.#queuedLines.length;
+    this.#queuedLines = [];
+    this.#keyboard.emit('SIGINT');
+    command.abort();
+    output.printLine('^C');
+    if (dropped > 0) output.notice(`${dropped} more ${dropped === 1 ? 'line is' : 'lines are'} dropped`);
+  }
+
+  /** Discards the line being edited, and the earlier lines of an unfinished command. */
+  #discardInput(): void {
+    const { output } = this.#options;
     const hadText = this.#editor.line !== '' || this.#reader.open !== undefined;
     this.#reader.reset();
     output.printLine('^C');
     const isInTransaction = this.#options.session.transactionLabel !== undefined;
     if (!hadText) output.notice(isInTransaction ? '"discard" drops the transaction' : 'Ctrl-D or "exit" leaves');
     this.#setLine('');
-    this.#prompt();
+    this.#showPrompt();
   }
 
   #onEditorClosed(): void {
-    this.#closed = true;
+    this.#isEditorClosed = true;
     this.#options.output.printLine('');
-    if (!this.#pumping) this.#end();
+    if (!this.#isRunningLines) this.#onInputExhausted();
   }
 
   /**
    * Diverts the input after Ctrl-R to the history search, which readline lacks. Returns how many bytes readline gets.
    */
   #intercept(chunk: Buffer): number {
-    const at = this.#pumping || this.#dumb ? -1 : chunk.indexOf(CTRL_R);
-    if (at === -1) return chunk.length;
-    const rest = chunk.subarray(at + 1);
+    if (this.#isRunningLines || this.#isDumbTerminal) return chunk.length;
+    const ctrlRIndex = chunk.indexOf(CTRL_R);
+    if (ctrlRIndex === -1) return chunk.length;
+    const rest = chunk.subarray(ctrlRIndex + 1);
     // Start the search after readline has consumed the bytes before Ctrl-R.
-    setImmediate(() => this.#search(rest));
-    return at;
+    setImmediate(() => this.#startSearch(rest));
+    return ctrlRIndex;
   }
 
-  #search(first: Buffer): void {
+  #startSearch(typedAhead: Buffer): void {
     const search = new ReverseSearch(this.#options.history.lines);
-    this.#searching = true;
+    this.#isSearching = true;
     const onData = (chunk: Buffer): void => {
       const outcome = search.onData(chunk);
       if (outcome.type === 'more') {
         this.#redraw(search.display);
         return;
       }
-      this.#searching = false;
-      restore();
+      this.#isSearching = false;
+      endDiversion();
       this.#redraw('');
       if (outcome.type !== 'cancelled') this.#setLine(outcome.line);
-      this.#prompt();
-      for (const news of this.#held.splice(0)) this.#tell(news);
+      this.#showPrompt();
+      const deferredNews = this.#deferredNews;
+      this.#deferredNews = [];
+      for (const news of deferredNews) this.#notify(news);
       if (outcome.type === 'run') this.#input.feed(Buffer.from('\r'));
       this.#input.feed(outcome.rest);
     };
-    const restore = this.#input.divert({ onData, onEnd: () => (this.#searching = false) });
+    const onEnd = (): void => {
+      this.#isSearching = false;
+    };
+    const endDiversion = this.#input.divert({ onData, onEnd });
     this.#redraw(search.display);
-    if (first.length > 0) onData(first);
+    if (typedAhead.length > 0) onData(typedAhead);
   }
 
+  /** Replaces the line being edited. Ctrl-E moves to its end, and Ctrl-U deletes back to its start. */
   #setLine(text: string): void {
     this.#editor.write(null, { ctrl: true, name: 'e' });
     this.#editor.write(null, { ctrl: true, name: 'u' });
@@ -282,61 +301,67 @@ class Repl {
   // ---- display ----
 
   /** Whether the terminal cannot move its cursor, which disables the search and the questions. */
-  get #dumb(): boolean {
+  get #isDumbTerminal(): boolean {
     return this.#options.output.env['TERM'] === 'dumb';
   }
 
-  #prompt(): void {
+  #showPrompt(): void {
     const { open } = this.#reader;
-    this.#editor.setPrompt(open === undefined ? this.#place() : `${open.sign}> `);
+    this.#editor.setPrompt(open === undefined ? this.#promptText() : `${open.sign}> `);
     this.#editor.prompt(true);
   }
 
-  #place(): string {
+  /** The prompt shows the node, coloured by the cluster's health, then any weaker read level and open transaction. */
+  #promptText(): string {
     const { client, output, session } = this.#options;
-    const { at, troubles } = this.#watch.health;
-    const [first] = client.servers;
-    const place = at ?? (first === undefined ? '' : formatAddress(first));
-    const healthy = at !== undefined && troubles.length === 0;
+    const { address, troubles } = this.#healthWatch.health;
+    const [firstServer] = client.servers;
+    const fallbackAddress = firstServer === undefined ? '' : formatAddress(firstServer);
+    const shownAddress = escapeControls(address ?? fallbackAddress);
+    const isHealthy = address !== undefined && troubles.length === 0;
+    const node = output.paintData(isHealthy ? 'green' : 'red', `kvorum ${shownAddress}`);
     const level = session.level === 'linearizable' ? '' : ` ${session.level}`;
     const transaction = session.transactionLabel === undefined ? '' : ` ${session.transactionLabel}`;
-    return `${output.paintData(healthy ? 'green' : 'red', `kvorum ${escapeControls(place)}`)}${level}${transaction}> `;
+    return `${node}${level}${transaction}> `;
   }
 
   /** Redraws the prompt, which shows the cluster's health, and prints the notification if there is one. */
   #onHealth(news: string | undefined): void {
-    if (news !== undefined) this.#tell(news);
+    if (news !== undefined) this.#notify(news);
     else this.#refreshPrompt();
   }
 
   #refreshPrompt(): void {
-    if (!this.#closed && !this.#searching && !this.#pumping) this.#prompt();
+    if (!this.#isEditorClosed && !this.#isSearching && !this.#isRunningLines) this.#showPrompt();
   }
 
   /** Shows the cursor, which the spinner or a question may have hidden. */
   #showCursor(): void {
-    if (!this.#dumb) this.#options.output.data.write(SHOW_CURSOR);
+    if (!this.#isDumbTerminal) this.#options.output.data.write(SHOW_CURSOR);
   }
 
   /** Prints a notification above the input line, because the user may be typing. */
-  #tell(news: string): void {
-    if (this.#searching) this.#held.push(news);
-    if (this.#closed || this.#searching) return;
+  #notify(news: string): void {
+    if (this.#isSearching) {
+      this.#deferredNews.push(news);
+      return;
+    }
+    if (this.#isEditorClosed) return;
     const { output } = this.#options;
     const line = output.paintNotice('dim', news);
-    if (this.#pumping) {
+    if (this.#isRunningLines) {
       output.notice(line);
       return;
     }
     this.#redraw('');
     output.notice(line);
-    this.#prompt();
+    this.#showPrompt();
   }
 
   /** Draws `text` in place of the line being edited. */
   #redraw(text: string): void {
     const { data } = this.#options.output;
-    if (this.#dumb) {
+    if (this.#isDumbTerminal) {
       data.write(`\n${text}`);
       return;
     }

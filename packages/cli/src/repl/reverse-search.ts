@@ -22,24 +22,24 @@ const FIRST_PRINTABLE = 0x20;
 
 export class ReverseSearch {
   readonly #history: readonly string[];
-  #typed: Buffer = Buffer.alloc(0);
+  #query: Buffer = Buffer.alloc(0);
   /** The index of the match in the history; the history's length until there is a match. */
-  #at: number;
-  #failing = false;
+  #matchIndex: number;
+  #hasFailed = false;
 
   /** `history` lists the oldest line first. */
   constructor(history: readonly string[]) {
     this.#history = history;
-    this.#at = history.length;
+    this.#matchIndex = history.length;
   }
 
   get found(): string {
-    return this.#history[this.#at] ?? '';
+    return this.#history[this.#matchIndex] ?? '';
   }
 
   /** The search line to show on the terminal. */
   get display(): string {
-    return `(${this.#failing ? 'failed ' : ''}search) ${this.#typed.toString()}: ${this.found}`;
+    return `(${this.#hasFailed ? 'failed ' : ''}search) ${this.#query.toString()}: ${this.found}`;
   }
 
   onData(chunk: Buffer): SearchOutcome {
@@ -49,39 +49,44 @@ export class ReverseSearch {
       if (byte === CTRL_R) this.#findOlder();
       else if (byte === CTRL_C || byte === CTRL_G) return { type: 'cancelled', rest };
       else if (byte === ENTER || byte === LINE_FEED) return { type: 'run', line: this.found, rest };
-      else if (byte === BACKSPACE || byte === CTRL_H) this.#shorten();
+      else if (byte === BACKSPACE || byte === CTRL_H) this.#shortenQuery();
       else if (byte < FIRST_PRINTABLE) return { type: 'edit', line: this.found, rest: chunk.subarray(i) };
-      else {
-        this.#typed = Buffer.concat([this.#typed, Buffer.of(byte)]);
-        // Wait for the last byte of a multi-byte character before searching.
-        if (!this.#typed.toString().endsWith('\ufffd')) this.#find(Math.min(this.#at, this.#history.length - 1));
-      }
+      else this.#extendQuery(byte);
     }
     return { type: 'more' };
   }
 
   /** Finds an older match. It skips adjacent repeats of the current one, which would look as if nothing happened. */
   #findOlder(): void {
-    let from = this.#at - 1;
+    let from = this.#matchIndex - 1;
     while (from >= 0 && this.#history[from] === this.found) from -= 1;
     this.#find(from);
   }
 
   #find(from: number): void {
-    const text = this.#typed.toString();
+    const text = this.#query.toString();
     for (let i = from; i >= 0; i -= 1) {
       if (!this.#history[i]?.includes(text)) continue;
-      this.#at = i;
-      this.#failing = false;
+      this.#matchIndex = i;
+      this.#hasFailed = false;
       return;
     }
-    this.#failing = true;
+    this.#hasFailed = true;
   }
 
-  #shorten(): void {
-    this.#typed = Buffer.from([...this.#typed.toString()].slice(0, -1).join(''));
-    this.#at = this.#history.length;
-    this.#failing = false;
-    if (this.#typed.length > 0) this.#find(this.#history.length - 1);
+  #extendQuery(byte: number): void {
+    this.#query = Buffer.concat([this.#query, Buffer.of(byte)]);
+    // Wait for the last byte of a multi-byte character before searching.
+    if (this.#query.toString().endsWith('\ufffd')) return;
+    this.#find(Math.min(this.#matchIndex, this.#history.length - 1));
+  }
+
+  #shortenQuery(): void {
+    const characters = [...this.#query.toString()];
+    characters.pop();
+    this.#query = Buffer.from(characters.join(''));
+    this.#matchIndex = this.#history.length;
+    this.#hasFailed = false;
+    if (this.#query.length > 0) this.#find(this.#history.length - 1);
   }
 }

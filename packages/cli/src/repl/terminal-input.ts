@@ -35,7 +35,7 @@ export class TerminalInput {
   readonly #jobControl: JobControl | undefined;
   #diversion: Diversion | undefined;
   #intercept: Intercept = (chunk) => chunk.length;
-  #ended = false;
+  #hasEnded = false;
   /** Input that a diversion did not consume, kept for the next consumer. */
   #unread: Buffer[] = [];
 
@@ -57,8 +57,8 @@ export class TerminalInput {
   /** Sends all input to the diversion until the returned function is called. */
   divert(diversion: Diversion): () => void {
     this.#diversion = diversion;
-    if (this.#ended) diversion.onEnd();
-    this.#reread();
+    if (this.#hasEnded) diversion.onEnd();
+    this.#deliverUnread();
     return () => {
       if (this.#diversion === diversion) this.#diversion = undefined;
     };
@@ -71,10 +71,10 @@ export class TerminalInput {
   unread(chunk: Buffer): void {
     if (chunk.length === 0) return;
     this.#unread.push(chunk);
-    setImmediate(() => this.#reread());
+    setImmediate(() => this.#deliverUnread());
   }
 
-  #reread(): void {
+  #deliverUnread(): void {
     const chunks = this.#unread;
     this.#unread = [];
     for (const chunk of chunks) this.#onData(chunk);
@@ -99,7 +99,8 @@ export class TerminalInput {
     if (chunk.length === 0) return;
     // Keep Ctrl-Z from readline, which would stop the process with the terminal in raw mode and stay paused afterwards.
     if (chunk.includes(CTRL_Z)) {
-      this.#onData(Buffer.from(chunk.filter((byte) => byte !== CTRL_Z)));
+      const otherBytes = chunk.filter((byte) => byte !== CTRL_Z);
+      this.#onData(Buffer.from(otherBytes));
       this.#suspend();
       return;
     }
@@ -107,8 +108,8 @@ export class TerminalInput {
       this.#diversion.onData(chunk);
       return;
     }
-    const count = this.#intercept(chunk);
-    if (count > 0) this.editor.write(chunk.subarray(0, count));
+    const editorBytes = this.#intercept(chunk);
+    if (editorBytes > 0) this.editor.write(chunk.subarray(0, editorBytes));
   };
 
   #suspend(): void {
@@ -129,8 +130,8 @@ export class TerminalInput {
   };
 
   readonly #onEnd = (): void => {
-    if (this.#ended) return;
-    this.#ended = true;
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
     this.#diversion?.onEnd();
     this.editor.end();
   };

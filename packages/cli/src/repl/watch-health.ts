@@ -8,7 +8,7 @@ import { groupTroubles, viewCluster } from '../cluster/cluster-view.ts';
 
 export interface Health {
   /** The node this session talks to; undefined while none answers. */
-  readonly at: string | undefined;
+  readonly address: string | undefined;
   /** The reasons why groups are unavailable; empty when all groups are available. */
   readonly troubles: readonly string[];
 }
@@ -17,7 +17,7 @@ export interface HealthEvents {
   onChange(health: Health, news: string | undefined): void;
 }
 
-const ASK_INTERVAL_MS = 2000;
+const POLL_INTERVAL_MS = 2000;
 const RECONNECT_INTERVAL_MS = 500;
 const CONNECTED_TIMEOUT_MS = 5000;
 const DISCONNECTED_TIMEOUT_MS = 1000;
@@ -32,9 +32,9 @@ export class HealthWatch {
   constructor(client: Client, events: HealthEvents) {
     this.#client = client;
     this.#events = events;
-    this.#health = { at: this.#address(), troubles: [] };
-    void this.#follow();
-    this.#schedule();
+    this.#health = { address: this.#connectedAddress(), troubles: [] };
+    void this.#followConnectionEvents();
+    this.#schedulePoll();
   }
 
   get health(): Health {
@@ -47,25 +47,25 @@ export class HealthWatch {
   }
 
   /** Follows the client's connection events, which report a change sooner than polling does. */
-  async #follow(): Promise<void> {
+  async #followConnectionEvents(): Promise<void> {
     const events = this.#client.status();
     this.#stopped.signal.addEventListener('abort', () => void events.return?.(), { once: true });
     for await (const event of events) {
-      if (event.type !== 'layout') this.#update({ ...this.#health, at: this.#address() });
+      if (event.type !== 'layout') this.#update({ ...this.#health, address: this.#connectedAddress() });
     }
   }
 
-  #schedule(): void {
-    const delayMs = this.#health.at === undefined ? RECONNECT_INTERVAL_MS : ASK_INTERVAL_MS;
+  #schedulePoll(): void {
+    const delayMs = this.#health.address === undefined ? RECONNECT_INTERVAL_MS : POLL_INTERVAL_MS;
     this.#timer = setTimeout(() => {
-      void this.#ask().finally(() => {
-        if (!this.#stopped.signal.aborted) this.#schedule();
+      void this.#poll().finally(() => {
+        if (!this.#stopped.signal.aborted) this.#schedulePoll();
       });
     }, delayMs);
     this.#timer.unref();
   }
 
-  async #ask(): Promise<void> {
+  async #poll(): Promise<void> {
     const { layout } = this.#client;
     // Wait longer while a connection is open, because a silent node may just be distant. Without a connection, the
     // prompt should soon show that no node answers.
@@ -77,32 +77,36 @@ export class HealthWatch {
         return;
       }
       const { groups } = await viewCluster(this.#client, layout, options);
-      if (!this.#stopped.signal.aborted) this.#update({ at: this.#address(), troubles: groupTroubles(groups) });
+      if (!this.#stopped.signal.aborted)
+        this.#update({ address: this.#connectedAddress(), troubles: groupTroubles(groups) });
     } catch {
       // The next poll retries.
     }
   }
 
   /** The address of the first configured server that is connected, or else of any connected node. */
-  #address(): string | undefined {
+  #connectedAddress(): string | undefined {
     const connected = this.#client.connected.map(formatAddress);
-    const named = this.#client.servers.map(formatAddress);
-    return named.find((name) => connected.includes(name)) ?? connected[0];
+    const configured = this.#client.servers.map(formatAddress);
+    return configured.find((name) => connected.includes(name)) ?? connected[0];
   }
 
   #update(next: Health): void {
     const before = this.#health;
     this.#health = next;
-    const changed = before.at !== next.at || before.troubles.join() !== next.troubles.join();
+    const changed = before.address !== next.address || before.troubles.join() !== next.troubles.join();
     if (changed && !this.#stopped.signal.aborted) this.#events.onChange(next, newsOf(before, next));
   }
 }
 
+/** The notification for a change of health; undefined if the change needs none. */
 function newsOf(before: Health, next: Health): string | undefined {
-  if (next.at === undefined)
-    return before.at === undefined ? undefined : `disconnected from ${before.at}; reconnecting`;
-  if (before.at === undefined) return `connected to ${next.at}`;
-  if (before.at !== next.at) return `now at ${next.at}: ${before.at} does not answer`;
-  if (next.troubles.length > 0 && before.troubles.length === 0) return next.troubles.join('; ');
-  return next.troubles.length === 0 && before.troubles.length > 0 ? 'every group serves again' : undefined;
+  if (before.address === undefined && next.address === undefined) return undefined;
+  if (next.address === undefined) return `disconnected from ${before.address}; reconnecting`;
+  if (before.address === undefined) return `connected to ${next.address}`;
+  if (before.address !== next.address) return `now at ${next.address}: ${before.address} does not answer`;
+  const wasAvailable = before.troubles.length === 0;
+  const isAvailable = next.troubles.length === 0;
+  if (wasAvailable === isAvailable) return undefined;
+  return isAvailable ? 'every group serves again' : next.troubles.join('; ');
 }

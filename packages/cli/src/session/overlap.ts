@@ -1,42 +1,44 @@
 /**
- * Lines of a script that are worked on at the same time, though what they show stays in their order. Lines about the
- * same key are worked on one after the other, and one that is not about certain keys has all to itself.
+ * Runs several lines of a script concurrently, and keeps their output in script order. Lines that use the same key run
+ * one after another. A line whose keys are unknown runs alone.
  */
 export interface LinePosition {
-  /** Lines that were begun before and have not ended: this one may take as much longer as each of them may take. */
+  /** The number of earlier lines that are still pending. Each extends this line's deadline by one timeout. */
   readonly ahead: number;
-  /** When it may show something; undefined: now. */
+  /** Resolves when this line may print; undefined if it may print at once. */
   readonly mayPrint: Promise<void> | undefined;
 }
 
 export class Overlap {
-  readonly #width: number;
-  /** What ends each line, the oldest first: since they show in order, they end in order. */
+  readonly #linesMax: number;
+  /** The pending lines, oldest first. They end in order, because they print in order. */
   readonly #lines: Promise<void>[] = [];
-  /** The latest line about each key. */
-  readonly #latest = new Map<string, Promise<void>>();
+  /** The latest line that uses each key. */
+  readonly #latestByKey = new Map<string, Promise<void>>();
 
-  constructor(width: number) {
-    this.#width = width;
+  constructor(linesMax: number) {
+    this.#linesMax = linesMax;
   }
 
-  /** Resolves when the next line may begin. `keys`: undefined for one that could be about any. */
+  /** Starts a line, and resolves when the next may start. `keys` is undefined if the line may use any key. */
   async begin(keys: readonly string[] | undefined, run: (position: LinePosition) => Promise<void>): Promise<void> {
     if (keys === undefined) await this.end();
-    for (const key of keys ?? []) await this.#latest.get(key);
+    for (const key of keys ?? []) await this.#latestByKey.get(key);
     const line = run({ ahead: this.#lines.length, mayPrint: this.#lines.at(-1) });
     this.#lines.push(line);
-    for (const key of keys ?? []) this.#latest.set(key, line);
+    for (const key of keys ?? []) this.#latestByKey.set(key, line);
     const forget = (): void => {
-      for (const key of keys ?? []) if (this.#latest.get(key) === line) this.#latest.delete(key);
+      for (const key of keys ?? []) {
+        if (this.#latestByKey.get(key) === line) this.#latestByKey.delete(key);
+      }
     };
-    // What it throws is thrown where it is awaited, below or at the end.
+    // A line's error surfaces where the line is awaited: below, or in `end`.
     line.then(forget, forget);
     if (keys === undefined) await this.end();
-    while (this.#lines.length >= this.#width) await this.#lines.shift();
+    while (this.#lines.length >= this.#linesMax) await this.#lines.shift();
   }
 
-  /** All have ended. */
+  /** Resolves when all lines have ended. */
   async end(): Promise<void> {
     await this.#lines.at(-1);
     this.#lines.length = 0;

@@ -1,8 +1,8 @@
 /**
- * What a command line, a script and the REPL have in common: runs one command after the other, shows what comes of it.
+ * Runs commands in order and prints their results, for the command line, scripts and the REPL alike.
  *
- * State: whether timing is on, what reads promise, which keys were seen, the open transaction.
- * Invariant: `run` never throws for what a user can cause.
+ * State: whether timing is on, the default read level, which keys were seen, the open transaction.
+ * Invariant: `run` never throws for an error that a user can cause.
  */
 import type { EventEmitter } from 'node:events';
 import type { Readable } from 'node:stream';
@@ -47,13 +47,13 @@ export interface RunOptions {
   readonly position?: LinePosition;
 }
 
-export interface Ran {
+export interface RunResult {
   readonly status: number;
-  /** The session is to end. */
+  /** Whether the session should end. */
   readonly exit: boolean;
 }
 
-/** Keys that completion offers. */
+/** The most keys that completion offers. */
 const KEYS_SEEN_MAX = 500;
 
 export class Session {
@@ -67,7 +67,7 @@ export class Session {
     this.#state = { level, timing: false, transaction: new TransactionBlock(client, values), dashboard, history };
   }
 
-  /** What reads promise that name no level. */
+  /** The consistency level of reads that do not specify one. */
   get level(): ReadLevel {
     return this.#state.level ?? 'linearizable';
   }
@@ -77,16 +77,15 @@ export class Session {
     return this.#state.transaction.label;
   }
 
-  /** As they are shown; the latest last. */
+  /** The keys that this session has seen, in display form, oldest first. */
   get keysSeen(): readonly string[] {
     return [...this.#keysSeen];
   }
 
   /**
-   * Runs the commands of a line in order, and none of them if one is not understood. The status is that of the first
-   * that did not give 0.
+   * Runs the commands of a line in order, or none of them if one does not parse. Returns the first non-zero status.
    */
-  async run(line: readonly (readonly Word[])[], options: RunOptions): Promise<Ran> {
+  async run(line: readonly (readonly Word[])[], options: RunOptions): Promise<RunResult> {
     let commands: ParsedCommand[];
     try {
       commands = line.map(parseCommand);
@@ -101,12 +100,12 @@ export class Session {
     if (warning !== undefined) output.notice(options.line === undefined ? warning : `line ${options.line}: ${warning}`);
     let status: number = exitStatus.done;
     for (const command of commands) {
-      const ran = await this.#runOne(command, options);
-      status ||= ran.status;
+      const result = await this.#runOne(command, options);
+      status ||= result.status;
       // No command runs after one whose result was lost: "get a; delete a" must not lose the value.
       await output.flushed();
       const isStopped = options.signal.aborted || output.broken.aborted;
-      if (ran.exit || isStopped || this.#isCutOff(ran)) return { status, exit: ran.exit };
+      if (result.exit || isStopped || this.#isCutOff(result)) return { status, exit: result.exit };
     }
     return { status, exit: false };
   }
@@ -118,7 +117,7 @@ export class Session {
   }
 
   /**
-   * The keys that the commands of a line are about; undefined if one could be about any, or changes what others show.
+   * The keys that a line uses; undefined if one of its commands may use any key, or affects the output of other lines.
    */
   keysOf(line: readonly (readonly Word[])[]): string[] | undefined {
     if (this.#state.transaction.isOpen) return undefined;
@@ -135,12 +134,12 @@ export class Session {
     return keys;
   }
 
-  /** No server could be reached at all: waiting for one again with each command helps nobody. */
-  #isCutOff({ status }: Ran): boolean {
+  /** Whether no server was ever reached, so that each further command would only wait again. */
+  #isCutOff({ status }: RunResult): boolean {
     return isCutOff(status) && this.#context.client.layout === undefined;
   }
 
-  async #runOne(command: ParsedCommand, options: RunOptions): Promise<Ran> {
+  async #runOne(command: ParsedCommand, options: RunOptions): Promise<RunResult> {
     const { transaction } = this.#state;
     try {
       if (!transaction.isOpen || command.mode === 'session') return await this.#execute(command, options);
@@ -152,7 +151,7 @@ export class Session {
     }
   }
 
-  /** Returns the exit status that fits. An open transaction fails with the error. */
+  /** Prints the error, and returns its exit status. An open transaction fails with the error. */
   showError(error: unknown, command?: ParsedCommand, line?: number): number {
     const shown = explainError(error, command, this.#context.client.servers);
     if (shown === undefined) throw error;
@@ -160,21 +159,24 @@ export class Session {
     this.#state.transaction.fail();
     const { output, json } = this.#context;
     const isJson = json || command?.json === true;
-    if (!output.broken.aborted) printError({ output, isJson }, { ...shown, line });
-    // JSON errors are data, which can no longer be written. A command that the lost output cancelled needs no message.
-    else if (shown.code !== 'cancelled' || shown.outcome === 'unknown')
+    if (!output.broken.aborted) {
+      printError({ output, isJson }, { ...shown, line });
+    } else if (shown.code !== 'cancelled' || shown.outcome === 'unknown') {
+      // JSON errors are data, which can no longer be written. A command that the lost output cancelled needs no
+      // message.
       printError({ output, isJson: false }, { ...shown, line });
+    }
     return error instanceof KvorumError ? statusOfError(error) : exitStatus.usage;
   }
 
   /** Runs a command and prints its report. */
-  async #execute(command: ParsedCommand, options: RunOptions): Promise<Ran> {
+  async #execute(command: ParsedCommand, options: RunOptions): Promise<RunResult> {
     const context = this.#contextOf(command, options);
     const { output, signal } = context;
-    const report: Report & { timing?: Timing } = await (command.mode === undefined
-      ? this.#request(command, context, options.position)
-      : command.run(context));
-    if (report.key !== undefined) this.#noteKey(report.key);
+    let report: Report & { timing?: Timing };
+    if (command.mode === undefined) report = await this.#request(command, context, options.position);
+    else report = await command.run(context);
+    if (report.key !== undefined) this.#rememberKey(report.key);
     printMessage(context, report, report.timing);
     if (report.hasWritten === true) await output.flushWriteResult();
     for await (const message of report.stream ?? []) {
@@ -189,12 +191,13 @@ export class Session {
     const { client, input, output, values, json, timeoutMs } = this.#context;
     const { signal, keyboard, position } = options;
     const isJson = json || command.json;
+    const linesAhead = position?.ahead ?? 0;
     return {
       client,
       session: this.#state,
       signal: command.mode === 'foreground' ? AbortSignal.any([signal, output.broken]) : signal,
       keyboard,
-      timeoutMs: (command.timeoutMs ?? timeoutMs) * (1 + (position?.ahead ?? 0)),
+      timeoutMs: (command.timeoutMs ?? timeoutMs) * (1 + linesAhead),
       input,
       values,
       program: this.#context.program,
@@ -210,26 +213,27 @@ export class Session {
   async #request(command: ParsedCommand, context: CommandContext, position: LinePosition | undefined) {
     const { output, isJson } = context;
     const startedMs = performance.now();
-    const asked = 'level' in command ? (command.level ?? this.#state.level) : undefined;
+    const requestedLevel = 'level' in command ? (command.level ?? this.#state.level) : undefined;
     let served: ServedBy | undefined;
     let isWeaker = false;
     const onServed = (by: ServedBy): void => {
       served = by;
-      isWeaker ||= command.fallback === 'weaker' && by.level === 'eventual' && asked !== 'eventual';
+      isWeaker ||= command.fallback === 'weaker' && by.level === 'eventual' && requestedLevel !== 'eventual';
     };
     const work = async (onProgress = context.onProgress) => command.run({ ...context, onServed, onProgress });
-    // Of several lines at a time none says that it takes long.
-    const report = await (position?.mayPrint === undefined
-      ? withSpinner(output, `${command.name} ...`, work, progressLog(context))
-      : work());
+    // A line that waits for its turn to print shows no spinner.
+    let report: Report;
+    if (position?.mayPrint !== undefined) report = await work();
+    else report = await withSpinner(output, `${command.name} ...`, work, progressLog(context));
     await position?.mayPrint;
     if (isWeaker) output.notice('no leader is reachable: this value comes from another member and may be stale');
-    // Who asks for a level is told what came of it, where that disturbs nobody.
-    const isTimed = report.stream === undefined && (this.#state.timing || (asked !== undefined && isJson));
-    return isTimed ? { ...report, timing: { durationMs: performance.now() - startedMs, served } } : report;
+    // With a requested level, JSON output always includes the timing, which says how the read was served.
+    const wantsTiming = this.#state.timing || (requestedLevel !== undefined && isJson);
+    if (report.stream !== undefined || !wantsTiming) return report;
+    return { ...report, timing: { durationMs: performance.now() - startedMs, served } };
   }
 
-  #noteKey(key: Uint8Array): void {
+  #rememberKey(key: Uint8Array): void {
     const shown = showBytes(key);
     this.#keysSeen.delete(shown);
     this.#keysSeen.add(shown);

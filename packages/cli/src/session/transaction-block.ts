@@ -30,17 +30,18 @@ export class TransactionBlock implements SessionTransaction {
     return this.#block !== undefined;
   }
 
-  /** For the prompt; undefined outside a block. */
+  /** The block's label in the prompt; undefined outside a block. */
   get label(): string | undefined {
     const block = this.#block;
-    return block && `txn(${block === 'failed' ? 'failed' : block.transaction.stepCount})`;
+    if (block === undefined) return undefined;
+    return block === 'failed' ? 'txn(failed)' : `txn(${block.transaction.stepCount})`;
   }
 
   /** Returns the commit of the one-shot form; the other form opens a block. */
   async begin(txn: Txn): Promise<ParsedCommand | undefined> {
     if (this.isOpen) throw new UsageError('a transaction is already open; "commit" or "discard" ends it');
     if (txn.steps === undefined) {
-      // The constructor throws for an invalid guard.
+      // The block stays failed if the constructor throws for an invalid guard.
       this.#block = 'failed';
       this.#block = { txn, transaction: new Transaction(this.#client, this.#values, txn.guard) };
       return undefined;
@@ -70,7 +71,7 @@ export class TransactionBlock implements SessionTransaction {
     return block;
   }
 
-  /** Call after every error. */
+  /** Marks an open block as failed. The session calls this after every error. */
   fail(): void {
     if (this.isOpen) this.#block = 'failed';
   }
@@ -80,7 +81,7 @@ export class TransactionBlock implements SessionTransaction {
     let hasEnded = false;
     for (const [first, ...rest] of line) {
       const name = nameOf(first?.text);
-      const hasSteps = rest.some(({ text }) => stepNames.includes(nameOf(text.trim().split(/\s/)[0])));
+      const hasSteps = rest.some(beginsWithStep);
       if (name === 'txn' && !hasSteps) this.#block = 'failed';
       if (this.isOpen && (name === 'commit' || name === 'discard')) {
         this.#block = undefined;
@@ -90,7 +91,7 @@ export class TransactionBlock implements SessionTransaction {
     return hasEnded;
   }
 
-  /** At the end of the session: the error to show if a block is still open. */
+  /** Drops a block that is still open when the session ends, and returns the error to show for it. */
   end(): UsageError | undefined {
     if (!this.isOpen) return undefined;
     this.#block = undefined;
@@ -103,6 +104,11 @@ export class TransactionBlock implements SessionTransaction {
 /** The request that sends a transaction. */
 function commitOf(transaction: Transaction, { given, json, timeoutMs }: CommonArguments): ParsedCommand {
   return { name: 'commit', given, json, timeoutMs, run: (context) => transaction.commit(given, context) };
+}
+
+function beginsWithStep({ text }: Word): boolean {
+  const [firstWord] = text.trim().split(/\s/);
+  return stepNames.includes(nameOf(firstWord));
 }
 
 function nameOf(text = ''): string {
