@@ -4,6 +4,7 @@
  */
 import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
+import { stripVTControlCharacters } from 'node:util';
 import { startVitest } from 'vitest/node';
 import { root } from './compiled.js';
 
@@ -12,6 +13,8 @@ const escapedTitle = title.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
 const vitest = await startVitest('test', [], {
   config: false,
   watch: false,
+  // Tests may carry the tags that vitest.config.ts declares.
+  strictTags: false,
   root: fileURLToPath(root),
   include: [file],
   testNamePattern: `${escapedTitle}$`,
@@ -38,5 +41,5 @@ function resultOf(testModule) {
 }
 
 function firstLine(error) {
-  return error.message.split('\n')[0];
+  return stripVTControlCharacters(error.message).split('\n')[0];
 }

@@ -13,8 +13,10 @@ export const seedBugs = [
     breaks: 'safety',
     area: 'formation',
     wrong: 'A node that the first seed counts enters another cluster that has a place for it.',
-    scenario: 'seeds',
-    hard: 'the first seed is lost before all have heard of the cluster, the next one there gathers them, its connections to them fail at once rather than by silence, and whoever tells them of the first cluster then loses its disk, all within two seconds; a test of the node catches it',
+    test: {
+      file: 'packages/server/test/core/node.test.ts',
+      title: 'stores the cluster id from the first seed, and checks in with it until that seed names another',
+    },
     edits: [
       {
         at: 'Joiner.#request',

@@ -87,8 +87,11 @@ export const transactionBugs = [
     'command.base < decisions.partsWatermark',
     'false',
     {
-      ...inParts,
-      hard: "While one request of the turn runs, home's leadership must move to a node that resolves a part, and return.",
+      scenario: undefined,
+      test: {
+        file: 'packages/server/test/core/transactions/large.test.ts',
+        title: 'commits nothing once another leader has resolved the transaction',
+      },
     },
   ),
   mutant(
@@ -324,7 +327,13 @@ export const transactionBugs = [
     'isSnapshot',
     'group === first?.group && ',
     '',
-    { hard: 'All reads must be served at equal revisions by different groups, with a transaction between them.' },
+    {
+      scenario: undefined,
+      test: {
+        file: 'packages/client/test/core/snapshot-read.test.ts',
+        title: 'retries a transaction with inconsistent reads, even if their groups have equal revisions',
+      },
+    },
   ),
   mutant(
     'changed-key-counts-as-steady',
@@ -340,7 +349,11 @@ export const transactionBugs = [
     '(boundOf.get(a.group) ?? Infinity) <= a.served.revision',
     'true',
     {
-      hard: 'A key must be created and removed between the two rounds, in the one interval in which the other keys have the values read.',
+      scenario: undefined,
+      test: {
+        file: 'packages/client/test/core/snapshot-read.test.ts',
+        title: 'does not report two keys as absent if they were never absent at the same time',
+      },
     },
   ),
   mutant(
@@ -390,7 +403,11 @@ export const transactionBugs = [
     "answer.type !== 'revision' || answer.served.ballot !== ballot || startIndexOf(replica) !== startIndex",
     'false',
     {
-      hard: 'A leader must be deposed unawares after the barrier has found it, and its successor must write before the last pin.',
+      scenario: undefined,
+      test: {
+        file: 'packages/server/test/core/snapshots/cluster-snapshots.ci.test.ts',
+        title: 'discards the pin of a leader that was deposed without knowing it',
+      },
     },
   ),
 ];
