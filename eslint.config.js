@@ -68,7 +68,9 @@ const foreignMessageReaders = [
 ];
 
 export default tseslint.config(
-  { ignores: ['**/dist/**', 'packages/kvorum/bundle/**', 'node_modules/**', '.kvorum/**'] },
+  {
+    ignores: ['**/dist/**', 'packages/kvorum/bundle/**', 'docs/reference/library/**', 'node_modules/**', '.kvorum/**'],
+  },
   tseslint.configs.recommendedTypeChecked,
   {
     languageOptions: { parserOptions: { projectService: true } },

@@ -1,7 +1,10 @@
 /**
- * The file that describes a cluster for the lab: where its nodes are, what they run, and how long messages between them
- * take. TOML, or JSON where its name ends so or it begins with a brace; the fields are the same. The files of
- * `kvorum levels` will do, too: they say how many servers there are and what their ports are.
+ * Reads the lab's cluster files, which give the nodes' addresses, their protocol and the message delays between them.
+ *
+ * A file is JSON if its name ends in `.json` or its text begins with a brace, and otherwise TOML; the fields are the
+ * same. The files of `kvorum levels` are accepted too: they give the number of servers and their ports.
+ *
+ * @module kvorum/cluster-file
  */
 import type { Address } from '@kvorum/common';
 import { formatAddress, isWildcard, NODES_MAX, parseAddress, protocolNames, readDuration } from '@kvorum/common';

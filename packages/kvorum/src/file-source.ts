@@ -1,5 +1,7 @@
 /**
- * A file of TOML or JSON whose fields know the line they stand in.
+ * Reads a TOML or JSON file into fields that know their line, for error messages.
+ *
+ * @module kvorum/file-source
  */
 import type { Node as JsonNode, ParseError } from 'jsonc-parser';
 import { findNodeAtLocation, getNodeValue, parseTree } from 'jsonc-parser';

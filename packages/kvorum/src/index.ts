@@ -1,2 +1,7 @@
-/** The client library, so that one installed package provides both the program and `connect`. */
+/**
+ * The client library. Start with {@link connect}, which returns a {@link Client}. A {@link Bucket} holds typed values,
+ * and a failed call rejects with a {@link KvorumError}.
+ *
+ * @module kvorum
+ */
 export * from '@kvorum/client';

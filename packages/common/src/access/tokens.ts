@@ -14,6 +14,7 @@ export const roles = ['admin', 'writer', 'reader', 'monitor'] as const;
  */
 export type Role = (typeof roles)[number];
 
+/** An access token's name, rights and lifetime, without its secret. */
 export interface TokenInfo {
   /** Unique in the cluster: 1 to 64 letters, digits, dots, underscores and hyphens. */
   readonly name: string;

@@ -70,6 +70,7 @@ export interface ChangeGoal {
  */
 export type Routing = 'key' | 'tag';
 
+/** The map of a cluster: its nodes, its groups and their members. Clients route each key by it. */
 export interface Layout {
   readonly clusterId: string;
   /** The layout's version. Every change raises it, and the layout with the higher epoch wins. */

@@ -23,7 +23,7 @@ import type { Codec } from './codecs.ts';
 import type { InvalidValueError } from './invalid-value-error.ts';
 import type { StandardSchema } from './standard-schema.ts';
 
-/** Options of `Client.bucket`. */
+/** Options of {@link Client.bucket}. */
 export interface BucketOptions<Value = unknown> {
   /** Converts between values and stored bytes. Default: `json()`. */
   readonly codec?: Codec<Value> | undefined;
@@ -103,7 +103,7 @@ export type BucketCasResult<Value> =
 
 /** Options of `Bucket.update`. `timeoutMs` limits the wait for earlier updates and all attempts together. */
 export interface UpdateOptions extends Omit<WriteOptions, 'idempotencyKey' | 'isFirstAttempt'> {
-  /** The maximum number of attempts, as for `Client.transaction`. */
+  /** The maximum number of attempts, as for {@link Client.transaction}. */
   readonly attempts?: number | undefined;
 }
 
@@ -190,8 +190,8 @@ export interface BucketMirror<Value> extends AsyncDisposable {
 
 /**
  * The keys under `NAME/`, with typed values. Reads return `Output` and writes take `Input`; they differ only if the
- * schema transforms values. Methods behave like those of `Client`, take keys without the prefix, and reject with an
- * `InvalidValueError` for a value that fails the codec or schema.
+ * schema transforms values. Methods behave like those of {@link Client}, take keys without the prefix, and reject with
+ * an {@link InvalidValueError} for a value that fails the codec or schema.
  */
 export interface Bucket<Output = unknown, Input = Output> {
   /** The name given to `client.bucket`, which is the keys' prefix without the final slash. */
@@ -200,14 +200,14 @@ export interface Bucket<Output = unknown, Input = Output> {
    * Reads a key and decodes its value.
    *
    * @returns The entry, or `undefined` if the key is absent.
-   * @throws An `InvalidValueError` if the stored value fails the codec or schema.
+   * @throws An {@link InvalidValueError} if the stored value fails the codec or schema.
    */
   get(key: string, options?: GetOptions): Promise<BucketResult<Output> | undefined>;
   /**
-   * Reads several keys like `Client.getMany`, and decodes their values.
+   * Reads several keys like {@link Client.getMany}, and decodes their values.
    *
    * @returns One entry per key, in input order; `undefined` for an absent key.
-   * @throws An `InvalidValueError` if any of the stored values fails the codec or schema.
+   * @throws An {@link InvalidValueError} if any of the stored values fails the codec or schema.
    */
   getMany(keys: readonly string[], options?: GetManyOptions): Promise<(BucketResult<Output> | undefined)[]>;
   /**
@@ -215,7 +215,7 @@ export interface Bucket<Output = unknown, Input = Output> {
    * none if the bucket has none.
    *
    * @returns The key's new version.
-   * @throws An `InvalidValueError` if `value` fails the codec or schema; the errors of `Client.put`.
+   * @throws An {@link InvalidValueError} if `value` fails the codec or schema; the errors of {@link Client.put}.
    */
   put(key: string, value: Input, options?: WriteOptions): Promise<PutResult>;
   /**
@@ -223,8 +223,8 @@ export interface Bucket<Output = unknown, Input = Output> {
    * bucket's TTL applies as in {@link Bucket.put}.
    *
    * @returns `applied: true` with the new version, or `applied: false` with the key's current value and version.
-   * @throws An `InvalidValueError` if `expected` cannot be encoded, or if `next` or the value found by a mismatch fails
-   *   the codec or schema; the errors of `Client.cas`.
+   * @throws An {@link InvalidValueError} if `expected` cannot be encoded, or if `next` or the value found by a mismatch
+   *   fails the codec or schema; the errors of {@link Client.cas}.
    */
   cas(
     key: string,
@@ -239,8 +239,8 @@ export interface Bucket<Output = unknown, Input = Output> {
    * order.
    *
    * @returns The new value, as a read would return it.
-   * @throws An `InvalidValueError` if the current or the new value fails the codec or schema; `conflict` after the last
-   *   attempt; or what `change` threw. Nothing was written in these cases.
+   * @throws An {@link InvalidValueError} if the current or the new value fails the codec or schema; `conflict` after
+   *   the last attempt; or what `change` threw. Nothing was written in these cases.
    */
   update<Next extends Input | undefined>(
     key: string,
@@ -275,11 +275,11 @@ export interface Bucket<Output = unknown, Input = Output> {
    */
   ttl(key: string, options?: CallOptions): Promise<TtlResult | undefined>;
   /**
-   * Iterates over the bucket's entries, like `Client.scan`. `limit` counts the entries returned, not the invalid values
-   * skipped.
+   * Iterates over the bucket's entries, like {@link Client.scan}. `limit` counts the entries returned, not the invalid
+   * values skipped.
    *
-   * @throws An `InvalidValueError` from the iterator at the first invalid value, unless the bucket's `onInvalid` is
-   *   `skip` or a function.
+   * @throws An {@link InvalidValueError} from the iterator at the first invalid value, unless the bucket's `onInvalid`
+   *   is `skip` or a function.
    */
   scan(options?: BucketScanOptions): AsyncIterableIterator<BucketResult<Output>>;
   /** Iterates over the bucket's keys. It reads no values, so it includes the keys whose values are invalid. */
@@ -295,39 +295,39 @@ export interface Bucket<Output = unknown, Input = Output> {
    */
   history(options?: BucketHistoryOptions): AsyncIterableIterator<BucketHistoryEntry<Output>>;
   /**
-   * Writes the value of an earlier version again, like `Client.revert`, unless that value is invalid now. An absent key
-   * gets the bucket's TTL, unless `restoreTtl` is set.
+   * Writes the value of an earlier version again, like {@link Client.revert}, unless that value is invalid now. An
+   * absent key gets the bucket's TTL, unless `restoreTtl` is set.
    *
    * @returns The kind and the version of the new change.
-   * @throws An `InvalidValueError` if the earlier value fails the codec or schema; `not-in-history` if the version is
-   *   not retained; `conflict` if the key changes meanwhile.
+   * @throws An {@link InvalidValueError} if the earlier value fails the codec or schema; `not-in-history` if the
+   *   version is not retained; `conflict` if the key changes meanwhile.
    */
   revert(key: string, version: Version, options?: RevertOptions): Promise<RevertResult>;
   /**
-   * Deletes every key of the bucket in batches, like `Client.deletePrefix`. It is not atomic.
+   * Deletes every key of the bucket in batches, like {@link Client.deletePrefix}. It is not atomic.
    *
    * @returns The number of deleted keys, as `deleted`.
-   * @throws The errors of `Client.deletePrefix`. Once a key has been deleted, their outcome is `unknown`.
+   * @throws The errors of {@link Client.deletePrefix}. Once a key has been deleted, their outcome is `unknown`.
    */
   clear(options?: Omit<DeletePrefixOptions, 'all'>): Promise<DeletePrefixResult>;
   /**
-   * Watches a key, a prefix or the whole bucket, like `Client.watch`. A value that fails the codec or schema yields an
-   * `invalid` event, and the watch continues.
+   * Watches a key, a prefix or the whole bucket, like {@link Client.watch}. A value that fails the codec or schema
+   * yields an `invalid` event, and the watch continues.
    *
    * @returns The open watch, whose events have decoded values.
-   * @throws `bad-request` at once if both `key` and `prefix` are given; the errors of `Client.watch`.
+   * @throws `bad-request` at once if both `key` and `prefix` are given; the errors of {@link Client.watch}.
    */
   watch(options?: BucketWatchOptions): Watch<BucketEvent<Output>>;
   /**
    * Loads the bucket's entries into memory and keeps them up to date.
    *
    * @returns The mirror, once it is loaded. Its `invalid` lists the keys whose values fail the codec or schema.
-   * @throws `unavailable` if loading makes no progress for `timeoutMs`; the errors of `Client.watch`.
+   * @throws `unavailable` if loading makes no progress for `timeoutMs`; the errors of {@link Client.watch}.
    */
   mirror(options?: MirrorOptions): Promise<BucketMirror<Output>>;
 }
 
-/** The part of `Client` that opens buckets. */
+/** The part of {@link Client} that opens buckets. */
 export interface Buckets {
   /**
    * Returns a typed view of the keys under `name/`. It sends nothing: a bucket exists only in the client.

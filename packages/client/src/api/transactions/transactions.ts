@@ -83,7 +83,7 @@ export interface Atomic {
    */
   put(key: Bytes, value: Bytes, options?: StepOptions): this;
   /**
-   * Adds to a counter, like `Client.add`. The sum is in the `results` of the commit.
+   * Adds to a counter, like {@link Client.add}. The sum is in the `results` of the commit.
    *
    * @throws `bad-request` if `min` is above `max`.
    */
@@ -118,7 +118,7 @@ export interface BucketAtomic<Input> extends Pick<Atomic, 'in' | 'commit'> {
    * Requires a condition, like `Atomic.check`. A `{ value }` is encoded and compared byte by byte.
    *
    * @returns This view.
-   * @throws `bad-request` unless `check` has exactly one condition; an `InvalidValueError` if its value cannot be
+   * @throws `bad-request` unless `check` has exactly one condition; an {@link InvalidValueError} if its value cannot be
    *   encoded.
    */
   check(key: string, check: Check<Input>): this;
@@ -126,7 +126,7 @@ export interface BucketAtomic<Input> extends Pick<Atomic, 'in' | 'commit'> {
    * Sets the value of a key. The bucket's TTL applies as in {@link Bucket.put}.
    *
    * @returns This view.
-   * @throws An `InvalidValueError` if `value` fails the codec or a synchronous schema.
+   * @throws An {@link InvalidValueError} if `value` fails the codec or a synchronous schema.
    */
   put(key: string, value: Input, options?: StepOptions): this;
   /**
@@ -141,7 +141,7 @@ export interface BucketAtomic<Input> extends Pick<Atomic, 'in' | 'commit'> {
 export type TransactionRead = Omit<GetResult, 'served'>;
 
 /**
- * The reads and buffered writes of one attempt of `Client.transaction`. Use it only while the body runs: once the
+ * The reads and buffered writes of one attempt of {@link Client.transaction}. Use it only while the body runs: once the
  * attempt is ready to commit, its reads and writes fail with `bad-request`.
  */
 export interface Transaction {
@@ -187,14 +187,14 @@ export interface BucketTransaction<Output, Input = Output> {
    * Reads a key like {@link Transaction.get}, and decodes its value.
    *
    * @returns The entry, or `undefined` if the key is absent.
-   * @throws An `InvalidValueError` if the value fails the codec or schema.
+   * @throws An {@link InvalidValueError} if the value fails the codec or schema.
    */
   get(key: string): Promise<BucketEntry<Output> | undefined>;
   /**
    * Sets the value of a key at commit. The bucket's TTL applies as in {@link Bucket.put}.
    *
-   * @throws An `InvalidValueError` at once if `value` fails the codec or a synchronous schema. An asynchronous schema
-   *   makes the transaction reject instead.
+   * @throws An {@link InvalidValueError} at once if `value` fails the codec or a synchronous schema. An asynchronous
+   *   schema makes the transaction reject instead.
    */
   put(key: string, value: Input, options?: StepOptions): void;
   /**
@@ -206,8 +206,8 @@ export interface BucketTransaction<Output, Input = Output> {
 }
 
 /**
- * Options of `Client.transaction`. `timeoutMs` limits all attempts together. Without it, each read and each commit has
- * the client's default timeout.
+ * Options of {@link Client.transaction}. `timeoutMs` limits all attempts together. Without it, each read and each
+ * commit has the client's default timeout.
  */
 export interface TransactionOptions extends Omit<GuardOptions, 'idempotencyKey' | 'isFirstAttempt'> {
   /** How many times the body may run before the call rejects with `conflict`; `Infinity` for no limit. Default: 100. */
@@ -215,8 +215,8 @@ export interface TransactionOptions extends Omit<GuardOptions, 'idempotencyKey' 
 }
 
 /**
- * The part of `Client` that runs transactions. They are strictly serializable, and can name any keys and locks in any
- * partitions. A transaction within one partition is faster; keys with the same `{tag}` share a partition.
+ * The part of {@link Client} that runs transactions. They are strictly serializable, and can name any keys and locks in
+ * any partitions. A transaction within one partition is faster; keys with the same `{tag}` share a partition.
  */
 export interface Transactions {
   /**
