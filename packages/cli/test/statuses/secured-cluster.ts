@@ -18,8 +18,8 @@ export class SecuredCluster implements Dialer {
   /** The options of the nodes. A change applies at a node's next start. */
   readonly options;
   readonly client: Client;
-  readonly #topology = new Topology();
-  readonly #peers = new PeerNetwork(this.#topology);
+  readonly topology = new Topology();
+  readonly #peers = new PeerNetwork(this.topology);
   readonly #clients: Client[] = [];
 
   constructor(options: object = {}) {
@@ -50,7 +50,7 @@ export class SecuredCluster implements Dialer {
       this.nodes
         .find(({ number }) => isSameAddress(addressOf(number), address))
         ?.accept(Object.assign(connection, { credential, isEncrypted: true }));
-    return openSocket(this.#topology, Symbol('client'), { number: 1, accept }, handlers);
+    return openSocket(this.topology, Symbol('client'), { number: 1, accept }, handlers);
   }
 
   async close(): Promise<void> {

@@ -1,6 +1,7 @@
 /** Every command that writes to a cluster, with the state that it needs and the state that it changes. */
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
+import { expect } from 'vitest';
 import type { ChangeRequest, Client } from '@kvorum/client';
 import { formatAddress } from '@kvorum/common';
 import { addressOf } from '../../../testing/src/cluster/test-node.ts';
@@ -46,8 +47,17 @@ async function changes(client: Client): Promise<string[]> {
   return types;
 }
 
-async function members(client: Client): Promise<unknown> {
+async function endOfChange(client: Client): Promise<void> {
   while ((await client.cluster.progress()).inProgress) await advance(100);
+}
+
+async function nodesWithReplicas(client: Client): Promise<Set<number>> {
+  await endOfChange(client);
+  return new Set(client.layout?.groups.flatMap((group) => group.members));
+}
+
+async function members(client: Client): Promise<unknown> {
+  await endOfChange(client);
   return [client.layout?.nodes.length, client.layout?.groups.map((group) => group.members.length)];
 }
 
@@ -66,6 +76,36 @@ const change =
   (request: ChangeRequest): ClusterAction =>
   (context) =>
     runChange(context, request, { yes });
+
+/** A command that holds a lock while its program creates the file. */
+const holding = (...words: string[]): WritingCommand => ({
+  prepare: (_cluster, file) => [
+    ...words,
+    '--ttl',
+    '1h',
+    '--wait',
+    '3s',
+    '--',
+    process.execPath,
+    '-e',
+    CREATE_FILE,
+    file,
+  ],
+  read: (_client, file) => existsSync(file),
+});
+
+/** Adds a second node that gets no peer messages, so that the moves to it stay in progress. */
+async function startStalledChange(cluster: SecuredCluster): Promise<void> {
+  cluster.startNode();
+  await advance(2000);
+  cluster.topology.split([[2]]);
+  const detach = new AbortController();
+  const adding = cluster.client.cluster.change(
+    { type: 'add', addresses: [formatAddress(addressOf(2))] },
+    { signal: detach.signal, onProgress: () => detach.abort() },
+  );
+  await expect(adding).rejects.toMatchObject({ code: 'cancelled', outcome: 'unknown' });
+}
 
 const setQuota = (client: Client) => client.cluster.setQuota('k/', { keys: 50 });
 
@@ -101,22 +141,8 @@ export const writingCommands: Record<string, WritingCommand> = {
     },
     read: values,
   },
-  lock: {
-    prepare: (_cluster, file) => [
-      'lock',
-      'job',
-      '--ttl',
-      '1h',
-      '--wait',
-      '3s',
-      '--',
-      process.execPath,
-      '-e',
-      CREATE_FILE,
-      file,
-    ],
-    read: (_client, file) => existsSync(file),
-  },
+  lock: holding('lock', 'job'),
+  elect: holding('elect', 'job', 'host-1'),
   'locks break': after(
     (client) => client.mutex('job', { ttlMs: 3_600_000 }).acquire(),
     ['locks', 'break', 'job'],
@@ -194,6 +220,25 @@ export const writingCommands: Record<string, WritingCommand> = {
       return change({ type: 'add', addresses: [formatAddress(addressOf(2))] });
     },
     read: members,
+  },
+  'cluster rebalance': {
+    async prepare(cluster) {
+      await startStalledChange(cluster);
+      await cluster.client.cluster.change({ type: 'cancel' });
+      cluster.topology.split([]);
+      await endOfChange(cluster.client);
+      // A plan includes the second node only once the first has heard from it.
+      while (!(await cluster.client.cluster.plan({ type: 'rebalance' })).changed) await advance(100);
+      return change({ type: 'rebalance' });
+    },
+    read: nodesWithReplicas,
+  },
+  'cluster cancel': {
+    async prepare(cluster) {
+      await startStalledChange(cluster);
+      return change({ type: 'cancel' });
+    },
+    read: async (client) => (await client.cluster.progress()).failure,
   },
   'cluster recover': {
     options: { ...threeNodes, replication: 3 },
