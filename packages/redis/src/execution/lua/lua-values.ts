@@ -21,22 +21,27 @@ export const TAG = {
   verbatim: 12,
 };
 export const HEADER_BYTES = 5;
+const TRAILING_NEWLINES = /(?<![\r\n])[\r\n]+$/;
 const INT64_MAX = '\x7f'.padStart(8, '\xff');
 
 export const uint32 = (n: number): string => String.fromCharCode(n & 255, (n >> 8) & 255, (n >> 16) & 255, n >>> 24);
 /** Encodes an integer that Lua will turn into a double. The largest ones have been rounded up to 2^63. */
 const int64 = (n: number): string => (n < 2 ** 63 ? uint32(n) + uint32(Math.floor(n / 2 ** 32)) : INT64_MAX);
+const float64 = (n: number): string => fromBytes(Buffer.from(Float64Array.of(n).buffer));
 
 /** Returns the encoded reply of a command in parts, and reports the length of each bulk string. */
 export function toLua(reply: Reply, protocol: Protocol, onBulk: (n: number) => void, parts: string[] = []): string[] {
   const put = (tag: number, content: string | Reply[]): string[] => {
-    parts.push(String.fromCharCode(tag), uint32(tag === TAG.map ? content.length / 2 : content.length));
+    const count = tag === TAG.map ? content.length / 2 : content.length;
+    parts.push(String.fromCharCode(tag), uint32(count));
     if (typeof content === 'string') parts.push(content);
     else for (const item of content) toLua(item, protocol, onBulk, parts);
     return parts;
   };
-  if (typeof reply === 'string') onBulk(reply.length);
-  if (typeof reply === 'string') return put(TAG.bulk, reply);
+  if (typeof reply === 'string') {
+    onBulk(reply.length);
+    return put(TAG.bulk, reply);
+  }
   if (reply === null) return put(TAG.null, '');
   if (typeof reply !== 'object') return put(TAG.integer, int64(Number(reply)));
   if (Array.isArray(reply)) return put(TAG.array, reply);
@@ -45,7 +50,7 @@ export function toLua(reply: Reply, protocol: Protocol, onBulk: (n: number) => v
       return put(TAG.null, '');
     case 'double':
       if (protocol === 2) return put(TAG.bulk, formatDouble(reply.value));
-      return put(TAG.double, fromBytes(Buffer.from(Float64Array.of(reply.value).buffer)));
+      return put(TAG.double, float64(reply.value));
     case 'map':
     case 'set':
       return put(protocol === 3 ? TAG[reply.type] : TAG.array, reply.items);
@@ -70,12 +75,15 @@ export interface ResultCursor {
   readonly unbox: (table: string) => string;
 }
 
-/** Reads the result of a script, in the form that the prelude's `marked` gives it, and advances the cursor. */
+/** Reads the result of a script, in the form that the prelude's `encode` gives it, and advances the cursor. */
 export function fromLua(heap: Buffer, cursor: ResultCursor, script: Script): Reply {
-  const [tag, count, start] = [heap[cursor.at], heap.readUInt32LE(cursor.at + 1), cursor.at + HEADER_BYTES];
+  const tag = heap[cursor.at];
+  const count = heap.readUInt32LE(cursor.at + 1);
+  const start = cursor.at + HEADER_BYTES;
   cursor.at = tag === TAG.array ? start : start + count;
   if (tag === TAG.bulk) return heap.toString('latin1', start, cursor.at);
-  if (tag !== TAG.array) return tag === TAG.integer ? heap.readBigInt64LE(start) : null;
+  if (tag === TAG.integer) return heap.readBigInt64LE(start);
+  if (tag !== TAG.array) return null;
   const [marker, ...items] = new Array(count).fill(0).map(() => fromLua(heap, cursor, script));
   const [text, second] = items as [string, string?];
   switch (marker) {
@@ -86,7 +94,7 @@ export function fromLua(heap: Buffer, cursor: ResultCursor, script: Script): Rep
     case '+':
       return status(untilNul(text));
     case '-':
-      return error(untilNul(text).replace(/(?<![\r\n])[\r\n]+$/, ''));
+      return error(untilNul(text).replace(TRAILING_NEWLINES, ''));
     case '!':
       return error(failureText(untilNul(text), script, second));
     case ',':
@@ -95,8 +103,12 @@ export function fromLua(heap: Buffer, cursor: ResultCursor, script: Script): Rep
       return { type: 'big-number', text };
     case '=':
       return { type: 'verbatim', text: `${text.padEnd(3).slice(0, 3)}:${second}` };
+    case '*':
+      return items;
+    case '%':
+      return { type: 'map', items };
     default:
-      return marker === '*' ? items : { type: marker === '%' ? 'map' : 'set', items };
+      return { type: 'set', items };
   }
 }
 
@@ -111,7 +123,7 @@ function failureText(text: string, { sha, source }: Script, line = firstTailCall
 
 /** Returns the line of the first tail call to the prelude, because Lua forgets the line of such a call. */
 function firstTailCallLine(source: string): string {
-  return String(
-    source.slice(0, Math.max(0, source.search(/\breturn\s+(?:redis\.call|string\.format)\b/))).split('\n').length,
-  );
+  const callStart = source.search(/\breturn\s+(?:redis\.call|string\.format)\b/);
+  const textBefore = source.slice(0, Math.max(0, callStart));
+  return String(textBefore.split('\n').length);
 }
