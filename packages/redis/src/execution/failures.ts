@@ -21,18 +21,18 @@ export function isExpected(cause: unknown): cause is KvorumError | ReplyError {
 
 /** Returns the encoded reply, which is the same in both protocol versions. */
 export function failureReply(cause: unknown, writes: boolean): string {
-  return encodeReply(error(cause instanceof ReplyError ? cause.message : textOf(cause, writes)), 2);
+  const text = cause instanceof ReplyError ? cause.message : failureText(cause, writes);
+  return encodeReply(error(text), 2);
 }
 
 /** The replies of a job that has failed as a whole. */
 export function failureReplies(steps: readonly Step[], cause: unknown): Replies {
   const replies = steps.map((step) => (isRequest(step) ? failureReply(cause, step.writes) : step));
-  const worst = failureReply(
-    cause,
-    steps.some((step) => isRequest(step) && step.writes),
-  );
-  if (isRetryable(worst)) return Object.assign(replies, { failure: 'retryable' } as const);
-  return isUnknown(worst) ? Object.assign(replies, { failure: 'unknown' } as const) : replies;
+  const writes = steps.some((step) => isRequest(step) && step.writes);
+  const worstReply = failureReply(cause, writes);
+  if (isRetryable(worstReply)) return Object.assign(replies, { failure: 'retryable' } as const);
+  if (isUnknown(worstReply)) return Object.assign(replies, { failure: 'unknown' } as const);
+  return replies;
 }
 
 /**
@@ -54,7 +54,7 @@ export function isUnknown(reply: string): boolean {
   return reply.startsWith('-UNKNOWN ');
 }
 
-function textOf(cause: unknown, writes: boolean): string {
+function failureText(cause: unknown, writes: boolean): string {
   if (!(cause instanceof KvorumError)) return `${writes ? 'UNKNOWN' : 'ERR'} internal error; see the node's log`;
   const detail = fromBytes(Buffer.from(cause.detail));
   if (cause.outcome === 'unknown' && writes)

@@ -79,9 +79,11 @@ const UNREAD = new Error('the draft lacks a read');
 export function runBatch(batch: Batch, runner: Runner): Outcome {
   const { steps, resultBytesMax } = batch;
   const isJoined = steps.length > 1 && !batch.isLarge;
+  const replyBytesMax = isJoined ? resultBytesMax * JOINED_SHARE : resultBytesMax;
   const unread = new Set<string>();
   const fetch = (needs: readonly string[]): void => {
-    if (runner.read?.(needs) === true) return;
+    const wasRead = runner.read?.(needs) ?? false;
+    if (wasRead) return;
     for (const need of needs) unread.add(need);
     throw UNREAD;
   };
@@ -93,21 +95,25 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
   };
   const draft = new Draft({ ...batch, pageCache: runner.pageCache, fetch, expectWork });
   const replies: string[] = [];
-  let bytes = 0;
-  const run = (step: Step, index: number): boolean => {
+  let replyBytes = 0;
+  /** Runs a step and stores its reply. Returns false if the time is up. */
+  const runStep = (step: Step, index: number): boolean => {
     draft.step = index;
     const reply = isRequest(step) ? runRequest(draft, step, runner, index) : step;
     if (reply === undefined) return false;
-    checkResultBytes((bytes += reply.length), isJoined ? resultBytesMax * JOINED_SHARE : resultBytesMax);
+    replyBytes += reply.length;
+    checkResultBytes(replyBytes, replyBytesMax);
     replies[index] = reply;
     return true;
   };
   const runAgainIfDue = (step: Step, index: number): boolean => {
     const isDue = isRequest(step) && step.readsAgain === true && isNullReply(replies[index] as string);
-    return !isDue || run(step, index);
+    if (!isDue) return true;
+    return runStep(step, index);
   };
   try {
-    const isInTime = steps.every(run) && steps.every(runAgainIfDue);
+    let isInTime = steps.every(runStep);
+    if (isInTime) isInTime = steps.every(runAgainIfDue);
     if (unread.size > 0) throw UNREAD;
     if (!isInTime) return { type: 'out-of-time' };
     const { hasReportedOverdue, cursors, filled, groupReads } = draft;
@@ -132,19 +138,24 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
 /** Runs a request and returns its encoded reply, or undefined if the time is up. */
 function runRequest(draft: Draft, request: Request, runner: Runner, index: number): string | undefined {
   const { commands, watched, protocol } = request;
-  for (const [key, version] of watched ?? []) if (!draft.isAt(key, version)) return encodeReply(NO_ARRAY, protocol);
+  for (const [key, version] of watched ?? []) {
+    if (!draft.isAt(key, version)) return encodeReply(NO_ARRAY, protocol);
+  }
   let encoded = watched === undefined ? '' : `*${commands.length}\r\n`;
-  [draft.database, draft.isWoken] = [request.database, request.isWoken === true];
+  draft.database = request.database;
+  draft.isWoken = request.isWoken === true;
   draft.readsPart = request.readsPart === true;
   draft.consumersAhead = request.consumersAhead;
   for (const words of commands) {
     if (!runner.hasTime(index)) return undefined;
-    const [script, args] = [scriptIn(request, words), argumentsOf(words)];
+    const script = scriptIn(request, words);
+    const args = argumentsOf(words);
     try {
       const reply = replyOf(() =>
         script && runner.evaluate ? runner.evaluate(draft, script, args) : runCommand(draft, commandOf(words), args),
       );
-      checkResultBytes((encoded += encodeReply(reply, protocol)).length);
+      encoded += encodeReply(reply, protocol);
+      checkResultBytes(encoded.length);
     } catch (error) {
       if (error !== UNREAD || runner.read !== undefined) throw error;
     }

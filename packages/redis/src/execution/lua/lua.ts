@@ -92,7 +92,7 @@ export class Lua {
   /** The address of the `lua_State` that runs scripts. */
   #mainThread = 0;
   /** The address of the latest result, which the next run frees. */
-  #result = 0;
+  #resultAddress = 0;
   #running!: Running;
   readonly #resultBytesMax: number;
 
@@ -105,8 +105,10 @@ export class Lua {
     const module = await load({ profile: 'redis-7.0', limits: { maxFuel: FUEL }, redisProps });
     lua.#engine = module.create({
       redisCall: () => null,
-      redisPcall: (tables) => lua.#toggle(tables),
-      onSetResp: (protocol) => (lua.#running.protocol = protocol),
+      redisPcall: (tables) => lua.#toggleReadOnly(tables),
+      onSetResp: (protocol) => {
+        lua.#running.protocol = protocol;
+      },
       log: () => undefined,
     });
     lua.#heap = Buffer.from(lua.#memory.HEAPU8.buffer);
@@ -123,25 +125,36 @@ export class Lua {
     lua.#mainThread = lua.#findMainThread();
     // The count of nested C calls starts at -1, because the prelude uses one of the 200 that Lua allows.
     lua.#heap.writeInt16LE(-1, lua.#mainThread + STATE.cCalls);
-    (module as unknown as { handlers: { pcall: unknown } }).handlers.pcall = lua.#answer.bind(lua);
+    (module as unknown as { handlers: { pcall: unknown } }).handlers.pcall = lua.#onHostCall.bind(lua);
     return lua;
   }
 
   evaluate(draft: Draft, script: Script, args: Arguments): Reply {
     const isFed = bytesOf(args) > REQUEST_BYTES_MAX;
     if (isFed) this.#feed(args);
-    const [keys, values] = isFed ? [[], []] : splitScriptArguments(args);
+
     const { database } = draft;
     const running: Running = { draft, script, protocol: 2, argumentBytes: 0 };
     this.#running = running;
-    let result = isFed ? TAG.null : this.#run(RUN, keys, [...values, '', '', script.sha]);
-    if (result === TAG.null) result = this.#run(RUN, keys, [...values, script.source, 'new', script.sha]);
+    const resultTag = isFed ? this.#runWithSource(script, [], []) : this.#runScript(script, args);
     draft.database = database;
     if (this.#stack.hasOverflowed) throw new RangeError('it is nested too deeply');
     if (running.failure !== undefined) throw running.failure;
     // The prelude catches the script's own errors.
-    if (result !== TAG.array) throw new RangeError('its result is nested too deeply');
+    if (resultTag !== TAG.array) throw new RangeError('its result is nested too deeply');
     return this.#readResult(script);
+  }
+
+  /** Runs a script, and passes its source only if the engine has not compiled it. Returns the tag of its result. */
+  #runScript(script: Script, args: Arguments): number {
+    const [keys, values] = splitScriptArguments(args);
+    const resultTag = this.#run(RUN, keys, [...values, '', '', script.sha]);
+    if (resultTag !== TAG.null) return resultTag;
+    return this.#runWithSource(script, keys, values);
+  }
+
+  #runWithSource(script: Script, keys: readonly string[], values: readonly string[]): number {
+    return this.#run(RUN, keys, [...values, script.source, 'new', script.sha]);
   }
 
   #readResult(script: Script): Reply {
@@ -153,27 +166,28 @@ export class Lua {
       checkResultBytes(bytes, Math.min(this.#resultBytesMax, RESULT_BYTES_MAX));
       return stringAt(heap, address);
     };
-    return fromLua(heap, { at: this.#result + HEADER_BYTES, unbox }, script);
+    return fromLua(heap, { at: this.#resultAddress + HEADER_BYTES, unbox }, script);
   }
 
   /** Runs code with these KEYS and ARGV, and returns the tag of its result. */
   #run(code: string, keys: readonly string[], values: readonly string[]): number {
     const parts = [code, uint32(keys.length + values.length)];
     for (const word of keys.concat(values)) parts.push(uint32(word.length), word);
-    this.#memory._free_mem(this.#result);
+    this.#memory._free_mem(this.#resultAddress);
     const [start, bytes] = this.#write(parts);
     const span = this.#memory._alloc(8);
     this.#memory._eval_with_args(span, start, code.length, start + code.length, bytes - code.length, keys.length);
-    this.#result = this.#heap.readUInt32LE(span);
+    this.#resultAddress = this.#heap.readUInt32LE(span);
     for (const block of [start, span]) this.#memory._free_mem(block);
-    return this.#heap.readUInt8(this.#result);
+    return this.#heap.readUInt8(this.#resultAddress);
   }
 
   /** Passes long arguments in pieces, because the engine holds the arguments of a run twice until it returns. */
   #feed(args: Arguments): void {
     const [keys, values] = splitScriptArguments(args);
-    const feed = (...piece: [string[], string[]]): void => {
-      if (this.#run(FEED, ...piece) !== TAG.null) throw new RangeError('it ran out of memory');
+    const feed = (someKeys: string[], someValues: string[]): void => {
+      const resultTag = this.#run(FEED, someKeys, someValues);
+      if (resultTag !== TAG.null) throw new RangeError('it ran out of memory');
     };
     for (const piece of piecesOf(keys)) feed(piece, []);
     for (const piece of piecesOf(values)) feed([], piece);
@@ -196,7 +210,7 @@ export class Lua {
    * Unlocks or locks the tables at these addresses, so that the prelude can change them. The engine has no call for
    * that.
    */
-  #toggle(tables: Buffer[]): null {
+  #toggleReadOnly(tables: Buffer[]): null {
     for (const table of tables) (this.#heap[addressIn(table) + READ_ONLY_OFFSET] as number) ^= 1;
     return null;
   }
@@ -205,25 +219,29 @@ export class Lua {
    * Handles a call of the prelude's `host` function. In a coroutine, the call has one argument: `thread: ` and the
    * address. The engine frees the reply.
    */
-  #answer(span: number, args: number, argBytes: number): void {
+  #onHostCall(span: number, args: number, argBytes: number): void {
     const thread = argBytes > 4 ? addressIn(this.#heap.subarray(args + 8, args + argBytes)) : this.#mainThread;
-    const [start, bytes] = this.#write(this.#call(this.#running, thread));
+    const [start, bytes] = this.#write(this.#runCommand(this.#running, thread));
     this.#heap.writeUInt32LE(start, span);
     this.#heap.writeUInt32LE(bytes, span + 4);
   }
 
-  #call(running: Running, thread: number): string[] {
+  #runCommand(running: Running, thread: number): string[] {
     const itemBytes = this.#resultBytesMax < RESULT_BYTES_MAX ? REPLY_ITEM_BYTES : 0;
     let replyBytes = 0;
-    const count = (bytes: number): void => {
-      if ((replyBytes += itemBytes + bytes) > this.#resultBytesMax) fail('ERR the reply is too large');
+    const charge = (bytes: number): void => {
+      replyBytes += itemBytes + bytes;
+      if (replyBytes > this.#resultBytesMax) fail('ERR the reply is too large');
     };
     try {
       if (running.failure !== undefined) throw running.failure;
-      return toLua(callFromScript(running, this.#wordsOf(thread)), running.protocol, count);
+      const words = this.#wordsOf(thread);
+      const reply = callFromScript(running, words);
+      return toLua(reply, running.protocol, charge);
     } catch (cause) {
-      if (!(cause instanceof ReplyError)) running.failure = cause as Error;
-      return toLua(error(cause instanceof ReplyError ? cause.message : STOP), running.protocol, count);
+      if (cause instanceof ReplyError) return toLua(error(cause.message), running.protocol, charge);
+      running.failure = cause as Error;
+      return toLua(error(STOP), running.protocol, charge);
     }
   }
 
@@ -269,16 +287,16 @@ export class Lua {
  * A cache of short strings, indexed by Lua's hash. Scripts repeat their commands, keys and fields, and comparing is
  * cheaper than decoding.
  */
-const recent = new Array<string>(1024).fill('');
+const recentStrings = new Array<string>(1024).fill('');
 
 function stringAt(heap: Buffer, address: number): string {
   const [start, length] = [address + STRING.text, heap.readUInt32LE(address + STRING.length)];
   if (length > SHORT_BYTES) return heap.toString('latin1', start, start + length);
-  const slot = heap.readUInt16LE(address + STRING.hash) % recent.length;
-  const known = recent[slot] as string;
+  const slot = heap.readUInt16LE(address + STRING.hash) % recentStrings.length;
+  const known = recentStrings[slot] as string;
   let isSame = known.length === length;
   for (let at = 0; isSame && at < length; at += 1) isSame = known.charCodeAt(at) === heap[start + at];
-  return isSame ? known : (recent[slot] = heap.toString('latin1', start, start + length));
+  return isSame ? known : (recentStrings[slot] = heap.toString('latin1', start, start + length));
 }
 
 /** Prints a double as C's `%.17g` does, which shows the sign of a NaN. */
@@ -288,12 +306,14 @@ const numberAt = (heap: Buffer, at: number): string =>
 const addressIn = (text: unknown): number => Number(String(text).split(' ')[1]);
 
 function* piecesOf(words: readonly string[]): Iterable<string[]> {
-  const piece: string[] = [];
+  let piece: string[] = [];
   let bytes = 0;
   for (const word of words) {
     piece.push(word);
-    if ((bytes += ARGUMENT_BYTES + word.length) < BATCH_BYTES_MAX) continue;
-    yield piece.splice(0);
+    bytes += ARGUMENT_BYTES + word.length;
+    if (bytes < BATCH_BYTES_MAX) continue;
+    yield piece;
+    piece = [];
     bytes = 0;
   }
   yield piece;

@@ -35,12 +35,12 @@ interface Job extends Queued {
   readonly answer: (replies: string[]) => void;
 }
 
-const GATHERED_KEYS_MIN = 4;
+const BLIND_KEYS_MIN = 4;
 /**
  * The prefix of the queues whose jobs form batches although they have no key in common. No key of a request has this
  * prefix.
  */
-const GATHERED = hiddenKinds.temporary;
+const BLIND_QUEUE_PREFIX = hiddenKinds.temporary;
 
 export class Executor {
   readonly host: ExecutorHost;
@@ -61,10 +61,9 @@ export class Executor {
     if (steps.length > 1 || !isRequest(first) || this.#mustQueue(first)) return this.#submit(steps, extend);
     const onReply = (reply: Reply | undefined): Promise<string[]> | string[] =>
       reply === undefined ? this.#submit(steps, extend) : [encodeReply(reply, first.protocol)];
-    return (
-      callNatively(this.host, first)?.then(onReply, (cause: unknown) => this.#failures(steps, cause)) ??
-      this.#submit(steps, extend)
-    );
+    const nativeCall = callNatively(this.host, first);
+    if (nativeCall === undefined) return this.#submit(steps, extend);
+    return nativeCall.then(onReply, (cause: unknown) => this.#failureReplies(steps, cause));
   }
 
   /**
@@ -78,10 +77,7 @@ export class Executor {
 
   #submit(steps: readonly Step[], extend: Job['extend']): Promise<string[]> {
     const requests = steps.filter(isRequest);
-    const written = new Set<string>();
-    for (const request of requests)
-      if (request.writes && !this.#isLarge(request)) for (const key of request.keys) written.add(key);
-    const keys = [...written];
+    const keys = this.#keysToQueueAt(requests);
     const bytes = requests.reduce((sum, request) => sum + request.bytes, 0);
     return new Promise((resolve) => {
       const answer = (replies: string[]): void => {
@@ -95,10 +91,20 @@ export class Executor {
       else if (keys.length === 0) void this.#run([job]);
       // Pipelines of blind writes are batched across connections. They cannot conflict, and the extra writes add little
       // to the cost of a two-phase commit.
-      else if (keys.length >= GATHERED_KEYS_MIN && requests.every(isBlind))
-        this.#queues.add({ ...job, keys: [...keys, GATHERED + this.#onlyPartitionOf(keys)] });
+      else if (keys.length >= BLIND_KEYS_MIN && requests.every(isBlind))
+        this.#queues.add({ ...job, keys: [...keys, BLIND_QUEUE_PREFIX + this.#onlyPartitionOf(keys)] });
       else this.#queues.add(job);
     });
+  }
+
+  /** Returns the keys of the requests that write. Large requests have a queue of their own. */
+  #keysToQueueAt(requests: readonly Request[]): string[] {
+    const keys = new Set<string>();
+    for (const request of requests) {
+      if (!request.writes || this.#isLarge(request)) continue;
+      for (const key of request.keys) keys.add(key);
+    }
+    return [...keys];
   }
 
   /**
@@ -113,14 +119,16 @@ export class Executor {
     return keys.every((key) => groupOf(key) === first) ? String(first) : '';
   }
 
-  async #run(first: readonly Job[], takeMore?: () => Job[]): Promise<void> {
-    const jobs = [...first];
+  async #run(initialJobs: readonly Job[], takeMore?: () => Job[]): Promise<void> {
+    const jobs = [...initialJobs];
     const steps = jobs.flatMap((job) => job.steps);
     const grow = (): void => {
-      // The steps of a job are adjacent in the batch.
-      const [only] = jobs.length === 1 ? jobs : [];
-      only?.extend?.();
-      steps.push(...(only?.steps.slice(steps.length) ?? []));
+      // Only a lone job may grow, because the steps of a job must be adjacent in the batch.
+      if (jobs.length === 1) {
+        const loneJob = jobs[0] as Job;
+        loneJob.extend?.();
+        steps.push(...loneJob.steps.slice(steps.length));
+      }
       for (const job of takeMore?.() ?? []) {
         jobs.push(job);
         steps.push(...job.steps);
@@ -136,19 +144,32 @@ export class Executor {
       // The pop must be queued before the batch releases its keys.
       await nextTurn();
     } catch (cause) {
-      const isDefinite = cause instanceof KvorumError && cause.outcome === 'not-applied';
-      if (isDefinite && isCausedByOne(cause) && steps.length > 1) await this.#runInHalves(jobs);
-      else if (isDefinite && cause.reason === 'quota' && steps.some(reduce)) await this.#run(jobs);
-      // Each job runs again alone, because only some of the partitions may be unavailable.
-      else if (isDefinite && differInKeys(jobs)) await Promise.all(jobs.map((job) => this.#run([job])));
-      else for (const job of jobs) job.answer(this.#failures(job.steps, cause));
+      await this.#retryOrFail(jobs, steps, cause);
     }
+  }
+
+  /** Runs a failed batch again in a smaller form if that can help. Otherwise it answers the jobs with the failure. */
+  async #retryOrFail(jobs: readonly Job[], steps: readonly Step[], cause: unknown): Promise<void> {
+    if (cause instanceof KvorumError && cause.outcome === 'not-applied') {
+      if (isCausedByOneRequest(cause) && steps.length > 1) return this.#runInHalves(jobs);
+      if (cause.reason === 'quota') {
+        const wasReduced = steps.some(reduce);
+        if (wasReduced) return this.#run(jobs);
+      }
+      if (differInKeys(jobs)) {
+        // Each job runs again alone, because only some of the partitions may be unavailable.
+        await Promise.all(jobs.map((job) => this.#run([job])));
+        return;
+      }
+    }
+    for (const job of jobs) job.answer(this.#failureReplies(job.steps, cause));
   }
 
   /** Gives each job its replies. A job for which no reply is left has not run, and is submitted again. */
   #answer(jobs: readonly Job[], replies: string[]): void {
     for (const { steps, extend, answer } of jobs) {
-      if (replies.length > 0) answer(replies.splice(0, steps.length));
+      const ownReplies = replies.splice(0, steps.length);
+      if (ownReplies.length > 0) answer(ownReplies);
       else void this.#submit(steps, extend).then(answer);
     }
   }
@@ -169,24 +190,29 @@ export class Executor {
   }
 
   async #runInHalves(jobs: readonly Job[]): Promise<void> {
-    const [job] = jobs as readonly [Job];
-    if (jobs.length === 1)
-      return this.#run([{ ...job, extend: undefined, steps: job.steps.slice(0, job.steps.length >> 1) }]);
-    await this.#run(jobs.slice(0, jobs.length >> 1));
-    await this.#run(jobs.slice(jobs.length >> 1));
+    if (jobs.length === 1) {
+      const job = jobs[0] as Job;
+      const firstHalf = job.steps.slice(0, Math.floor(job.steps.length / 2));
+      return this.#run([{ ...job, extend: undefined, steps: firstHalf }]);
+    }
+    const middle = Math.floor(jobs.length / 2);
+    await this.#run(jobs.slice(0, middle));
+    await this.#run(jobs.slice(middle));
   }
 
-  #failures(steps: readonly Step[], cause: unknown): string[] {
+  #failureReplies(steps: readonly Step[], cause: unknown): string[] {
     if (!isExpected(cause)) this.host.onError(cause);
     return failureReplies(steps, cause);
   }
 }
 
 function isBlind({ needed, commands }: Request): boolean {
-  return needed.length === 0 && commands[0]?.[0]?.startsWith('eval') !== true;
+  if (needed.length > 0) return false;
+  const commandName = commands[0]?.[0] ?? '';
+  return !commandName.startsWith('eval');
 }
 
-function isCausedByOne({ code, retryable }: KvorumError): boolean {
+function isCausedByOneRequest({ code, retryable }: KvorumError): boolean {
   return code === 'conflict' || (!retryable && code !== 'unauthenticated' && code !== 'closed');
 }
 
@@ -195,5 +221,6 @@ function differInKeys(jobs: readonly Job[]): boolean {
 }
 
 function keysText({ steps }: Job): string {
-  return [...new Set(steps.flatMap((step) => (isRequest(step) ? step.keys : [])))].join();
+  const keys = steps.flatMap((step) => (isRequest(step) ? step.keys : []));
+  return [...new Set(keys)].join();
 }

@@ -46,23 +46,27 @@ export class KeyQueues<Job extends Queued> {
 
   #start(first: Job, hasWaited: boolean): void {
     const batch = new Set([first]);
-    let [keys, bytes] = [first.keys.length, first.bytes];
-    const fits = (job: Job): boolean =>
-      (keys += job.keys.length) <= BATCH_KEYS_MAX && (bytes += job.bytes) <= BATCH_BYTES_MAX;
-    const end = (): void => {
-      clearTimeout(timer);
+    let keyCount = first.keys.length;
+    let bytes = first.bytes;
+    const admit = (job: Job): boolean => {
+      keyCount += job.keys.length;
+      bytes += job.bytes;
+      return keyCount <= BATCH_KEYS_MAX && bytes <= BATCH_BYTES_MAX;
+    };
+    const releaseKeys = (): void => {
+      clearTimeout(holdTimer);
       this.#queue.leave(...batch);
       batch.clear();
     };
     const takeMore = (): Job[] => {
-      const { size } = batch;
-      if (size === 0) return [];
-      this.#queue.gather(batch, fits);
-      timer.refresh();
-      return [...batch].slice(size);
+      const sizeBefore = batch.size;
+      if (sizeBefore === 0) return [];
+      this.#queue.gather(batch, admit);
+      holdTimer.refresh();
+      return [...batch].slice(sizeBefore);
     };
-    const timer = setTimeout(end, HOLD_MS_MAX);
-    if (hasWaited) this.#queue.gather(batch, fits);
-    void this.#run([...batch], takeMore).then(end);
+    const holdTimer = setTimeout(releaseKeys, HOLD_MS_MAX);
+    if (hasWaited) this.#queue.gather(batch, admit);
+    void this.#run([...batch], takeMore).then(releaseKeys);
   }
 }

@@ -65,10 +65,12 @@ export class LargeRequests {
     const sharesThread = !arePlain(steps) && carryLongValue(steps);
     return this.#gate.run(account, this.limits.retryMs, async () => {
       clearTimeout(this.#idleTimer);
-      await (sharesThread ? this.#closing : this.#endThreads());
+      if (sharesThread) await this.#closing;
+      else await this.#endThreads();
       if (this.#isClosed) throw new KvorumError('busy', 'the node is shutting down');
       const store = new Store(client, account, new ReadBudget(limits.resultBytesMax), services, answerCommand);
-      const runners = (this.#runners ??= new Runners(this.#startThread, limits));
+      this.#runners ??= new Runners(this.#startThread, limits);
+      const runners = this.#runners;
       services.cluster.announceLargeRequest();
       this.#isRunning = true;
       return work({ ...host, store, runners }).finally(async () => {

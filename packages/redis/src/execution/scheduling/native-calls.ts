@@ -28,9 +28,9 @@ type NativeCall = (client: Client, args: Arguments) => Promise<Reply | undefined
 
 type Host = TransactionHost & { readonly large: LargeRequests };
 
-const calls = new Map<string, NativeCall>([
+const nativeCalls = new Map<string, NativeCall>([
   ['get', get],
-  ['set', (client, [key, value]) => client.put(toBytes(key), toBytes(encodeValue(value))).then(() => OK)],
+  ['set', set],
   ['del', remove],
   ['unlink', remove],
   ...Object.entries(deltas).map(([name, deltaOf]): [string, NativeCall] => [
@@ -47,12 +47,22 @@ export function callNatively(host: Host, request: Request): Promise<Reply | unde
   if (words[0] === 'set' && (words.length > 3 || needsChunks(words[2] as string))) return undefined;
   if (request.database > 0 && request.keys.some((key) => awaitsLongNames(key, store.services.cluster.layout)))
     return undefined;
-  const call = calls.get(words[0] as string);
-  if (call !== undefined && request.writes) for (const key of request.keys) host.residents.drop(key);
-  // An invalid name has no key.
-  if (call === remove && request.keys.length !== words.length - 1) return undefined;
-  if (call === remove) return request.keys.length > 1 ? removeMany(host, request) : remove(store.client, request.keys);
-  return call?.(store.client, argumentsOf(words.with(1, request.keys[0] as string)));
+  const call = nativeCalls.get(words[0] as string);
+  if (call === undefined) return undefined;
+  if (request.writes) {
+    for (const key of request.keys) host.residents.drop(key);
+  }
+  if (call === remove) {
+    // An invalid name has no key.
+    if (request.keys.length !== words.length - 1) return undefined;
+    return request.keys.length > 1 ? removeMany(host, request) : remove(store.client, request.keys);
+  }
+  const wordsWithStoredKey = words.with(1, request.keys[0] as string);
+  return call(store.client, argumentsOf(wordsWithStoredKey));
+}
+
+function set(client: Client, [key, value]: Arguments): Promise<Reply> {
+  return client.put(toBytes(key), toBytes(encodeValue(value))).then(() => OK);
 }
 
 async function get(client: Client, [key]: Arguments): Promise<Reply | undefined> {
@@ -68,7 +78,7 @@ function add(client: Client, key: string, delta: bigint): Promise<Reply | undefi
   return client.add(toBytes(key), delta).then(
     ({ value }) => value,
     (cause: unknown) => {
-      if (hasCode(cause, 'not-a-number') || hasCode(cause, 'out-of-range')) return undefined;
+      if (isRefusedWith(cause, 'not-a-number') || isRefusedWith(cause, 'out-of-range')) return undefined;
       throw cause;
     },
   );
@@ -83,10 +93,10 @@ async function removeMany(host: Host, { keys, bytes }: Request): Promise<number>
   try {
     if (formOf([], changes) !== 'multi-part') return await removeAtOnce(host.store, changes);
   } catch (cause) {
-    if (!hasCode(cause, 'too-large')) throw cause;
+    if (!isRefusedWith(cause, 'too-large')) throw cause;
   }
   return removeInParts(host, keys).catch((cause: unknown) => {
-    if (!hasCode(cause, 'too-large') || bytes > REQUEST_BYTES_MAX) throw cause;
+    if (!isRefusedWith(cause, 'too-large') || bytes > REQUEST_BYTES_MAX) throw cause;
     return remove(host.store.client, keys);
   });
 }
@@ -96,9 +106,11 @@ function removeInParts(host: Host, keys: readonly string[]): Promise<number> {
     const steps = new Map<string, KeyStep>();
     await forEachInSlices(keys, (name) => {
       const key = toBytes(name);
-      checkKeyCount(steps.set(name, { key, operation: { type: 'delete', key } }).size, host.large.limits.keysMax);
+      steps.set(name, { key, operation: { type: 'delete', key } });
+      checkKeyCount(steps.size, host.large.limits.keysMax);
     });
-    return (await store.parts.commitLarge(steps.values())).deleted;
+    const { deleted } = await store.parts.commitLarge(steps.values());
+    return deleted;
   });
 }
 
@@ -112,13 +124,18 @@ async function removeAtOnce(store: Host['store'], changes: readonly Change[]): P
 }
 
 async function remove(client: Client, keys: readonly string[]): Promise<number> {
-  if (keys.length === 1) return Number((await client.delete(toBytes(keys[0] as string))).existed);
+  if (keys.length === 1) {
+    const { existed } = await client.delete(toBytes(keys[0] as string));
+    return existed ? 1 : 0;
+  }
   if (keys.length > BATCH_KEYS_MAX) return removeInHalves(client, keys);
   try {
-    const result = await keys.reduce((atomic, key) => atomic.delete(toBytes(key)), client.atomic()).commit();
-    return result.applied ? result.results.filter((step) => step.type === 'delete' && step.existed).length : 0;
+    const transaction = keys.reduce((atomic, key) => atomic.delete(toBytes(key)), client.atomic());
+    const result = await transaction.commit();
+    if (!result.applied) return 0;
+    return result.results.filter((step) => step.type === 'delete' && step.existed).length;
   } catch (cause) {
-    if (!hasCode(cause, 'too-large')) throw cause;
+    if (!isRefusedWith(cause, 'too-large')) throw cause;
     return removeInHalves(client, keys);
   }
 }
@@ -128,7 +145,7 @@ async function remove(client: Client, keys: readonly string[]): Promise<number> 
  * for one transaction.
  */
 async function removeInHalves(client: Client, keys: readonly string[]): Promise<number> {
-  const half = keys.length >> 1;
+  const half = Math.floor(keys.length / 2);
   const removed = await remove(client, keys.slice(0, half));
   return remove(client, keys.slice(half)).then(
     (more) => removed + more,
@@ -136,6 +153,6 @@ async function removeInHalves(client: Client, keys: readonly string[]): Promise<
   );
 }
 
-function hasCode(cause: unknown, code: KvorumError['code']): boolean {
+function isRefusedWith(cause: unknown, code: KvorumError['code']): boolean {
   return cause instanceof KvorumError && cause.code === code && cause.outcome === 'not-applied';
 }

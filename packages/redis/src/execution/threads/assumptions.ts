@@ -23,13 +23,14 @@ export class Assumptions {
     return this.#waits >= WAITS_MAX && this.#areUnforeseen(needs);
   }
 
-  /**
-   * Assumes that the keys are absent. Returns false if the run must end. A script that searches for a key that exists
-   * would otherwise go on without end.
-   */
-  add(needs: readonly string[]): boolean {
+  /** Assumes that the keys are absent. */
+  add(needs: readonly string[]): void {
     for (const need of needs) this.keys.push(need);
-    return this.keys.length <= this.#keysMax;
+  }
+
+  /** Whether the run must end. A script that searches for a key that exists would otherwise go on without end. */
+  get areTooMany(): boolean {
+    return this.keys.length > this.#keysMax;
   }
 
   onWait(needs: readonly string[], guesses: readonly string[]): void {

@@ -26,32 +26,37 @@ const TICK_MS = 50;
 const WAITING_TICKS_MAX = 3;
 
 export class BatchThread {
-  readonly #start: () => Worker;
+  readonly #startWorker: () => Worker;
   readonly #shared = new Int32Array(new SharedArrayBuffer(12));
   readonly #gate = new Gate(1, 'slow scripts or transactions');
   #worker: Worker | undefined;
   /** The number of batches that run or wait. */
-  #batches = 0;
+  #batchCount = 0;
   #isClosed = false;
 
   constructor(start: () => Worker) {
-    this.#start = start;
+    this.#startWorker = start;
   }
 
   /** Runs the batch in the thread. Rejects with `busy` if it gets no slot before `deadlineMs`. */
   async run(account: ClientAccount, batch: Batch, deadlineMs: number, reader: Reader): Promise<Outcome> {
-    const outcome = await this.#runInSlot(account, batch, deadlineMs, reader);
-    if (outcome.type !== 'assumed') return outcome;
-    reader.mayAssume &&= outcome.outcome !== undefined && outcome.keys.length === 0;
-    const areAbsent = reader.expectAbsent(outcome.expected) && (await reader.areAbsent(outcome.keys));
-    return (areAbsent ? outcome.outcome : undefined) ?? { type: 'unread', needs: [] };
+    const result = await this.#runInSlot(account, batch, deadlineMs, reader);
+    if (result.type !== 'assumed') return result;
+    const { outcome, keys, expected } = result;
+    if (outcome === undefined || keys.length > 0) reader.mayAssume = false;
+    let areAbsent = reader.expectAbsent(expected);
+    if (areAbsent) areAbsent = await reader.areAbsent(keys);
+    if (areAbsent && outcome !== undefined) return outcome;
+    return { type: 'unread', needs: [] };
   }
 
   #runInSlot(account: ClientAccount, batch: Batch, deadlineMs: number, reader: Reader): Promise<ThreadOutcome> {
-    this.#batches += 1;
+    this.#batchCount += 1;
     return this.#gate
       .run(account, deadlineMs - performance.now(), () => this.#runCopy(batch, deadlineMs, reader))
-      .finally(() => (this.#batches -= 1));
+      .finally(() => {
+        this.#batchCount -= 1;
+      });
   }
 
   async close(): Promise<void> {
@@ -60,7 +65,7 @@ export class BatchThread {
   }
 
   async #runCopy(whole: Batch, deadlineMs: number, reader: Reader): Promise<ThreadOutcome> {
-    const unsent = new Unsent(reader);
+    const unsent = new UnsentReads(reader);
     const steps = whole.steps.map((step) => (isRequest(step) ? { ...step, keys: [], needed: [] } : step));
     const batch = { ...whole, steps };
     if (!batch.isLarge) return this.#runNow(batch, deadlineMs, reader, unsent);
@@ -68,64 +73,74 @@ export class BatchThread {
     return (await unpack(outcome)) as ThreadOutcome;
   }
 
-  #runNow(batch: Batch, deadlineMs: number, reader: Reader, unsent: Unsent): Promise<ThreadOutcome> {
+  #runNow(batch: Batch, deadlineMs: number, reader: Reader, unsent: UnsentReads): Promise<ThreadOutcome> {
     if (this.#isClosed) throw new KvorumError('busy', 'the node is shutting down');
     const shared = this.#shared;
-    const worker = (this.#worker ??= this.#start().on('error', () => undefined));
+    this.#worker ??= this.#startWorker().on('error', () => undefined);
+    const worker = this.#worker;
     return new Promise((resolve, reject) => {
-      let [watched, ticks, waitingTicks] = [-1, 0, 0];
+      /** The index of the step whose time `runningTicks` counts. */
+      let timedStep = -1;
+      let runningTicks = 0;
+      let waitingTicks = 0;
       /** The read that the thread waits for. */
-      let asked: ReadRequest | undefined;
+      let pendingRead: ReadRequest | undefined;
       /** The read request that the thread was refused. */
-      let refused: ReadRequest | undefined;
+      let refusedRead: ReadRequest | undefined;
       const answer = (request: ReadRequest, isRead: boolean): void => {
-        if (request !== asked) return;
-        [asked, refused] = [undefined, isRead ? undefined : request];
-        worker.postMessage((isRead ? unsent.take() : false) satisfies ReadAnswer);
+        if (request !== pendingRead) return;
+        pendingRead = undefined;
+        refusedRead = isRead ? undefined : request;
+        const message: ReadAnswer = isRead ? unsent.take() : false;
+        worker.postMessage(message);
         Atomics.store(shared, IS_WAITING, 0);
         Atomics.notify(shared, IS_WAITING);
       };
       let lastCpuMs = cpuMs();
-      const timer = setInterval(() => {
+      const onTick = (): void => {
         const nowCpuMs = cpuMs();
-        const share = Math.min(1, (nowCpuMs - lastCpuMs) / TICK_MS);
+        const cpuShare = Math.min(1, (nowCpuMs - lastCpuMs) / TICK_MS);
         lastCpuMs = nowCpuMs;
-        if (asked !== undefined) {
-          const holdsOthersUp = (waitingTicks += 1) >= WAITING_TICKS_MAX && this.#batches > 1;
-          if (holdsOthersUp || performance.now() > deadlineMs) answer(asked, false);
+        if (pendingRead !== undefined) {
+          waitingTicks += 1;
+          const holdsOthersUp = waitingTicks >= WAITING_TICKS_MAX && this.#batchCount > 1;
+          if (holdsOthersUp || performance.now() > deadlineMs) answer(pendingRead, false);
         } else if (Atomics.load(shared, IS_WAITING) === 0) {
           const index = Atomics.load(shared, STEP);
-          [watched, ticks] = [index, (index === watched ? ticks : 0) + share];
-          if (index >= 0 && ticks > batch.runMs / TICK_MS) stop(`it ran for more than ${batch.runMs / 1000} s`);
+          if (index !== timedStep) runningTicks = 0;
+          timedStep = index;
+          runningTicks += cpuShare;
+          if (index >= 0 && runningTicks > batch.runMs / TICK_MS) stop(`it ran for more than ${batch.runMs / 1000} s`);
         }
-      }, TICK_MS);
-      const unlisten = (): void => {
+      };
+      const timer = setInterval(onTick, TICK_MS);
+      const stopListening = (): void => {
         clearInterval(timer);
-        asked = undefined;
+        pendingRead = undefined;
         worker.off('message', onMessage).off('error', onError).off('exit', onExit);
       };
       const stop = (reason: string): void => {
-        unlisten();
+        stopListening();
         this.#worker = undefined;
         const index = Atomics.load(shared, STEP);
         // The thread must be gone before the next one shares the memory.
         void worker.terminate().then(() => {
           if (this.#isClosed) reject(new KvorumError('unavailable', 'the node is shutting down'));
           else if (Atomics.load(shared, HAS_ASSUMED) === 1) resolve({ type: 'assumed', keys: [], expected: [] });
-          else if (refused !== undefined) resolve({ type: 'unread', needs: [...refused.needs] });
+          else if (refusedRead !== undefined) resolve({ type: 'unread', needs: [...refusedRead.needs] });
           else if (index >= 0) resolve({ type: 'stopped', index, reason });
           else reject(new KvorumError('unavailable', `the thread for scripts did not start: ${reason}`));
         });
       };
       const onMessage = (message: ThreadOutcome | ReadRequest): void => {
         if (message.type === 'read') {
-          asked = message;
+          pendingRead = message;
           reader.load(message.needs, message.guesses).then(
             () => answer(message, true),
             () => answer(message, false),
           );
         } else {
-          unlisten();
+          stopListening();
           resolve(message);
         }
       };
@@ -147,19 +162,19 @@ function cpuMs(): number {
 }
 
 /** Tracks the reads that have arrived but have not been sent to the thread yet. */
-class Unsent {
+class UnsentReads {
   readonly #reader: Reader;
-  #sent: number;
+  #sentCount: number;
 
   constructor(reader: Reader) {
     this.#reader = reader;
-    this.#sent = reader.arrived.length;
+    this.#sentCount = reader.arrived.length;
   }
 
   take(): Exclude<ReadAnswer, false> {
     const { arrived, values } = this.#reader;
-    const needs = arrived.slice(this.#sent);
-    this.#sent = arrived.length;
+    const needs = arrived.slice(this.#sentCount);
+    this.#sentCount = arrived.length;
     return needs.map((need) => [need, values.get(need)]);
   }
 }

@@ -24,7 +24,8 @@ export function limitGarbage(bytesMax = RESULT_BYTES_MAX): void {
   const bytes = usedBytes();
   leastBytes = Math.min(leastBytes, bytes);
   if (bytes - leastBytes < Math.max(bytesMax, GARBAGE_BYTES_MIN)) return;
-  (collect ??= runInNewContext('gc') as () => void)();
+  collect ??= runInNewContext('gc') as () => void;
+  collect();
   leastBytes = usedBytes();
 }
 

@@ -8,10 +8,10 @@ import { deserialize, serialize } from 'node:v8';
 
 const PIECE_ITEMS = 2048;
 
-/** A copy of plain data, in which each long list or map is a `Long`. */
+/** A copy of plain data, in which each long list or map has become `Pieces`. */
 type Packed = unknown;
 
-interface Long {
+interface Pieces {
   readonly pieces: Uint8Array[];
   readonly isMap: boolean;
 }
@@ -21,37 +21,46 @@ interface Long {
  * are copied as they are.
  */
 export async function pack(value: unknown): Promise<Packed> {
-  const isMap = value instanceof Map;
-  if ((isMap ? value.size : Array.isArray(value) ? value.length : 0) <= PIECE_ITEMS) return mapFields(value, pack);
-  const long: Long = { pieces: [], isMap };
-  const items: unknown[] = [];
+  if (itemCountOf(value) <= PIECE_ITEMS) return mapFields(value, pack);
+  const pieces: Uint8Array[] = [];
+  let items: unknown[] = [];
   for (const item of value as Iterable<unknown>) {
-    if (items.push(item) < PIECE_ITEMS) continue;
-    long.pieces.push(serialize(items.splice(0)));
+    items.push(item);
+    if (items.length < PIECE_ITEMS) continue;
+    pieces.push(serialize(items));
+    items = [];
     await nextTurn();
   }
-  long.pieces.push(serialize(items));
-  return long;
+  pieces.push(serialize(items));
+  return { pieces, isMap: value instanceof Map } satisfies Pieces;
+}
+
+function itemCountOf(value: unknown): number {
+  if (value instanceof Map) return value.size;
+  return Array.isArray(value) ? value.length : 0;
 }
 
 export async function unpack(packed: Packed): Promise<unknown> {
-  if (!isPlain(packed) || !('pieces' in packed)) return mapFields(packed, unpack);
-  const { pieces, isMap } = packed as Long;
+  if (!isArrayOrPlainObject(packed) || !('pieces' in packed)) return mapFields(packed, unpack);
+  const { pieces, isMap } = packed as Pieces;
   const items: unknown[] = [];
   while (pieces.length > 0) {
-    items.push(...(deserialize(pieces.shift() as Uint8Array) as unknown[]));
+    const piece = pieces.shift() as Uint8Array;
+    items.push(...(deserialize(piece) as unknown[]));
     await nextTurn();
   }
   return isMap ? new Map(items as [unknown, unknown][]) : items;
 }
 
 async function mapFields(value: unknown, map: (field: unknown) => Promise<unknown>): Promise<unknown> {
-  if (!isPlain(value)) return value;
+  if (!isArrayOrPlainObject(value)) return value;
   const copy = (Array.isArray(value) ? value.slice() : { ...value }) as Record<string, unknown>;
-  for (const [name, field] of Object.entries(copy)) if (typeof field === 'object') copy[name] = await map(field);
+  for (const [name, field] of Object.entries(copy)) {
+    if (typeof field === 'object') copy[name] = await map(field);
+  }
   return copy;
 }
 
-function isPlain(value: unknown): value is object {
+function isArrayOrPlainObject(value: unknown): value is object {
   return Array.isArray(value) || (value as object | undefined)?.constructor === Object;
 }

@@ -53,115 +53,149 @@ const WINDOW_MIN = 16;
 const WINDOW_MAX = 256;
 /** The largest rise between two numbers of one series. Other clients may have taken the numbers in between. */
 const RISE_MAX = 1024;
+const WINDOW_GROWTH = 4;
+/** The number of a script's runs in one batch from which its templates are learned. */
+const OBSERVED_RUNS_MAX = 2;
+/** The most arguments in one template. */
+const PLACEHOLDERS_MAX = 2;
+/** The position of the first key among the arguments of EVAL, after the script and the number of keys. */
+const FIRST_KEY = 2;
+/** Splits a key into its last number and the text on each side. */
+const NUMBERED_KEY = /^(.*\D|)(\d{1,15})(\D*)$/s;
 
 export class ReadAhead {
   /** The templates of each script's last observed run, by their JSON. */
-  readonly #habits = new LRUCache<string, ReadonlyMap<string, Template>>({ max: REMEMBERED_MAX });
-  readonly #numbers = new LRUCache<string, number>({ max: REMEMBERED_MAX });
+  readonly #templatesByScript = new LRUCache<string, ReadonlyMap<string, Template>>({ max: REMEMBERED_MAX });
+  readonly #lastNumbers = new LRUCache<string, number>({ max: REMEMBERED_MAX });
 
   begin(steps: readonly Step[], reads: Reads, mayAssume: boolean): Guesser {
-    const habitual = this.#habitual(steps);
+    const predicted = this.#predictKeys(steps);
     const isAbsent = (need: string): boolean =>
-      mayAssume && habitual.get(need)?.hasExisted === false && !parseQuery(need);
-    const observed = new Map<string, number>();
-    const indexes = new WeakMap<readonly unknown[], ItemIndex>();
+      mayAssume && predicted.get(need)?.hasExisted === false && !parseQuery(need);
+    const observedRuns = new Map<string, number>();
+    const itemIndexes = new WeakMap<readonly unknown[], ItemIndex>();
     const series = new Map<string, Series>();
     let hasGuessed = false;
-    let running: Draft | undefined;
+    let runningDraft: Draft | undefined;
     return {
       isAbsent,
       end: () => {
-        for (const [key, template] of habitual) template.hasExisted ||= reads.get(key) !== undefined;
+        for (const [key, template] of predicted) template.hasExisted ||= reads.get(key) !== undefined;
       },
       guess: (needs, index) => {
-        const usual = hasGuessed ? [] : [...habitual.keys()].filter((key) => !isAbsent(key));
+        const fromTemplates = hasGuessed ? [] : [...predicted.keys()].filter((key) => !isAbsent(key));
         hasGuessed = true;
         const keys = needs.slice(0, GUESSED_NEEDS_MAX).filter((need) => isReadAhead(need) && !parseQuery(need));
-        const listed = running?.listed ?? [];
-        const items = indexes.get(listed) ?? new ItemIndex(listed);
-        indexes.set(listed, items);
-        const following = keys.flatMap((key) => items.withNext(key) ?? this.#following(key, steps, index, series));
-        return [...usual, ...following].filter(isReadAhead);
+        const listed = runningDraft?.listed ?? [];
+        const items = itemIndexes.get(listed) ?? new ItemIndex(listed);
+        itemIndexes.set(listed, items);
+        const following = keys.flatMap((key) => items.keysAfter(key) ?? this.#nextInSeries(key, steps, index, series));
+        return [...fromTemplates, ...following].filter(isReadAhead);
       },
       observe: (draft, { sha }, args, run) => {
-        const runs = observed.get(sha) ?? 0;
-        [running, draft.listed] = [draft, []];
-        if (runs === 2) return run();
-        observed.set(sha, runs + 1);
-        const trace = (draft.trace = new Set());
+        runningDraft = draft;
+        draft.listed = [];
+        const runs = observedRuns.get(sha) ?? 0;
+        if (runs === OBSERVED_RUNS_MAX) return run();
+        observedRuns.set(sha, runs + 1);
+        const trace = new Set<string>();
+        draft.trace = trace;
         const result = run();
         draft.trace = undefined;
-        this.#learn(sha, args.slice(2, 2 + ARGUMENTS_MAX), trace, reads);
+        this.#learn(sha, args.slice(FIRST_KEY, FIRST_KEY + ARGUMENTS_MAX), trace, reads);
         return result;
       },
     };
   }
 
   #learn(sha: string, words: readonly string[], trace: ReadonlySet<string>, reads: Reads): void {
-    const [before, templates] = [this.#habits.get(sha), new Map<string, Template>()];
-    for (const key of [...trace].filter((each) => !words.includes(each)).slice(0, TEMPLATES_MAX)) {
-      const parts = partsOf(key, words, 2);
+    const previous = this.#templatesByScript.get(sha);
+    const templates = new Map<string, Template>();
+    const computedKeys = [...trace].filter((key) => !words.includes(key));
+    for (const key of computedKeys.slice(0, TEMPLATES_MAX)) {
+      const parts = partsOf(key, words, PLACEHOLDERS_MAX);
       const text = JSON.stringify(parts);
-      const template = before?.get(text) ?? { parts, isConfirmed: false, hasExisted: false };
-      template.isConfirmed = before?.has(text) === true;
+      const known = previous?.get(text);
+      const template = known ?? { parts, isConfirmed: false, hasExisted: false };
+      template.isConfirmed = known !== undefined;
       template.hasExisted ||= reads.get(key) !== undefined;
       templates.set(text, template);
     }
-    this.#habits.set(sha, templates);
+    this.#templatesByScript.set(sha, templates);
   }
 
   /** Returns the keys of rule 1. */
-  #habitual(steps: readonly Step[]): Map<string, Template> {
+  #predictKeys(steps: readonly Step[]): Map<string, Template> {
     const keys = new Map<string, Template>();
-    for (const request of steps.filter(isRequest))
-      for (const words of request.commands)
-        for (const template of this.#habits.get(scriptIn(request, words)?.sha ?? '')?.values() ?? [])
-          if (template.isConfirmed)
-            keys.set(
-              template.parts.map((part) => (typeof part === 'string' ? part : words[3 + part])).join(''),
-              template,
-            );
+    for (const request of steps.filter(isRequest)) {
+      for (const words of request.commands) {
+        const script = scriptIn(request, words);
+        const templates = script && this.#templatesByScript.get(script.sha);
+        if (templates === undefined) continue;
+        for (const template of templates.values()) {
+          if (template.isConfirmed) keys.set(fillTemplate(template, words), template);
+        }
+      }
+    }
     return keys;
   }
 
   /** Returns the keys of rule 2: those with the next numbers. */
-  #following(need: string, steps: readonly Step[], index: number, all: Map<string, Series>): string[] {
-    const [, head = '', digits, tail = ''] = /^(.*\D|)(\d{1,15})(\D*)$/s.exec(need) ?? [];
+  #nextInSeries(need: string, steps: readonly Step[], index: number, series: Map<string, Series>): string[] {
+    const [, head = '', digits, tail = ''] = NUMBERED_KEY.exec(need) ?? [];
     if (digits === undefined) return [];
-    const [name, number, step] = [`${head}#${tail}`, Number(digits), steps[index]];
-    const rise = number - (this.#numbers.get(name) ?? Infinity);
-    const last = all.get(name);
-    const within = last?.step === step ? Math.max(WINDOW_MIN, 4 * (last?.window ?? 0)) : 0;
-    const window = rise > 0 && rise <= RISE_MAX ? Math.min(WINDOW_MAX, Math.max(within, steps.length - index - 1)) : 0;
-    this.#numbers.set(name, number);
-    all.set(name, { window, step });
-    return Array.from(
-      { length: window },
-      (_, at) => head + String(number + 1 + at).padStart(digits.length, '0') + tail,
-    );
+    const name = `${head}#${tail}`;
+    const number = Number(digits);
+    const lastNumber = this.#lastNumbers.get(name) ?? Infinity;
+    const isRising = number > lastNumber && number - lastNumber <= RISE_MAX;
+    const window = isRising ? nextWindow(series.get(name), steps, index) : 0;
+    this.#lastNumbers.set(name, number);
+    series.set(name, { window, step: steps[index] });
+    return Array.from({ length: window }, (_, at) => {
+      const nextDigits = String(number + 1 + at).padStart(digits.length, '0');
+      return head + nextDigits + tail;
+    });
   }
+}
+
+/** Returns how many keys of a rising series the step at `index` reads ahead. */
+function nextWindow(series: Series | undefined, steps: readonly Step[], index: number): number {
+  const remainingSteps = steps.length - index - 1;
+  const isSameStep = series !== undefined && series.step === steps[index];
+  const grownWindow = isSameStep ? Math.max(WINDOW_MIN, WINDOW_GROWTH * series.window) : 0;
+  return Math.min(WINDOW_MAX, Math.max(grownWindow, remainingSteps));
+}
+
+/** Returns the key that a template predicts for a command, whose first word is its name. */
+function fillTemplate({ parts }: Template, words: readonly string[]): string {
+  return parts.map((part) => (typeof part === 'string' ? part : words[1 + FIRST_KEY + part])).join('');
 }
 
 /** An index of a long reply's items, for rule 3. A guess takes the same time however long the reply is. */
 class ItemIndex {
   readonly #items: string[];
-  readonly #places: Map<string, number>;
+  readonly #positions: Map<string, number>;
   /** The lengths of the items, the longest first. */
   readonly #lengths: number[];
 
   constructor(listed: readonly unknown[]) {
     this.#items = listed.filter((item) => typeof item === 'string');
-    this.#places = new Map(this.#items.map((item, at) => [item, at] as const).reverse());
-    this.#lengths = [...new Set(this.#items.map(({ length }) => length))].filter(Boolean).sort((a, b) => b - a);
+    const entries = this.#items.map((item, at) => [item, at] as const);
+    // The reversal gives a repeated item its first position.
+    this.#positions = new Map(entries.reverse());
+    const lengths = new Set(this.#items.map((item) => item.length));
+    lengths.delete(0);
+    this.#lengths = [...lengths].sort((a, b) => b - a);
   }
 
   /** Returns the keys that have the next items in place of this key's; undefined if the key contains no item. */
-  withNext(key: string): string[] | undefined {
+  keysAfter(key: string): string[] | undefined {
     for (const length of this.#lengths)
       for (let start = key.length - length; start >= 0; start -= 1) {
-        const at = this.#places.get(key.slice(start, start + length));
+        const at = this.#positions.get(key.slice(start, start + length));
         if (at === undefined) continue;
-        const [head, tail] = [key.slice(0, start), key.slice(start + length)];
+        const head = key.slice(0, start);
+        const tail = key.slice(start + length);
         return this.#items.slice(at + 1, at + 1 + WINDOW_MAX).map((item) => head + item + tail);
       }
     return undefined;
@@ -172,12 +206,14 @@ class ItemIndex {
  * Turns a key into the parts of a template. Replaces the longest argument in the key, and likewise in the text after
  * it.
  */
-function partsOf(key: string, words: readonly string[], depth: number): Template['parts'] {
-  let best = -1;
-  for (const [at, word] of words.entries())
-    if (word.length > (words[best]?.length ?? 0) && key.includes(word)) best = at;
-  const word = words[best];
-  if (word === undefined || depth === 0) return [key];
-  const start = key.indexOf(word);
-  return [key.slice(0, start), best, ...partsOf(key.slice(start + word.length), words, depth - 1)];
+function partsOf(key: string, words: readonly string[], placeholdersLeft: number): Template['parts'] {
+  let longest = '';
+  for (const word of words) {
+    if (word.length > longest.length && key.includes(word)) longest = word;
+  }
+  if (longest === '' || placeholdersLeft === 0) return [key];
+  const start = key.indexOf(longest);
+  const head = key.slice(0, start);
+  const tail = key.slice(start + longest.length);
+  return [head, words.indexOf(longest), ...partsOf(tail, words, placeholdersLeft - 1)];
 }

@@ -30,26 +30,26 @@ const PAGES_ON_LOOP_MAX = 256;
 
 export class Runners {
   readonly limits: RunLimits;
-  readonly #forScripts: BatchThread;
-  readonly #forSlowBatches: BatchThread;
+  readonly #scriptThread: BatchThread;
+  readonly #slowBatchThread: BatchThread;
   readonly #pageCache: DraftHost['pageCache'];
 
   constructor(startThread: () => Worker, limits: RunLimits) {
     this.limits = limits;
     this.#pageCache = createPageCache(limits.resultBytesMax);
-    this.#forScripts = new BatchThread(startThread);
-    this.#forSlowBatches = new BatchThread(startThread);
+    this.#scriptThread = new BatchThread(startThread);
+    this.#slowBatchThread = new BatchThread(startThread);
   }
 
   async run(
     account: ClientAccount,
-    given: Omit<Batch, 'reads' | keyof RunLimits>,
+    input: Omit<Batch, 'reads' | keyof RunLimits>,
     reader: Reader,
     deadlineMs: number,
   ): Promise<Ending> {
-    const batch = { ...given, ...this.limits, reads: reader.values };
+    const batch = { ...input, ...this.limits, reads: reader.values };
     const needsThread = batch.isLarge ? !arePlain(batch.steps) : hasScript(batch.steps);
-    let thread = needsThread ? this.#forScripts : undefined;
+    let thread = needsThread ? this.#scriptThread : undefined;
     for (let runs = 1; ; runs += 1) {
       const endMs = performance.now() + TURN_MS_MAX;
       const outcome =
@@ -62,12 +62,13 @@ export class Runners {
       if (performance.now() > deadlineMs)
         throw new KvorumError('busy', `reading its keys took more than ${batch.retryMs / 1000} s`);
       if (outcome.type === 'unread') await reader.load(outcome.needs);
-      if (outcome.type !== 'unread' || runs === RUNS_ON_LOOP_MAX || outcome.needs.length > PAGES_ON_LOOP_MAX)
-        thread ??= this.#forSlowBatches;
+      const isTooSlowForLoop =
+        outcome.type === 'out-of-time' || runs === RUNS_ON_LOOP_MAX || outcome.needs.length > PAGES_ON_LOOP_MAX;
+      if (isTooSlowForLoop) thread ??= this.#slowBatchThread;
     }
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#forScripts.close(), this.#forSlowBatches.close()]);
+    await Promise.all([this.#scriptThread.close(), this.#slowBatchThread.close()]);
   }
 }

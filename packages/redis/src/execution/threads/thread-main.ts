@@ -25,10 +25,15 @@ let pageCache: DraftHost['pageCache'] | undefined;
 Object.assign(console, { error: () => undefined });
 // An exception ends the thread, and with it an engine that may be broken.
 port.on('message', (task: ThreadTask) => {
-  void (task.batch.isLarge ? unpack(task).then((whole) => run(whole as ThreadTask).then(pack)) : run(task))
-    .then((outcome) => port.postMessage(outcome))
-    .then(() => limitGarbage(task.batch.resultBytesMax));
+  const running = task.batch.isLarge ? runPacked(task) : run(task);
+  void running.then((outcome) => port.postMessage(outcome)).then(() => limitGarbage(task.batch.resultBytesMax));
 });
+
+function runPacked(packed: ThreadTask): Promise<unknown> {
+  return unpack(packed)
+    .then((task) => run(task as ThreadTask))
+    .then(pack);
+}
 
 async function run({ batch, mayAssume, shared }: ThreadTask): Promise<ThreadOutcome> {
   if (hasScript(batch.steps)) lua ??= await Lua.start(batch.resultBytesMax);
@@ -37,28 +42,33 @@ async function run({ batch, mayAssume, shared }: ThreadTask): Promise<ThreadOutc
   const expected: string[] = [];
   let endMs = performance.now() + batch.runMs / 2;
   const assumptions = mayAssume ? new Assumptions(batch.keysMax) : undefined;
+  pageCache ??= createPageCache(batch.resultBytesMax);
   const outcome = runBatch(batch, {
-    pageCache: (pageCache ??= createPageCache(batch.resultBytesMax)),
+    pageCache,
     // A batch that has run out of time ends between two steps, so that the executor splits it.
     hasTime: (index) => {
-      const before = Atomics.exchange(shared, STEP, index);
-      return before < 0 || before === index || performance.now() < endMs;
+      const previousIndex = Atomics.exchange(shared, STEP, index);
+      return previousIndex < 0 || previousIndex === index || performance.now() < endMs;
     },
     read: (needs) => {
-      const areExpected = needs.every((need) => guesser.isAbsent(need));
-      if (areExpected || assumptions?.covers(needs) === true) {
-        Atomics.store(shared, HAS_ASSUMED, 1);
-        for (const need of needs) reads.set(need, undefined);
-        if (areExpected) expected.push(...needs);
-        return areExpected || assumptions?.add(needs) === true;
+      if (needs.every((need) => guesser.isAbsent(need))) {
+        treatAsAbsent(needs, reads, shared);
+        expected.push(...needs);
+        return true;
+      }
+      if (assumptions?.covers(needs) === true) {
+        treatAsAbsent(needs, reads, shared);
+        assumptions.add(needs);
+        return !assumptions.areTooMany;
       }
       const startMs = performance.now();
       const guesses = guesser.guess(needs, Atomics.load(shared, STEP)).filter((key) => !reads.has(key));
       assumptions?.onWait(needs, guesses);
-      const answer = ask({ type: 'read', needs, guesses }, shared);
+      const answer = readBlocking({ type: 'read', needs, guesses }, shared);
       endMs += performance.now() - startMs;
-      for (const [need, stored] of answer || []) reads.set(need, stored);
-      return answer !== false;
+      if (answer === false) return false;
+      for (const [need, stored] of answer) reads.set(need, stored);
+      return true;
     },
     evaluate: (draft, script, args) =>
       guesser.observe(draft, script, args, () => (lua as Lua).evaluate(draft, script, args)),
@@ -68,7 +78,12 @@ async function run({ batch, mayAssume, shared }: ThreadTask): Promise<ThreadOutc
   return keys.length + expected.length > 0 ? { type: 'assumed', keys, expected, outcome } : outcome;
 }
 
-function ask(request: ReadRequest, shared: Int32Array): ReadAnswer {
+function treatAsAbsent(needs: readonly string[], reads: Map<string, Stored | undefined>, shared: Int32Array): void {
+  Atomics.store(shared, HAS_ASSUMED, 1);
+  for (const need of needs) reads.set(need, undefined);
+}
+
+function readBlocking(request: ReadRequest, shared: Int32Array): ReadAnswer {
   Atomics.store(shared, IS_WAITING, 1);
   port.postMessage(request);
   while (Atomics.load(shared, IS_WAITING) === 1) Atomics.wait(shared, IS_WAITING, 1);

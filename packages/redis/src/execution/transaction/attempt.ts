@@ -85,51 +85,56 @@ export class Attempt {
    * Throws `Oversized` if the attempt has many keys, and the higher time and memory limits of a large request could
    * help.
    */
-  leaveIfManyKeys(): void {
+  throwIfManyKeys(): void {
     if (this.hasManyKeys && !this.#host.runners.limits.isLarge) throw new Oversized();
   }
 
   /** Runs the attempt. `expected` are further keys for step 1. Rejects with a `KvorumError` or `Oversized`. */
   async run(expected: readonly string[], deadlineMs: number): Promise<Outcome> {
     const { store, runners, clock } = this.#host;
-    const known = store.services.cluster.layout;
+    const knownLayout = store.services.cluster.layout;
     const needs = new Set<string>();
     await forEachInSlices(neededBy(this.#steps, expected), (need) => {
       // A key whose long name the cluster does not support yet is not read. A refused read would fail the whole batch,
       // whereas the draft fails only the command that uses the key.
-      if (!awaitsLongNames(need, known)) needs.add(need);
+      if (!awaitsLongNames(need, knownLayout)) needs.add(need);
     });
     await this.reader.load([...needs], this.#claims.lock.lastPages);
     const layout = store.services.cluster.shape ?? (await store.services.cluster.ready());
     const batch = { steps: this.#steps, nowMs: Date.now(), clock, layout, staged: this.staging?.names };
     const ending = await runners.run(store.account, batch, this.reader, deadlineMs).catch((cause: unknown) => {
       if (cause instanceof KvorumError && cause.code === 'busy' && performance.now() > deadlineMs)
-        this.leaveIfManyKeys();
+        this.throwIfManyKeys();
       return asFailure(cause);
     });
     if (ending.type !== 'done' || ending.changes.length === 0) return this.#validate(ending);
     await store.services.cluster.announceCommit(ending.used.length + ending.changes.length);
-    return (
-      this.#revise(ending) ?? this.#commit(ending, layout).catch((cause: unknown) => this.#validate(asFailure(cause)))
-    );
+    const revised = this.#revise(ending);
+    if (revised !== undefined) return revised;
+    return this.#commit(ending, layout).catch((cause: unknown) => this.#validate(asFailure(cause)));
   }
 
   /** Commits the changes, with the version checks of rule 3. */
   async #commit(done: Done, layout: Shape): Promise<Outcome> {
     const { store, residents, metrics } = this.#host;
-    const [{ used, changes }, { values, expectedAbsent }] = [done, this.reader];
+    const { used, changes } = done;
+    const { values, expectedAbsent } = this.reader;
     this.changes = changes;
     for (const { key } of changes) residents.drop(key);
-    let changed: string[];
+    let changed: string[] | undefined;
     try {
-      changed = (await this.#commitUndivided(done, layout)) ?? (await store.commitLarge(used, values, changes));
+      changed = await this.#commitUndivided(done, layout);
+      if (changed === undefined) changed = await store.commitLarge(used, values, changes);
     } catch (cause) {
       if (!(cause instanceof KvorumError) || cause.outcome !== 'not-applied') this.staging?.onLinked(changes);
       throw cause;
     }
-    if (changed.length === 0) this.staging?.onLinked(changes);
-    metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
-    if (changed.length === 0) return done;
+    if (changed.length === 0) {
+      this.staging?.onLinked(changes);
+      metrics.commits.committed.add(1);
+      return done;
+    }
+    metrics.commits.conflict.add(1);
     this.#claims.release();
     // Lost chunks are left out of the conflict, because reserving one would block the write that stages it again.
     changed = changed.filter((key) => idOfChunk(key) === undefined);
@@ -144,13 +149,18 @@ export class Attempt {
   /** Returns the keys that have changed, or undefined if the commit needs parts (rule 6). */
   async #commitUndivided(done: Done, layout: Shape): Promise<string[] | undefined> {
     const { store, runners, residents } = this.#host;
-    const [{ used, changes }, { values, expectedAbsent }] = [done, this.reader];
+    const { used, changes } = done;
+    const { values, expectedAbsent } = this.reader;
     const mayDivide = runners.limits.isLarge && supports(layout, 'largeTransactions');
     const isStaged = needsStaging(changes);
-    if (mayDivide && (this.needsParts || isMultiPart(used, isStaged ? withoutChunks(changes) : changes)))
-      return undefined;
-    const rest = isStaged ? await this.#stage(done) : { changes, versions: [] };
-    const versions = used.map((key) => [key, values.get(key)?.version ?? 0] as const).concat(rest.versions);
+    if (mayDivide) {
+      if (this.needsParts) return undefined;
+      const sentChanges = isStaged ? withoutChunks(changes) : changes;
+      if (isMultiPart(used, sentChanges)) return undefined;
+    }
+    const remainder = isStaged ? await this.#stage(done) : { changes, versions: [] };
+    const readVersions = used.map((key) => [key, values.get(key)?.version ?? 0] as const);
+    const versions = readVersions.concat(remainder.versions);
     const { reservation, lock, mayYield } = this.#claims;
     const onCommitted = (committed: Committed): void => {
       lock.onCommitted(changes);
@@ -159,7 +169,7 @@ export class Attempt {
       residents.keep(store, values, keys, changes, committed);
     };
     try {
-      const changed = await store.commit(versions, rest.changes, reservation, onCommitted, mayYield);
+      const changed = await store.commit(versions, remainder.changes, reservation, onCommitted, mayYield);
       // A commit that has yielded returns all its keys.
       if (changed.length < versions.length || !mayYield) this.staging?.onConflict(changed);
       return changed;
@@ -175,42 +185,50 @@ export class Attempt {
    * meanwhile. A retry reuses the staged chunks.
    */
   #stage(done: Done): Promise<Remainder> {
-    if (this.staging === undefined) this.#claims.release();
-    this.staging ??= new Staging(this.#host.store);
+    if (this.staging === undefined) {
+      this.#claims.release();
+      this.staging = new Staging(this.#host.store);
+    }
     return this.staging.stage(done);
   }
 
   /** Confirms the reads of an ending that commits nothing (rule 4). */
   async #validate(ending: Ending): Promise<Outcome> {
     const { reader } = this;
+    const { isLarge } = this.#host.runners.limits;
     // A refusal for too many keys is not validated, because that would take as long as the attempt.
     if (ending.type === 'failed' && hasPhrase(ending.message, 'too-many-redis-keys'))
       throw new KvorumError(ending.code, ending.message);
     // A writer has replaced a page of a job queue, and would overtake the validation too.
-    if (reader.hasStalePage && !this.#host.runners.limits.isLarge && this.#claims.canQueue(reader.keys))
+    if (reader.hasStalePage && !isLarge && this.#claims.canQueue(reader.keys))
       return { type: 'conflict', changed: reader.keys, used: [], written: [] };
-    const [used, wasStopped] = [ending.used ?? reader.keys, ending.type === 'stopped'];
-    if (wasStopped) this.leaveIfManyKeys();
-    if (wasStopped && reader.needsChunks && !this.#host.runners.limits.isLarge) throw new Oversized();
+    const used = ending.used ?? reader.keys;
+    const wasStopped = ending.type === 'stopped';
+    if (wasStopped) {
+      this.throwIfManyKeys();
+      if (reader.needsChunks && !isLarge) throw new Oversized();
+    }
     // Only a single request may pause writers. A pipeline needs no snapshot as a whole, and is split instead.
-    const later = await reader.settle(
-      used,
-      reader.hasReadTtls && !this.#host.runners.limits.isLarge,
-      this.#steps.filter(isRequest).length === 1,
-    );
-    if (later !== undefined)
-      return { type: 'conflict', reader: later[0], changed: later[1], used, written: undefined, wasStopped };
+    const mayPause = this.#steps.filter(isRequest).length === 1;
+    const withTtl = reader.hasReadTtls && !isLarge;
+    const newer = await reader.settle(used, withTtl, mayPause);
+    if (newer !== undefined)
+      return { type: 'conflict', reader: newer.reader, changed: newer.changed, used, written: undefined, wasStopped };
     if (ending.type === 'failed') throw new KvorumError(ending.code, ending.message);
     return ending;
   }
 
   /** Returns the steps that must run instead, if rule 5 forbids this commit. */
   #revise({ filled }: Done): Outcome | undefined {
-    const [steps, { blocked }] = [this.#steps, this.#host.store.services];
+    const steps = this.#steps;
+    const { blocked } = this.#host.store.services;
     if (steps.some(isWithdrawn))
       return { type: 'revised', steps: steps.map((step) => (isWithdrawn(step) ? '' : step)) };
-    const [, last = Infinity] = [...filled].find(([key]) => blocked.isAwaited(key)) ?? [];
-    return steps.findLastIndex(isRequest) > last ? { type: 'revised', steps: steps.slice(0, last + 1) } : undefined;
+    const firstAwaited = [...filled].find(([key]) => blocked.isAwaited(key));
+    if (firstAwaited === undefined) return undefined;
+    const [, fillingStep] = firstAwaited;
+    if (steps.findLastIndex(isRequest) <= fillingStep) return undefined;
+    return { type: 'revised', steps: steps.slice(0, fillingStep + 1) };
   }
 }
 

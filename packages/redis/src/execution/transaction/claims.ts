@@ -40,6 +40,7 @@ export interface Conflict {
 const LOCKING_KEYS_MIN = 3;
 /** How many keys of each request `sharedKeysOf` looks at. */
 const SAMPLED_KEYS = 4096;
+const SHARED_KEYS_MAX = BATCH_KEYS_MAX / 2;
 
 export class Claims {
   readonly reservation: Reservation;
@@ -49,7 +50,7 @@ export class Claims {
   readonly #hasManyKeys: () => boolean;
   #isReserved = false;
   #mustProlong = false;
-  #prolonging: NodeJS.Timeout | undefined;
+  #prolongTimer: NodeJS.Timeout | undefined;
   #readOnlyStreak = 0;
 
   constructor(store: Store, steps: readonly Step[], hasManyKeys: () => boolean) {
@@ -61,8 +62,12 @@ export class Claims {
     const mayWait = steps.some((step) => isRequest(step) && step.writes) && !isWatchedOnly(steps);
     this.lock = new ScriptLock(store, mayWait ? steps : []);
     if (!mayWait) return;
-    if (!hasManyKeys()) this.#want(store.hotKeys.take(new Set(neededBy(steps))));
-    else if (!carryLongValue(steps)) this.#want(sharedKeysOf(steps));
+    if (!hasManyKeys()) {
+      const hotKeys = store.hotKeys.take(new Set(neededBy(steps)));
+      this.#want(hotKeys);
+    } else if (!carryLongValue(steps)) {
+      this.#want(sharedKeysOf(steps));
+    }
   }
 
   /** Whether `acquire` must precede the next attempt. */
@@ -88,38 +93,43 @@ export class Claims {
    * deadline.
    */
   async acquire(timeoutMs: number, onWaited: () => void, moreKeys: readonly string[]): Promise<void> {
-    const [{ reservation }, { parts }] = [this, this.#store];
+    const { reservation } = this;
+    const { parts } = this.#store;
     if (this.lock.isDue) await this.lock.take(timeoutMs, onWaited);
     if (!reservation.isWanted) return;
     if (this.#mustProlong) reservation.insist();
     await parts.reserve(reservation, timeoutMs, onWaited);
     this.#isReserved = true;
-    this.#prolonging = setInterval(() => {
+    this.#prolongTimer = setInterval(() => {
       if (this.#mustProlong || this.#hasManyKeys()) reservation.prolong();
     }, RESERVATION_MS / 4);
-    for (let end = moreKeys.length; end > 0; end -= BATCH_KEYS_MAX)
-      await parts.widen(reservation, moreKeys.slice(Math.max(0, end - BATCH_KEYS_MAX), end).map(toBytes));
+    for (let end = moreKeys.length; end > 0; end -= BATCH_KEYS_MAX) {
+      const keys = moreKeys.slice(Math.max(0, end - BATCH_KEYS_MAX), end);
+      await parts.widen(reservation, keys.map(toBytes));
+    }
   }
 
   /** Prepares the next attempt. Returns false if the transaction must fail instead. */
   onConflict(conflict: Conflict, mayRepeat: boolean, mayQueue: boolean): boolean {
     const { changed, written } = conflict;
     // A MULTI whose WATCH is broken only reads from now on.
-    const isReadOnly = written === undefined || isWatchedOnly(this.#steps, changed);
-    const readOnlyStreak = (this.#readOnlyStreak = isReadOnly ? this.#readOnlyStreak + 1 : 0);
-    const action = nextAction({ readOnlyStreak, mayRepeat, canQueue: mayQueue && this.canQueue(changed) });
+    const isReadOnly = written === undefined || breaksEveryWatch(this.#steps, changed);
+    this.#readOnlyStreak = isReadOnly ? this.#readOnlyStreak + 1 : 0;
+    const canQueue = mayQueue && this.canQueue(changed);
+    const action = nextAction({ readOnlyStreak: this.#readOnlyStreak, mayRepeat, canQueue });
     if (action !== 'retry') this.release();
     if (action === 'queue') this.lock.want();
     if (action === 'reserve') {
       this.#mustProlong = this.reservation.isWanted;
-      this.#want(this.#keysAfter(conflict));
+      const keys = this.#keysToReserveAfter(conflict);
+      this.#want(keys);
     }
     return action !== 'fail';
   }
 
   /** Releases the reservation until the next `acquire`. */
   release(): void {
-    clearInterval(this.#prolonging);
+    clearInterval(this.#prolongTimer);
     this.reservation.release();
     this.#isReserved = false;
   }
@@ -130,7 +140,7 @@ export class Claims {
   }
 
   /** Returns the keys to reserve after the conflict (rule 2), and notes the hot ones. */
-  #keysAfter({ changed, used, written }: Conflict): readonly string[] {
+  #keysToReserveAfter({ changed, used, written }: Conflict): readonly string[] {
     if (this.#hasManyKeys()) return [...sharedKeysOf(this.#steps), ...changed];
     // A conflict under the script lock means that the competing writer does not take the lock yet. Reserving one key
     // makes that writer conflict, after which it takes the lock too.
@@ -145,11 +155,14 @@ export class Claims {
   }
 }
 
-/** Whether every request has a WATCH. If `changed` is given, each request must watch one of those keys. */
-function isWatchedOnly(steps: readonly Step[], changed?: readonly string[]): boolean {
-  return steps
-    .filter(isRequest)
-    .every(({ watched }) => changed?.some((key) => watched?.has(key)) ?? Boolean(watched?.size));
+/** Whether every request has a WATCH. */
+function isWatchedOnly(steps: readonly Step[]): boolean {
+  return steps.filter(isRequest).every(({ watched }) => watched !== undefined && watched.size > 0);
+}
+
+/** Whether every request watches one of the changed keys. */
+function breaksEveryWatch(steps: readonly Step[], changed: readonly string[]): boolean {
+  return steps.filter(isRequest).every(({ watched }) => changed.some((key) => watched?.has(key)));
 }
 
 /**
@@ -159,7 +172,11 @@ function isWatchedOnly(steps: readonly Step[], changed?: readonly string[]): boo
 function sharedKeysOf(steps: readonly Step[]): string[] {
   const named = steps.flatMap((step) => (isRequest(step) ? step.needed.slice(0, SAMPLED_KEYS) : []));
   const distinct = new Set<string>();
-  const repeated = named.filter((key) => distinct.has(key) || !distinct.add(key));
-  const keys = [...(distinct.size <= BATCH_KEYS_MAX / 2 ? distinct : new Set(repeated))];
-  return keys.filter((key) => parseQuery(key) === undefined).slice(0, BATCH_KEYS_MAX / 2);
+  const repeated = new Set<string>();
+  for (const key of named) {
+    if (distinct.has(key)) repeated.add(key);
+    else distinct.add(key);
+  }
+  const shared = distinct.size <= SHARED_KEYS_MAX ? distinct : repeated;
+  return [...shared].filter((key) => parseQuery(key) === undefined).slice(0, SHARED_KEYS_MAX);
 }

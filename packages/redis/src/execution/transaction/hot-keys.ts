@@ -11,7 +11,7 @@ const KEYS_MAX = 256;
  * The number of batches that reserve a hot key. The batch after them runs without the reservation, and so finds out
  * whether the key is still contended.
  */
-const BATCHES = 32;
+const RESERVING_BATCHES = 32;
 
 export class HotKeys {
   readonly #batchesLeft = new LRUCache<string, number>({ max: KEYS_MAX });
@@ -21,12 +21,13 @@ export class HotKeys {
   }
 
   add(keys: readonly string[]): void {
-    for (const key of keys) this.#batchesLeft.set(key, BATCHES);
+    for (const key of keys) this.#batchesLeft.set(key, RESERVING_BATCHES);
   }
 
   /** Returns the hot keys among those of a new batch, and counts the batch against each. */
   take(keys: Iterable<string>): string[] {
-    const hot = this.isEmpty ? [] : [...keys].filter((key) => this.#batchesLeft.has(key));
+    if (this.isEmpty) return [];
+    const hot = [...keys].filter((key) => this.#batchesLeft.has(key));
     for (const key of hot) {
       const left = (this.#batchesLeft.get(key) as number) - 1;
       if (left > 0) this.#batchesLeft.set(key, left);

@@ -13,7 +13,7 @@ import { largeCollectionIn, Writes } from '../../data/writes.ts';
 import { RESULT_BYTES_MAX } from '../../limits.ts';
 import type { Store } from './store.ts';
 
-interface Whole {
+interface WholeCollection {
   readonly key: string;
   readonly value: string;
   readonly version: Version;
@@ -34,7 +34,7 @@ export async function pageOut(
   // New pages need no read.
   const host = { reads, layout, resultBytesMax: RESULT_BYTES_MAX, fetch: () => undefined };
   let hasMoved = false;
-  for (const { key, value, version } of obstaclesIn(reads, changes, store.budget.bytesMax)) {
+  for (const { key, value, version } of collectionsToMove(reads, changes, store.budget.bytesMax)) {
     const writes = new Writes({ ...host, pageCache: new Map() });
     writes.addAsPages(key, largeCollectionIn(value) as Collection, 'keep');
     await store.commit([[key, version]], writes.finish(), store.parts.newReservation(), ({ version: after }) => {
@@ -49,19 +49,23 @@ export async function pageOut(
  * Returns the collections to move. A move ends a collection's history, so collections move only if they are too large
  * to read, or if the writes would fit without them.
  */
-function obstaclesIn(reads: Reads, changes: readonly Change[], budgetBytes: number): Whole[] {
-  const whole = [...reads].flatMap(([key, stored]) =>
-    stored && !isHiddenKey(key) && largeCollectionIn(stored.value) ? [{ key, ...stored }] : [],
-  );
-  if (bytesOf(whole) > Math.min(budgetBytes, TRANSACTION_READ_BYTES_MAX) / 2) return whole;
+function collectionsToMove(reads: Reads, changes: readonly Change[], budgetBytes: number): WholeCollection[] {
+  const collections: WholeCollection[] = [];
+  for (const [key, stored] of reads) {
+    if (stored && !isHiddenKey(key) && largeCollectionIn(stored.value)) collections.push({ key, ...stored });
+  }
+  const areTooLargeToRead = bytesOf(collections) > Math.min(budgetBytes, TRANSACTION_READ_BYTES_MAX) / 2;
+  if (areTooLargeToRead) return collections;
   const puts = changes.filter((change) => change.type === 'put');
-  const rewritten = new Set(puts.map(({ key }) => key));
-  const written = whole.filter(({ key }) => rewritten.has(key));
+  const putKeys = new Set(puts.map(({ key }) => key));
+  const written = collections.filter(({ key }) => putKeys.has(key));
   // A collection that outgrows its value writes its pages, which are up to three times as large.
   const hasOutgrown = written.some(({ key }) => puts.some((put) => put.key === key && decodeLink(put.value)));
-  return hasOutgrown || bytesOf(puts) - bytesOf(written) <= EXTENDED_TRANSACTION_BYTES_MAX ? written : [];
+  if (hasOutgrown) return written;
+  const otherBytes = bytesOf(puts) - bytesOf(written);
+  return otherBytes <= EXTENDED_TRANSACTION_BYTES_MAX ? written : [];
 }
 
-function bytesOf(entries: readonly Pick<Whole, 'key' | 'value'>[]): number {
+function bytesOf(entries: readonly Pick<WholeCollection, 'key' | 'value'>[]): number {
   return entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
 }

@@ -22,7 +22,7 @@ const EXCEEDED = new KvorumError('busy', 'large requests of other connections ke
 export class ReadBudget {
   readonly bytesMax: number;
   readonly #gate = new Gate(1, 'large requests');
-  #bytes = 0;
+  #heldBytes = 0;
 
   /** `bytesMax` bounds all transactions together, and also the one that starts again alone. */
   constructor(bytesMax: number) {
@@ -46,19 +46,19 @@ export class ReadBudget {
   }
 
   async #runWithin<Result>(bytesMax: number, work: (hold: Hold) => Promise<Result>): Promise<Result> {
-    let own = 0;
+    let ownBytes = 0;
     try {
       return await work((bytes) => {
-        if (bytes <= own) return;
+        if (bytes <= ownBytes) return;
         checkResultBytes(bytes, this.bytesMax);
-        this.#bytes += bytes - own;
-        own = bytes;
-        if (own > SMALL_BYTES_MAX && this.#bytes > bytesMax) throw EXCEEDED;
+        this.#heldBytes += bytes - ownBytes;
+        ownBytes = bytes;
+        if (ownBytes > SMALL_BYTES_MAX && this.#heldBytes > bytesMax) throw EXCEEDED;
       });
     } finally {
-      this.#bytes -= own;
+      this.#heldBytes -= ownBytes;
       // Reads that are still in flight no longer count against the budget.
-      own = Infinity;
+      ownBytes = Infinity;
     }
   }
 }

@@ -30,6 +30,13 @@ const GUESS_SHARE = 1 / 2;
 const MANY_KEYS = 4096;
 const CHUNK_QUERY = queryOf('chunk', '');
 
+/** The result of a failed validation. */
+interface NewerSnapshot {
+  /** A reader with the values of the validated keys at a later instant. */
+  readonly reader: Reader;
+  readonly changed: string[];
+}
+
 export class Reader {
   readonly values = new Map<string, Stored | undefined>();
   /** The keys of `values`, in order of arrival. */
@@ -50,7 +57,7 @@ export class Reader {
   readonly #reservation: Reservation;
   readonly #residents: Residents | undefined;
   /** The keys that were read without their TTLs, which nothing has asked for yet. */
-  readonly #withoutTtl: string[] = [];
+  readonly #keysWithoutTtl: string[] = [];
   /** Whether any value was assumed or cached instead of read, or a TTL was read separately from its value. */
   #mayBeStale = false;
   /** The read of each key; undefined if there was none. */
@@ -58,18 +65,19 @@ export class Reader {
   readonly #loading = new Map<string, Promise<void>>();
   readonly #tables: Tables = new Map();
   /** The keys that were read at one instant. */
-  #instant: ReadonlySet<string> | undefined;
+  #snapshotKeys: ReadonlySet<string> | undefined;
   #bytes = 0;
 
   constructor(store: Store, withTtl: boolean, hold: Hold, reservation: Reservation, residents?: Residents) {
     this.#store = store;
-    this.#withTtl = this.hasReadTtls = withTtl;
+    this.#withTtl = withTtl;
+    this.hasReadTtls = withTtl;
     this.#hold = hold;
     this.#reservation = reservation;
     this.#residents = residents;
     // The kept prefixes are supplied in advance, because a batch that had to ask for them would run twice.
     const value = store.services.keptPrefixes.current;
-    if (value !== undefined) this.#set(KEPT_PREFIXES, { value, version: 0, expiresInMs: undefined });
+    if (value !== undefined) this.#setValue(KEPT_PREFIXES, { value, version: 0, expiresInMs: undefined });
   }
 
   get usesResidents(): boolean {
@@ -86,12 +94,15 @@ export class Reader {
    */
   async load(needs: readonly string[], guesses: readonly string[] = []): Promise<void> {
     this.#holdChunks(needs);
-    const needed = this.#each(needs, (need) => this.#require(need));
+    const needed = this.#readInRounds(needs, (need) => this.#require(need));
     // A script that asks for one TTL is likely to ask for more.
-    if (needs.some((need) => parseQuery(need)?.[0] === 'ttl'))
-      guesses = [...guesses, ...this.#withoutTtl.splice(0).map((key) => queryOf('ttl', key))];
+    if (needs.some((need) => parseQuery(need)?.[0] === 'ttl')) {
+      const ttlQueries = this.#keysWithoutTtl.map((key) => queryOf('ttl', key));
+      this.#keysWithoutTtl.length = 0;
+      guesses = [...guesses, ...ttlQueries];
+    }
     if (guesses.length === 0) return needed;
-    const guessed = this.#each(guesses, (guess) => this.#guess(guess));
+    const guessed = this.#readInRounds(guesses, (guess) => this.#guess(guess));
     await needed;
     await Promise.race([guessed, delay(GUESS_WAIT_MS)]);
   }
@@ -100,14 +111,14 @@ export class Reader {
   expectAbsent(keys: readonly string[]): boolean {
     for (const key of keys.filter((each) => !this.values.has(each))) {
       this.expectedAbsent.add(key);
-      this.#add(key, undefined, undefined);
+      this.#addKey(key, undefined, undefined);
     }
     return keys.every((key) => this.values.get(key) === undefined);
   }
 
   /** Reads the keys as guesses. Returns false if one exists, or could not be read. */
   async areAbsent(keys: readonly string[]): Promise<boolean> {
-    await this.#each(keys, (key) => this.#guess(key));
+    await this.#readInRounds(keys, (key) => this.#guess(key));
     return keys.every((key) => this.values.has(key) && this.values.get(key) === undefined);
   }
 
@@ -115,38 +126,47 @@ export class Reader {
    * Checks that the reads of these keys form a snapshot, and returns undefined if they do. Otherwise it returns a
    * reader with their values at a later instant, and the keys that have changed.
    */
-  async settle(
-    keys: readonly string[],
-    withTtl: boolean,
-    mayPause: boolean,
-  ): Promise<readonly [Reader, string[]] | undefined> {
+  async settle(keys: readonly string[], withTtl: boolean, mayPause: boolean): Promise<NewerSnapshot | undefined> {
     const isDoubtful = this.hasStalePage || this.#mayBeStale;
-    const first = isDoubtful ? undefined : keys.map((key) => this.#records.get(key) as RecordRead);
-    if (first && (isSnapshot(first) || keys.every((key) => this.#instant?.has(key)))) return undefined;
-    const later = await this.#store.snapshot(keys, first, withTtl, this.#hold, mayPause);
+    const earlier = isDoubtful ? undefined : keys.map((key) => this.#records.get(key) as RecordRead);
+    if (earlier !== undefined) {
+      if (isSnapshot(earlier)) return undefined;
+      if (keys.every((key) => this.#snapshotKeys?.has(key))) return undefined;
+    }
+    const later = await this.#store.snapshot(keys, earlier, withTtl, this.#hold, mayPause);
     const changed = keys.filter((key, at) => later[at]?.found?.version !== this.values.get(key)?.version);
     if (changed.length === 0) return undefined;
     const next = new Reader(this.#store, withTtl, this.#hold, this.#reservation);
-    next.#instant = new Set(keys);
-    keys.forEach((key, at) => next.#add(key, next.#storedOf(later[at] as RecordRead), later[at]));
+    next.#snapshotKeys = new Set(keys);
+    keys.forEach((key, at) => {
+      const record = later[at] as RecordRead;
+      next.#addKey(key, next.#storedOf(record), record);
+    });
     // The new reader inherits the pages, because a page with a given stamp never changes.
-    for (const [need, stored] of this.values) if (stored && parseQuery(need)?.[0] === 'page') next.#set(need, stored);
-    return [next, changed];
+    for (const [need, stored] of this.values) {
+      if (stored && parseQuery(need)?.[0] === 'page') next.#setValue(need, stored);
+    }
+    return { reader: next, changed };
   }
 
   /** Charges chunks to the budget before they are read, because their size is known. */
   #holdChunks(needs: readonly string[]): void {
     let bytes = 0;
-    for (const need of needs) if (need.startsWith(CHUNK_QUERY) && !this.values.has(need)) bytes += CHUNK_BYTES;
+    for (const need of needs) {
+      if (need.startsWith(CHUNK_QUERY) && !this.values.has(need)) bytes += CHUNK_BYTES;
+    }
     if (bytes === 0) return;
     this.needsChunks = true;
     this.#hold(this.#bytes + bytes);
   }
 
-  async #each(needs: readonly string[], read: (need: string) => Promise<void> | undefined): Promise<void> {
+  async #readInRounds(needs: readonly string[], read: (need: string) => Promise<void> | undefined): Promise<void> {
     const { readsAtOnce } = this.#store.budget;
-    for (let at = 0; at < needs.length; at += readsAtOnce)
-      await Promise.all(needs.slice(at, at + readsAtOnce).flatMap((need) => read(need) ?? []));
+    for (let at = 0; at < needs.length; at += readsAtOnce) {
+      const round = needs.slice(at, at + readsAtOnce);
+      const pending = round.flatMap((need) => read(need) ?? []);
+      await Promise.all(pending);
+    }
   }
 
   #require(need: string): Promise<void> | undefined {
@@ -159,16 +179,18 @@ export class Reader {
   }
 
   #guess(need: string): Promise<void> | undefined {
-    if (this.values.has(need) || this.#loading.has(need) || this.#isFull(0)) return undefined;
-    const end = (): void => void this.#loading.delete(need);
-    const started = this.#read(need, true).then(end, end);
+    if (this.values.has(need) || this.#loading.has(need) || this.#exceedsGuessBudget(0)) return undefined;
+    const onSettled = (): void => {
+      this.#loading.delete(need);
+    };
+    const started = this.#read(need, true).then(onSettled, onSettled);
     this.#loading.set(need, started);
     return started;
   }
 
-  #isFull(bytes: number): boolean {
-    const { bytesMax } = this.#store.budget;
-    return this.#bytes + bytes > bytesMax * (this.values.size > MANY_KEYS ? 1 : GUESS_SHARE);
+  #exceedsGuessBudget(addedBytes: number): boolean {
+    const share = this.values.size > MANY_KEYS ? 1 : GUESS_SHARE;
+    return this.#bytes + addedBytes > this.#store.budget.bytesMax * share;
   }
 
   /**
@@ -177,29 +199,35 @@ export class Reader {
    */
   async #read(need: string, isGuess: boolean): Promise<void> {
     const query = parseQuery(need);
-    if (query?.[0] === 'ttl') {
-      const { expiresInMs } = await this.#readKey(query[1], true);
-      this.#mayBeStale = this.hasReadTtls = true;
-      return this.#set(need, { value: '', version: 0, expiresInMs });
-    }
     if (query !== undefined) {
-      const value = await this.#answer(...query);
-      return this.#set(need, value === undefined ? value : { value, version: 0, expiresInMs: undefined });
+      const [kind, argument] = query;
+      if (kind === 'ttl') {
+        const { expiresInMs } = await this.#readKey(argument, true);
+        this.#mayBeStale = true;
+        this.hasReadTtls = true;
+        this.#setValue(need, { value: '', version: 0, expiresInMs });
+      } else {
+        const value = await this.#answerQuery(kind, argument);
+        this.#setValue(need, value === undefined ? undefined : { value, version: 0, expiresInMs: undefined });
+      }
+      return;
     }
     const resident = this.#residents?.get(this.#store, need);
     const record = resident ? undefined : await this.#readKey(need, this.#withTtl);
     const stored = record ? this.#storedOf(record) : resident?.stored;
-    if (this.values.has(need) || (isGuess && this.#isFull(stored?.value.length ?? 0))) return;
-    this.#add(need, stored, record);
+    if (this.values.has(need)) return;
+    if (isGuess && this.#exceedsGuessBudget(stored?.value.length ?? 0)) return;
+    this.#addKey(need, stored, record);
     const link = stored && !isPageOrMessage(need) ? decodeLink(stored.value) : undefined;
     if (link === undefined) return;
     const headKey = headKeyOf(link.id);
     if (!isGuess) return this.#require(headKey);
     await this.#guess(headKey);
-    await this.#each(smallPagesOf(link, this.values.get(headKey)?.value ?? ''), (page) => this.#guess(page));
+    const head = this.values.get(headKey)?.value ?? '';
+    await this.#readInRounds(smallPagesOf(link, head), (page) => this.#guess(page));
   }
 
-  async #answer(kind: string, argument: string): Promise<string | undefined> {
+  async #answerQuery(kind: string, argument: string): Promise<string | undefined> {
     const store = this.#store;
     if (kind === 'cursor') return store.services.cursors.find(argument);
     if (kind === 'kept') return store.services.keptPrefixes.read();
@@ -208,7 +236,8 @@ export class Reader {
     if (kind === 'command') {
       // The query itself counts against the budget because, unlike a key, it can be long.
       this.#bytes += argument.length;
-      return JSON.stringify(await store.answerCommand(store.client, parseItems(argument) as string[]));
+      const reply = await store.answerCommand(store.client, parseItems(argument) as string[]);
+      return JSON.stringify(reply);
     }
     const stamp = kind === 'page' ? argument.slice(0, STAMP_BYTES) : '';
     const { found } = await this.#readKey(argument.slice(stamp.length), false);
@@ -223,24 +252,24 @@ export class Reader {
   }
 
   #storedOf({ found, expiresInMs }: RecordRead): Stored | undefined {
-    return (
-      found && {
-        value: fromBytes(found.value),
-        version: found.version,
-        expiresInMs: this.#withTtl ? expiresInMs : 'unread',
-      }
-    );
+    if (found === undefined) return undefined;
+    return {
+      value: fromBytes(found.value),
+      version: found.version,
+      expiresInMs: this.#withTtl ? expiresInMs : 'unread',
+    };
   }
 
-  #add(key: string, stored: Stored | undefined, record: RecordRead | undefined): void {
+  #addKey(key: string, stored: Stored | undefined, record: RecordRead | undefined): void {
     this.#mayBeStale ||= record === undefined;
-    if (stored?.expiresInMs === 'unread' && isReadAhead(key)) this.#withoutTtl.push(key);
-    this.#set(key, stored);
+    if (stored?.expiresInMs === 'unread' && isReadAhead(key)) this.#keysWithoutTtl.push(key);
+    this.#setValue(key, stored);
     this.#records.set(key, record);
   }
 
-  #set(need: string, stored: Stored | undefined): void {
-    this.#hold((this.#bytes += READ_BYTES + (stored?.value.length ?? 0)));
+  #setValue(need: string, stored: Stored | undefined): void {
+    this.#bytes += READ_BYTES + (stored?.value.length ?? 0);
+    this.#hold(this.#bytes);
     this.values.set(need, stored);
     this.arrived.push(need);
   }

@@ -20,7 +20,7 @@ export interface Resident {
 const RESIDENT_MS = 1000;
 const ENTRY_BYTES = 256;
 /** The residents' share of `redisResultBytesMax`. */
-const SHARE = 1 / 16;
+const CACHE_SHARE = 1 / 16;
 
 export class Residents {
   readonly #entries: LRUCache<string, Resident>;
@@ -28,7 +28,7 @@ export class Residents {
   constructor(resultBytesMax: number) {
     this.#entries = new LRUCache({
       ttl: RESIDENT_MS,
-      maxSize: Math.ceil(resultBytesMax * SHARE),
+      maxSize: Math.ceil(resultBytesMax * CACHE_SHARE),
       sizeCalculation: ({ stored }, key) => ENTRY_BYTES + key.length + (stored?.value.length ?? 0),
     });
   }
@@ -40,16 +40,19 @@ export class Residents {
 
   /** Stores the keys that a transaction has read or written, as its commit has left them. */
   keep(owner: object, reads: Reads, keys: readonly string[], changes: readonly Change[], { results }: Committed): void {
-    const after = new Map<string, Omit<Stored, 'expiresInMs'> | undefined>(keys.map((key) => [key, reads.get(key)]));
+    const committed = new Map<string, Omit<Stored, 'expiresInMs'> | undefined>(
+      keys.map((key) => [key, reads.get(key)]),
+    );
     for (const [at, change] of changes.entries()) {
-      const [{ key }, result] = [change, results[at]];
-      if (isPageOrMessage(key) && !after.has(key)) continue;
+      const { key } = change;
+      const result = results[at];
+      if (isPageOrMessage(key) && !committed.has(key)) continue;
       if (change.type === 'put' && result?.type === 'written')
-        after.set(key, { value: change.value, version: result.version });
-      else if (change.type === 'delete') after.set(key, undefined);
-      else after.delete(key);
+        committed.set(key, { value: change.value, version: result.version });
+      else if (change.type === 'delete') committed.set(key, undefined);
+      else committed.delete(key);
     }
-    for (const [key, found] of after)
+    for (const [key, found] of committed)
       this.#entries.set(key, {
         owner,
         stored: found && { value: found.value, version: found.version, expiresInMs: 'unread' },

@@ -25,12 +25,13 @@ export class ScriptLock {
   readonly #steps: readonly Step[];
   #stem: string | undefined;
   #reservation: Reservation | undefined;
-  #renewal: NodeJS.Timeout | undefined;
+  #renewalTimer: NodeJS.Timeout | undefined;
 
   constructor(store: Store, steps: readonly Step[]) {
     this.#store = store;
     this.#steps = steps;
-    const script = store.lockedKeys.size === 0 ? undefined : scriptOf(steps);
+    if (store.lockedKeys.size === 0) return;
+    const script = scriptOf(steps);
     if (script?.keys.some((key) => store.lockedKeys.has(key)) === true) this.#stem = stemOf(script);
   }
 
@@ -48,18 +49,15 @@ export class ScriptLock {
    * because they are the ends of a queue.
    */
   get lastPages(): readonly string[] {
-    return (this.#stem !== undefined && this.#store.lockedPages.get(this.#stem)) || [];
+    if (this.#stem === undefined) return [];
+    return this.#store.lockedPages.get(this.#stem) ?? [];
   }
 
   onCommitted(changes: readonly Change[]): void {
     if (this.#stem === undefined) return;
-    const pages = changes.filter(
-      ({ type, key }) => type === 'put' && key.startsWith(hiddenKinds.attachment) && idOfChunk(key) === undefined,
-    );
-    this.#store.lockedPages.set(
-      this.#stem,
-      pages.slice(0, LAST_PAGES_MAX).map(({ key }) => key),
-    );
+    const pagePuts = changes.filter(isPagePut).slice(0, LAST_PAGES_MAX);
+    const pageKeys = pagePuts.map(({ key }) => key);
+    this.#store.lockedPages.set(this.#stem, pageKeys);
   }
 
   /** Whether the steps have a stem, and have not asked for its lock yet. */
@@ -76,21 +74,26 @@ export class ScriptLock {
   }
 
   async take(timeoutMs: number, onWaited: () => void): Promise<void> {
-    const reservation = (this.#reservation = this.#store.parts.newReservation());
+    const reservation = this.#store.parts.newReservation();
+    this.#reservation = reservation;
     reservation.want([], [toBytes(this.#stem as string)]);
     await this.#store.parts.reserve(reservation, timeoutMs, onWaited);
-    this.#renewal = setInterval(() => reservation.renew(), RESERVATION_MS / 3);
+    this.#renewalTimer = setInterval(() => reservation.renew(), RESERVATION_MS / 3);
   }
 
   end(): void {
-    clearInterval(this.#renewal);
+    clearInterval(this.#renewalTimer);
     this.#reservation?.release();
   }
 }
 
+function isPagePut({ type, key }: Change): boolean {
+  return type === 'put' && key.startsWith(hiddenKinds.attachment) && idOfChunk(key) === undefined;
+}
+
 /** The first script that writes and names several keys. */
 function scriptOf(steps: readonly Step[]): Request | undefined {
-  return steps.filter(isRequest).find((each) => each.writes && each.keys.length > 1 && hasScript([each]));
+  return steps.filter(isRequest).find((request) => request.writes && request.keys.length > 1 && hasScript([request]));
 }
 
 /** The common prefix of the script's keys up to a colon, with a zero byte. */

@@ -60,15 +60,21 @@ export class Staging {
   async stage(done: Done): Promise<Remainder> {
     const { changes } = done;
     const wanted = chunksById(done);
-    for (const [id, staged] of this.#staged) if (!isReusable(staged, wanted.get(id))) await this.#discard(id, staged);
+    for (const [id, staged] of this.#staged) {
+      if (!isReusable(staged, wanted.get(id))) await this.#discard(id, staged);
+    }
     this.names = namesOf(wanted);
     try {
-      for (const [id, staged] of wanted)
-        if (!this.#staged.has(id) && !(await this.#write(id, staged))) return await this.#giveUp(changes);
+      for (const [id, staged] of wanted) {
+        if (this.#staged.has(id)) continue;
+        const wasWritten = await this.#write(id, staged);
+        if (!wasWritten) return await this.#leaveToCommit(changes);
+      }
     } catch (cause) {
-      if (!(cause instanceof KvorumError && isSpaceRefusal(cause)) || !changes.some(isChunkDelete)) throw cause;
+      const lacksSpace = cause instanceof KvorumError && isSpaceRefusal(cause);
+      if (!lacksSpace || !changes.some(isChunkDelete)) throw cause;
       // A quota offsets the deleted chunks against the new ones only within one transaction.
-      return this.#giveUp(changes);
+      return this.#leaveToCommit(changes);
     }
     const versions = Array.from(
       this.#staged.values(),
@@ -87,7 +93,9 @@ export class Staging {
 
   /** Marks the chunks whose check failed in the commit (rule 3), so that the next attempt stages them again. */
   onConflict(changed: readonly string[]): void {
-    for (const staged of this.#staged.values()) if (changed.includes(staged.chunks[0].key)) staged.version = undefined;
+    for (const staged of this.#staged.values()) {
+      if (changed.includes(staged.chunks[0].key)) staged.version = undefined;
+    }
   }
 
   /**
@@ -97,7 +105,7 @@ export class Staging {
     return this.#discardAll().catch(ignoreOutage);
   }
 
-  async #giveUp(changes: readonly Change[]): Promise<Remainder> {
+  async #leaveToCommit(changes: readonly Change[]): Promise<Remainder> {
     await this.#discardAll();
     return { changes, versions: [] };
   }
@@ -108,10 +116,8 @@ export class Staging {
 
   async #discard(id: string, { chunks }: Staged): Promise<void> {
     this.#staged.delete(id);
-    await this.#send(
-      [],
-      chunks.map(({ key }) => ({ type: 'delete', key })),
-    );
+    const deletes: Change[] = chunks.map(({ key }) => ({ type: 'delete', key }));
+    await this.#send([], deletes);
   }
 
   /** Writes the chunks of one id. Returns false if an existing id loses or changes its owner. */
@@ -127,14 +133,14 @@ export class Staging {
       record = { type: 'put', key, value: fromBytes(found.value), ttl: 'none' };
     }
     this.#staged.set(id, staged);
-    let first: Version | undefined;
+    let firstVersion: Version | undefined;
     for (let at = 0; at < chunks.length; at += CHUNKS_AT_ONCE) {
       const puts: Change[] = chunks.slice(at, at + CHUNKS_AT_ONCE).map((put) => ({ ...put, ttl: STAGED_TTL_MS }));
       const version = await this.#send(checks, [...puts, record]);
       if (version === undefined) return false;
-      first ??= version;
+      firstVersion ??= version;
     }
-    staged.version = first;
+    staged.version = firstVersion;
     return true;
   }
 
@@ -177,7 +183,8 @@ function isChunkDelete({ type, key }: Change): boolean {
 function chunksById({ changes, used }: Done): Map<string, Staged> {
   const puts = changes.filter(isChunkPut) as Put[];
   const byId = new Map<string, Staged>();
-  for (const id of new Set(puts.map(({ key }) => idOfChunk(key) as string))) {
+  const ids = new Set(puts.map(({ key }) => idOfChunk(key) as string));
+  for (const id of ids) {
     const chunks = puts.filter(({ key }) => idOfChunk(key) === id) as [Put, ...Put[]];
     const recordKey = ownerKeyOf(id);
     // A RENAME writes the record of an existing id, which must not change before the commit.
@@ -188,9 +195,13 @@ function chunksById({ changes, used }: Done): Map<string, Staged> {
 }
 
 function namesOf(byId: ReadonlyMap<string, Staged>): StagedNames {
-  const [id, { chunks }] = [...byId][0] as [string, Staged];
-  const nonce = chunks[0].key.slice(chunkKeyOf(id, '').length).slice(0, CHUNK_NONCE_BYTES);
-  return { nonce, newIds: [...byId.keys()].filter((each) => byId.get(each)?.record !== undefined) };
+  const ids = [...byId.keys()];
+  const firstId = ids[0] as string;
+  const { chunks } = byId.get(firstId) as Staged;
+  const nonceStart = chunkKeyOf(firstId, '').length;
+  const nonce = chunks[0].key.slice(nonceStart, nonceStart + CHUNK_NONCE_BYTES);
+  const newIds = ids.filter((id) => byId.get(id)?.record !== undefined);
+  return { nonce, newIds };
 }
 
 function isReusable({ chunks, version }: Staged, wanted: Staged | undefined): boolean {

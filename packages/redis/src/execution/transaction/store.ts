@@ -85,25 +85,29 @@ export class Store {
     mayPause: boolean,
   ): Promise<RecordRead[]> {
     let rounds = 0;
-    const readAll = (each: readonly Uint8Array[]): Promise<RecordRead[]> =>
-      (rounds += 1) === 1 && earlier !== undefined ? Promise.resolve(earlier) : this.#read(each, withTtl, hold);
+    const readAll = (roundKeys: readonly Uint8Array[]): Promise<RecordRead[]> => {
+      rounds += 1;
+      if (rounds === 1 && earlier !== undefined) return Promise.resolve(earlier);
+      return this.#read(roundKeys, withTtl, hold);
+    };
     return this.parts.snapshot(keys.map(toBytes), readAll, { withTtl, mayPause });
   }
 
   /** Answers the query for the names that match a pattern. Its argument is a database and the pattern. */
   async list(argument: string, hold: Hold): Promise<string> {
-    const [database, glob] = [parseInt(argument), new Glob(argument.slice(argument.indexOf(' ') + 1))];
+    const database = parseInt(argument);
+    const glob = new Glob(argument.slice(argument.indexOf(' ') + 1));
     const names: string[] = [];
     let bytes = 0;
     hold(LISTING_BYTES);
-    for await (const { key } of this.client.keys({
-      prefix: listedPrefix(database, glob, this.services.cluster.shape),
-    })) {
+    const prefix = listedPrefix(database, glob, this.services.cluster.shape);
+    for await (const { key } of this.client.keys({ prefix })) {
       const name = fromBytes(key).slice(databasePrefix(database).length);
       const isMatch = matches(glob, name);
       if (isMatch === undefined) throw new KvorumError('bad-request', TOO_SLOW);
       if (!isMatch) continue;
-      hold((bytes += ARGUMENT_BYTES + name.length));
+      bytes += ARGUMENT_BYTES + name.length;
+      hold(bytes);
       names.push(name);
     }
     return encodeItems(names);
@@ -128,9 +132,13 @@ export class Store {
         reservation,
         mayYield && versions.length > 0,
       );
-      if (verdict.type === 'committed') onCommitted?.(verdict);
-      else if (verdict.failed.length === 0) return versions.map(([key]) => key);
-      return verdict.type === 'committed' ? [] : verdict.failed.map(({ index }) => versions[index]?.[0] as string);
+      if (verdict.type === 'committed') {
+        onCommitted?.(verdict);
+        return [];
+      }
+      const hasYielded = verdict.failed.length === 0;
+      if (hasYielded) return versions.map(([key]) => key);
+      return verdict.failed.map(({ index }) => versions[index]?.[0] as string);
     } catch (cause) {
       if (!changes.some(hasShortTtl) || !mayRefuseShortTtl(cause)) throw cause;
       const lengthened = changes.map((change) => (hasShortTtl(change) ? { ...change, ttl: KEY_TTL_MS_MIN } : change));
@@ -143,14 +151,14 @@ export class Store {
     const unwritten = new Set<string>();
     const written: KeyStep[] = [];
     const versionOf = (key: string): Version => reads.get(key)?.version ?? 0;
-    await forEachInSlices(used, (key) => void unwritten.add(key));
+    await forEachInSlices(used, (key) => {
+      unwritten.add(key);
+    });
     await forEachInSlices(changes, (change) => {
       const operation = operationOf(change);
-      written.push({
-        key: operation.key,
-        version: unwritten.delete(change.key) ? versionOf(change.key) : undefined,
-        operation,
-      });
+      const wasUsed = unwritten.delete(change.key);
+      const version = wasUsed ? versionOf(change.key) : undefined;
+      written.push({ key: operation.key, version, operation });
     });
     // Written keys are locked last, because a written key blocks its readers, and a message blocks all later messages.
     function* steps(): Iterable<KeyStep> {
@@ -164,13 +172,16 @@ export class Store {
   async #read(keys: readonly Uint8Array[], withTtl: boolean, hold: Hold): Promise<RecordRead[]> {
     const reads: RecordRead[] = [];
     let bytes = 0;
-    const count = (read: RecordRead): RecordRead => {
-      hold((bytes += READ_BYTES + (read.found?.value.length ?? 0)));
+    const charge = (read: RecordRead): RecordRead => {
+      bytes += READ_BYTES + (read.found?.value.length ?? 0);
+      hold(bytes);
       return read;
     };
     while (reads.length < keys.length) {
-      const next = keys.slice(reads.length, reads.length + this.budget.readsAtOnce);
-      reads.push(...(await Promise.all(next.map((key) => this.parts.read(key, withTtl).then(count)))));
+      const roundKeys = keys.slice(reads.length, reads.length + this.budget.readsAtOnce);
+      const pending = roundKeys.map((key) => this.parts.read(key, withTtl).then(charge));
+      const roundReads = await Promise.all(pending);
+      reads.push(...roundReads);
     }
     return reads;
   }
@@ -209,5 +220,7 @@ export function operationOf(change: Change): TransactionOperation {
 }
 
 function expiryOf(ttl: Ttl): Expiry {
-  return ttl === 'none' ? NO_EXPIRY : ttl === 'keep' ? KEEP_EXPIRY : { type: 'ttl', ttlMs: ttl };
+  if (ttl === 'none') return NO_EXPIRY;
+  if (ttl === 'keep') return KEEP_EXPIRY;
+  return { type: 'ttl', ttlMs: ttl };
 }

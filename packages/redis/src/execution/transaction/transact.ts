@@ -65,44 +65,52 @@ class Transaction {
   readonly #onWaited: () => void;
   readonly #startMs = performance.now();
   /** The caller's steps, which may grow during a wait. */
-  #given: readonly Step[];
+  #callerSteps: readonly Step[];
   #steps: Step[];
-  #latest: Attempt | undefined;
+  #latestAttempt: Attempt | undefined;
   #deadlineMs = 0;
 
   constructor(host: TransactionHost, steps: readonly Step[], hold: Hold, onWaited: () => void) {
     this.#host = host;
     this.#limits = host.runners.limits;
-    this.#given = steps;
+    this.#callerSteps = steps;
     this.#steps = [...steps];
     this.#hold = hold;
-    this.#claims = new Claims(host.store, steps, () => this.#limits.isLarge || this.#latest?.hasManyKeys === true);
+    this.#claims = new Claims(
+      host.store,
+      steps,
+      () => this.#limits.isLarge || this.#latestAttempt?.hasManyKeys === true,
+    );
     this.#onWaited = onWaited;
   }
 
   async run(): Promise<Done> {
-    const { isLarge, keysMax, retryMs } = this.#limits;
+    const { isLarge, keysMax } = this.#limits;
     if (isLarge) await checkNamedKeys(this.#steps, keysMax);
     this.#restartDeadline();
-    let [conflicts, overdueWaits] = [0, 0];
-    for (let outcome: Outcome | undefined; ;) {
-      outcome = await this.#attempt(outcome?.type === 'conflict' ? outcome : undefined);
+    let conflicts = 0;
+    let overdueWaits = 0;
+    let outcome: Outcome | undefined;
+    for (;;) {
+      const lastConflict = outcome?.type === 'conflict' ? outcome : undefined;
+      outcome = await this.#attempt(lastConflict);
       switch (outcome.type) {
         case 'done': {
           const mustWait = outcome.hasReportedOverdue && outcome.changes.length === 0;
-          if (!mustWait || (overdueWaits += 1) > OVERDUE_WAITS_MAX) return this.#finish(outcome);
+          if (!mustWait || overdueWaits >= OVERDUE_WAITS_MAX) return this.#finish(outcome);
+          overdueWaits += 1;
           await delay(OVERDUE_WAIT_MS);
           break;
         }
         case 'conflict':
-          if (!this.#mayRepeatAfter(outcome, (conflicts += 1)))
-            throw new KvorumError('busy', `other clients kept changing the keys for ${retryMs / 1000} s`);
+          conflicts += 1;
+          this.#onConflict(outcome, conflicts);
           break;
         case 'stopped':
           this.#failStep(outcome.index, outcome.reason);
           break;
         case 'revised':
-          if (outcome.steps.length < this.#steps.length) this.#given = [];
+          if (outcome.steps.length < this.#steps.length) this.#callerSteps = [];
           this.#steps = outcome.steps;
       }
     }
@@ -110,16 +118,18 @@ class Transaction {
 
   end(): Promise<unknown> | undefined {
     this.#claims.end();
-    return this.#latest?.staging?.end();
+    return this.#latestAttempt?.staging?.end();
   }
 
   /** Runs the next attempt. `conflict` is the outcome of the one before. */
   async #attempt(conflict: Conflict | undefined): Promise<Outcome> {
-    const [isContended, used] = [this.#claims.areDue, conflict?.used ?? []];
+    const isContended = this.#claims.areDue;
+    const used = conflict?.used ?? [];
     if (isContended) await this.#acquireClaims(used);
-    const reader = (isContended ? undefined : conflict?.reader) ?? this.#newReader(isContended);
-    const attempt = new Attempt(this.#host, this.#steps, this.#claims, reader, this.#latest);
-    this.#latest = attempt;
+    const reusableReader = isContended ? undefined : conflict?.reader;
+    const reader = reusableReader ?? this.#newReader(isContended);
+    const attempt = new Attempt(this.#host, this.#steps, this.#claims, reader, this.#latestAttempt);
+    this.#latestAttempt = attempt;
     // A large request does not prefetch the keys of its last attempt, because a large script may need few of them after
     // a conflict.
     const expected = this.#limits.isLarge ? [] : used;
@@ -132,16 +142,18 @@ class Transaction {
     // The wait does not count against the deadline, because a large request may have held the keys.
     this.#deadlineMs = Math.min(performance.now() + leftMs, this.#startMs + 2 * LARGE_RETRY_MS_MAX);
     this.#onWaited();
-    this.#steps.push(...this.#given.slice(this.#steps.length));
+    this.#steps.push(...this.#callerSteps.slice(this.#steps.length));
   }
 
   /**
    * Creates the reader of an attempt (rule 1). Few scripts look at a TTL, so they read one only when they ask for it.
    */
   #newReader(isContended: boolean): Reader {
-    const [{ store, residents }, { isLarge }, isScript] = [this.#host, this.#limits, hasScript(this.#steps)];
+    const { store, residents } = this.#host;
+    const { isLarge } = this.#limits;
+    const isScript = hasScript(this.#steps);
     const withTtl = !isLarge && !isScript && hasCommand(this.#steps, (name) => !WITHOUT_TTL.test(name));
-    const usesResidents = isScript && !isLarge && !isContended && this.#latest === undefined;
+    const usesResidents = isScript && !isLarge && !isContended && this.#latestAttempt === undefined;
     return new Reader(store, withTtl, this.#hold, this.#claims.reservation, usesResidents ? residents : undefined);
   }
 
@@ -150,24 +162,25 @@ class Transaction {
     return done;
   }
 
-  /** Records the conflict, and returns whether another attempt follows (rule 2). */
-  #mayRepeatAfter(conflict: Conflict, conflicts: number): boolean {
+  /** Records the conflict, and throws if no further attempt may follow (rule 2). */
+  #onConflict(conflict: Conflict, conflicts: number): void {
     for (const key of conflict.changed) this.#host.residents.drop(key);
     // The deadline restarts, because a stopped script has used up much of the time.
     if (conflict.wasStopped === true && conflicts <= CONFLICTS_MAX) this.#restartDeadline();
     const hasTime = performance.now() < this.#deadlineMs;
-    if (!hasTime || (conflicts > CONFLICTS_MAX && conflict.written !== undefined)) this.#latest?.leaveIfManyKeys();
-    return this.#claims.onConflict(conflict, hasTime, !this.#limits.isLarge);
+    const keepsLosing = conflicts > CONFLICTS_MAX && conflict.written !== undefined;
+    if (!hasTime || keepsLosing) this.#latestAttempt?.throwIfManyKeys();
+    const { isLarge, retryMs } = this.#limits;
+    const mayRepeat = this.#claims.onConflict(conflict, hasTime, !isLarge);
+    if (!mayRepeat) throw new KvorumError('busy', `other clients kept changing the keys for ${retryMs / 1000} s`);
   }
 
   /** Replaces a stopped step with its error reply (rule 3). */
   #failStep(index: number, reason: string): void {
     this.#host.metrics.stopped.add(1);
     this.#restartDeadline();
-    this.#steps[index] = encodeReply(
-      error(`ERR the script or transaction was stopped, and wrote nothing: ${reason}`),
-      2,
-    );
+    const reply = error(`ERR the script or transaction was stopped, and wrote nothing: ${reason}`);
+    this.#steps[index] = encodeReply(reply, 2);
   }
 
   /** Moves the collections of a request that is too large into pages (rule 5). Rethrows any other failure. */
@@ -176,25 +189,25 @@ class Transaction {
     if (!isTooLarge(cause) || steps.filter(isRequest).length > 1) throw cause;
     this.#claims.release();
     const keepWatching = (key: string, before: number, after: number): void => {
-      steps = steps.map((step) =>
-        isRequest(step) && step.watched?.get(key) === before
-          ? { ...step, watched: new Map(step.watched).set(key, after) }
-          : step,
-      );
+      steps = steps.map((step) => {
+        if (!isRequest(step) || step.watched?.get(key) !== before) return step;
+        const watched = new Map(step.watched);
+        watched.set(key, after);
+        return { ...step, watched };
+      });
     };
-    if (!(await pageOut(this.#host.store, attempt.reader.values, attempt.changes, keepWatching).catch(ignoreOutage)))
-      throw this.#mayFitAsLarge(attempt, cause) ? new Oversized() : cause;
+    const { reader, changes } = attempt;
+    const hasMoved = await pageOut(this.#host.store, reader.values, changes, keepWatching).catch(ignoreOutage);
+    if (!hasMoved) throw this.#mayFitAsLarge(attempt, cause) ? new Oversized() : cause;
     this.#restartDeadline();
     return { type: 'revised', steps };
   }
 
   /** Whether the limits of a large request could help (rule 6). A value or a reply that is too large stays so. */
   #mayFitAsLarge({ hasManyKeys, changes, reader }: Attempt, { detail }: KvorumError): boolean {
+    if (this.#limits.isLarge) return false;
     const writesMany = hasManyKeys && this.#steps.some((step) => isRequest(step) && step.writes);
-    return (
-      !this.#limits.isLarge &&
-      (hasPhrase(detail, 'too-many-redis-keys') || changes.length > 0 || writesMany || reader.needsChunks)
-    );
+    return hasPhrase(detail, 'too-many-redis-keys') || changes.length > 0 || writesMany || reader.needsChunks;
   }
 
   #restartDeadline(): void {
@@ -205,7 +218,11 @@ class Transaction {
 /** Throws `too-large` if a request names too many keys, so that it reads nothing before its refusal. */
 async function checkNamedKeys(steps: readonly Step[], keysMax: number): Promise<void> {
   for (const { keys } of steps.filter(isRequest)) {
+    if (keys.length <= keysMax) continue;
     const distinct = new Set<string>();
-    if (keys.length > keysMax) await forEachInSlices(keys, (key) => checkKeyCount(distinct.add(key).size, keysMax));
+    await forEachInSlices(keys, (key) => {
+      distinct.add(key);
+      checkKeyCount(distinct.size, keysMax);
+    });
   }
 }
