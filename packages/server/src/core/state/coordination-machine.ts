@@ -27,7 +27,6 @@ import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
 import type { Blocked } from './commands/conflicts.ts';
 import { conflictOfRead, locksOfSteps } from './commands/conflicts.ts';
-import { countTtls } from './commands/count-ttls.ts';
 import { answer, execute, executorOf } from './commands/executors.ts';
 import { DiscardTable } from './discard-table.ts';
 import { OverdueTable } from './overdue.ts';
@@ -326,7 +325,6 @@ export class CoordinationMachine implements StateMachine {
   }
 
   query(query: Query, now: QueryTime): Answer {
-    if (query.type === 'scan' && query.detail === 'ttl-count') return countTtls(this.#tables, query, now);
     return answer(this.#tables, query, now);
   }
 

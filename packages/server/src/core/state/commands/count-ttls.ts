@@ -3,6 +3,7 @@ import type { Answer, OrderedRecords, Page, ScanQuery } from '@kvorum/common';
 import { answerQuery } from '@kvorum/common';
 import type { QueryTime } from '../state-machine.ts';
 import type { Tables } from '../tables.ts';
+import { lifetimeOf } from './lifetime-of.ts';
 
 export function countTtls(tables: Tables, query: ScanQuery, now: QueryTime): Answer {
   const keys = tables.keys.table.without(tables.overdue.view(now));
@@ -14,12 +15,10 @@ export function countTtls(tables: Tables, query: ScanQuery, now: QueryTime): Ans
       for (const found of keys.inOrder(range, reverse, onPause)) {
         // A full page ends the iteration here, so the first key of the next page is not counted.
         yield found;
-        const { deadlineMs, lease } = found;
-        const part = lease === undefined ? undefined : tables.leases.get(lease);
-        const ttlMs = deadlineMs === undefined ? part && part.deadlineMs - now.leaseMs : deadlineMs - now.logMs;
+        const ttlMs = lifetimeOf(tables.leases, found, now)?.expiresInMs;
         if (ttlMs === undefined) continue;
         count += 1;
-        sumMs += Math.max(0, ttlMs);
+        sumMs += ttlMs;
       }
     },
   };

@@ -1,7 +1,7 @@
 /**
  * What each command and query does with the tables of a group. The compiler demands an entry for every type. Stateless.
  */
-import type { Answer, Command, FenceCommand, KeyLifetime, Query, Version } from '@kvorum/common';
+import type { Answer, Command, FenceCommand, Query, Version } from '@kvorum/common';
 import { answerQuery, applyCommand, FENCE_REVISION_JUMP } from '@kvorum/common';
 import { needsAliases, supports } from '@kvorum/common/internal';
 import { resultName } from '../idempotency/result-records.ts';
@@ -13,11 +13,12 @@ import { CONFLICT, conflictOfCommand } from './conflicts.ts';
 import { decide, decideParts, ENDED, finish, forget, prepareShare, resolve } from './two-phase-commands.ts';
 import { compareVersion, deleteRange, hasKeys, updateKey } from './key-commands.ts';
 import { answerWithLifetimes } from '../key-value/answer-with-lifetimes.ts';
-import type { KeyRecord } from '../key-value/key-record.ts';
+import { countTtls } from './count-ttls.ts';
+import { lifetimeOf } from './lifetime-of.ts';
 import { commit, prepare } from './transaction.ts';
 import { grant, link, list, renew, revoke } from './lease-commands.ts';
 import { claimLock, listLocks, lockState } from './lock-commands.ts';
-import type { ApplyContext, Execution, LogTime, QueryTime } from '../state-machine.ts';
+import type { ApplyContext, Execution, QueryTime } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';
 import type { Tables } from '../tables.ts';
 import { usagePage } from '../usage/key-use.ts';
@@ -142,6 +143,7 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
       if (query.key.length === 0) return { type: 'value', found: keys.restore.marker };
       return answerQuery(live ?? keys.table.forQueries, query);
     case 'scan': {
+      if (query.detail === 'ttl-count') return countTtls(tables, query, now);
       const page = answerQuery(live ?? keys.table.forQueries, query);
       if (page.type !== 'page' || !needsAliases(query, page)) return page;
       // A forwarded read does not tell the client's version, so every client gets these lifetimes.
@@ -191,16 +193,4 @@ function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyCon
 
 function hasLeasesOfOthers({ leases }: Tables, sender: number): boolean {
   return leases.inOrder(({ principal }) => principal !== sender).length > 0;
-}
-
-function lifetimeOf(
-  leases: Tables['leases'],
-  found: KeyRecord | undefined,
-  { logMs, leaseMs }: LogTime,
-): KeyLifetime | undefined {
-  if (found === undefined) return undefined;
-  const { version, deadlineMs, lease } = found;
-  const part = lease === undefined ? undefined : leases.get(lease);
-  const leftMs = deadlineMs === undefined ? part && part.deadlineMs - leaseMs : deadlineMs - logMs;
-  return { version, expiresInMs: leftMs && Math.max(0, leftMs), lease };
 }
