@@ -3,16 +3,17 @@
  *
  * State: its latest process. The port, the data directory and the flags stay the same over restarts.
  */
-import type { Client } from '@kvorum/client';
+import type { Client, ConnectOptions } from '@kvorum/client';
 import { connect } from '@kvorum/client';
 import type { Address, Layout, Role } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';
 import { expect } from 'vitest';
 import { HOST } from './platform.ts';
-import type { Cluster } from './cluster.ts';
+import type { Bench } from './bench.ts';
 import { until, WAIT_MS_MAX } from './deadline.ts';
 import type { Ended } from './release.ts';
 import { outputOf, Release } from './release.ts';
+import type { SecurityDirectory } from './security-directory.ts';
 import type { Launch, ServerProcess } from './server-process.ts';
 
 export type Mode = 'open' | 'transitional' | 'secured';
@@ -24,17 +25,24 @@ export interface Start extends Omit<Launch, 'security'> {
   readonly mode?: Mode;
 }
 
+/** The part of a cluster that its nodes use. */
+interface NodeHost {
+  readonly bench: Bench;
+  readonly security: SecurityDirectory;
+  connect(options: ConnectOptions, release?: Release): Promise<Client>;
+}
+
 export class ClusterNode {
   readonly address: Address;
   /** The address as `host:port`. */
   readonly endpoint: string;
   readonly directory: string;
-  readonly #cluster: Cluster;
+  readonly #cluster: NodeHost;
   readonly #flags: readonly string[];
   readonly #defaults: Start;
   #server: ServerProcess | undefined;
 
-  constructor(cluster: Cluster, port: number, flags: readonly string[], defaults: Start) {
+  constructor(cluster: NodeHost, port: number, flags: readonly string[], defaults: Start) {
     this.address = { host: HOST, port };
     this.endpoint = formatAddress(this.address);
     this.directory = cluster.bench.directory(`node-${port}`);

@@ -3,7 +3,7 @@ import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
-const packages = fileURLToPath(new URL('../..', import.meta.url));
+const root = fileURLToPath(new URL('../../..', import.meta.url));
 
 type Graph = ReadonlyMap<string, readonly string[]>;
 
@@ -38,12 +38,12 @@ function cyclesIn(graph: Graph): string[] {
 }
 
 describe('import cycles', () => {
-  const folders = readdirSync(packages)
-    .map((name) => `${name}/src`)
-    .filter((folder) => existsSync(join(packages, folder)));
+  const packages = readdirSync(join(root, 'packages'))
+    .map((name) => `packages/${name}/src`)
+    .filter((folder) => existsSync(join(root, folder)));
 
-  it.each(folders)('packages/%s has none', (folder) => {
-    const graph = importGraph(join(packages, folder));
+  it.each([...packages, 'simulations/src', 'test-support'])('%s has none', (folder) => {
+    const graph = importGraph(join(root, folder));
     expect([...graph.values()].flat().filter((file) => graph.has(file))).not.toEqual([]);
     expect(cyclesIn(graph)).toEqual([]);
   });

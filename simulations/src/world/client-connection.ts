@@ -5,20 +5,16 @@
  * much later on the same connection, as a middlebox may do it.
  */
 import type { Connection, ConnectionHandlers, NodeIdentity } from '@kvorum/common';
-import type { Network, ProcessId } from './network.ts';
+import type { Acceptor, ConnectionNetwork, ProcessId } from './connection-network.ts';
 import { processName } from './process-name.ts';
 
-/** What a listening node does with connections. */
-export interface Acceptor {
-  /** `answer` opens it at the other end: a node that stands still leaves whoever dials it waiting. */
-  accept(
-    connection: Connection,
-    answer: (identity?: NodeIdentity) => void,
-  ): { onFrame(frame: Uint8Array): void; onClose(): void };
+interface Host extends ConnectionNetwork {
+  /** Drops a connection that has broken. */
+  forget(connection: ClientConnection): void;
 }
 
 export class ClientConnection {
-  readonly #network: Network;
+  readonly #network: Host;
   readonly #from: ProcessId;
   readonly #to: ProcessId;
   readonly #dialer: ConnectionHandlers;
@@ -36,7 +32,7 @@ export class ClientConnection {
   readonly #inbox: { readonly frame: Uint8Array; readonly sentUs: number }[] = [];
   readonly dialerEnd: Connection & { identity?: NodeIdentity | undefined };
 
-  constructor(network: Network, from: ProcessId, to: ProcessId, dialer: ConnectionHandlers) {
+  constructor(network: Host, from: ProcessId, to: ProcessId, dialer: ConnectionHandlers) {
     this.#network = network;
     this.#from = from;
     this.#to = to;

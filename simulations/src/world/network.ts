@@ -6,15 +6,14 @@
 import type { Connection, ConnectionHandlers } from '@kvorum/common';
 import type { Transmission } from './bandwidth.ts';
 import { LimitedLink } from './bandwidth.ts';
-import type { Acceptor } from './client-connection.ts';
 import { ClientConnection } from './client-connection.ts';
+import type { Acceptor, ConnectionNetwork, Fate, ProcessId } from './connection-network.ts';
 import { LossyLink } from './lossy-link.ts';
 import type { RandomStream } from './random-stream.ts';
 import type { Schedule } from './schedule.ts';
 import type { Trace } from './trace.ts';
 
-/** A process of the world: nodes and clients share one numbering. */
-export type ProcessId = number;
+export type { Fate, ProcessId };
 
 export interface NetworkFaults {
   /** One-way delay, microseconds. */
@@ -45,9 +44,6 @@ export interface NetworkFigures {
   repeated: number;
 }
 
-/** What became of a frame. */
-export type Fate = 'delivered' | 'repeated' | 'lost' | 'cut' | 'nobody';
-
 /** Told of every frame, once its fate is known. */
 export type FrameWatcher = (from: ProcessId, to: ProcessId, frame: Uint8Array, sentUs: number, fate: Fate) => void;
 
@@ -65,7 +61,7 @@ interface OnTheWay {
   lastUs: number;
 }
 
-export class Network {
+export class Network implements ConnectionNetwork {
   readonly schedule: Schedule;
   readonly #random: RandomStream;
   readonly #trace: Trace;
