@@ -13,8 +13,8 @@ import { Release } from './release.ts';
 import type { Caller, SecurityDirectory } from './security-directory.ts';
 import { bearer } from './security-directory.ts';
 
-/** The program of `@kvorum/server`, which loads the compiled modules one by one. */
-export const UNBUNDLED = [fileURLToPath(new URL('../../packages/server/bin/server.js', import.meta.url))];
+/** A server that loads the compiled modules one by one. */
+export const UNBUNDLED = [fileURLToPath(new URL('./unbundled-server.js', import.meta.url))];
 
 /** How a server is started other than plainly. */
 export interface Launch {

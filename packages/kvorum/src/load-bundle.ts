@@ -20,11 +20,17 @@ export interface Program {
 }
 
 const main = fileURLToPath(new URL('../bundle/main.cjs', import.meta.url));
+const server = fileURLToPath(new URL('../bundle/server.cjs', import.meta.url));
 const loaded = new Map<string, { readonly exports: object }>();
 
 /** Undefined before it was built. */
 export function loadProgram(): Program | undefined {
   return existsSync(main) ? (load(main) as Program) : undefined;
+}
+
+/** Loads the server alone, for the program `server` in a checkout. Returns undefined before it was built. */
+export function loadServer(): object | undefined {
+  return existsSync(server) ? load(server) : undefined;
 }
 
 export function scriptOf(file: string): Script {

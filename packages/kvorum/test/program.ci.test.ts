@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { UNBUNDLED } from '@kvorum/test-support/servers/server-process';
 import { scriptOf, writeCode } from '../src/load-bundle.ts';
 
 const path = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
@@ -36,6 +37,22 @@ test.each(['inspect', 'repair'])('the program has "server %s", and its help', as
   const refused = await program('server', command, '/nowhere');
   expect(refused).toMatchObject({ status: 1, out: '' });
   expect(refused.err).toContain('/nowhere is not a Kvorum data directory');
+});
+
+describe('the program "server" in a checkout', () => {
+  const server = path('../../server/bin/server.js');
+
+  test('runs the bundle, and none of the compiled modules', async () => {
+    const printStackAtExit = 'data:text/javascript,Error.stackTraceLimit=100;process.on("exit",()=>console.trace())';
+    const { err } = await run(['--import', printStackAtExit, server, '--help']);
+    expect(err).toMatch(/bundle[\\/]server/);
+    expect(err).not.toMatch(/server[\\/]dist/);
+  });
+
+  test.each(['--help', '--version', '-p x', 'inspect /nowhere'])('answers "%s" as the modules do', async (line) => {
+    const args = line.split(' ');
+    expect(await run([server, ...args])).toEqual(await run([...UNBUNDLED, ...args]));
+  });
 });
 
 test("V8 accepts the build's code cache", async () => {
