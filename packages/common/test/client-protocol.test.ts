@@ -252,8 +252,7 @@ describe('single values', () => {
     fc.assert(property, { ...fixed, numRuns: 150 });
   });
 
-  it.each(cases)('a %s of an unknown kind is refused', (name, _arbitrary, _write, read) => {
-    if (name === 'layout') return;
+  it.each(cases)('a %s of an unknown kind or format is refused', (_name, _arbitrary, _write, read) => {
     expect(() => decodeAll<unknown>(Uint8Array.of(99, 0, 0, 0), read)).toThrow(/unknown kind 99|of format 99/);
   });
 

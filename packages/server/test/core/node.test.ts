@@ -208,7 +208,7 @@ describe('the bootstrap node', () => {
         const replies = [rig.checkIn(instance, instance === 'b' ? 2 : 3)()];
         expect(replies).toMatchObject([{ state: { type: 'member', layout } }]);
       }
-      expect(answers).toHaveLength(2);
+      for (const answer of answers) expect(answer()).toMatchObject({ type: 'checked-in', clusterId: layout.clusterId });
     }
   });
 
