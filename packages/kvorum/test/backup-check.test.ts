@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { verifyBackup } from '@kvorum/client';
 import { keyOfId } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { ALL_ATTACHMENTS_SAVED, encodeBlock } from '../../client/src/api/backup/backup-file.ts';
 import { MissingPages } from '../../client/src/api/backup/missing-pages.ts';
 
@@ -42,6 +42,17 @@ it('client.verify checks a backup argument, and points to verifyBackup for an un
   for (const cut of formsOf(FIXTURE.subarray(0, -10))) await expect(client.verify(cut)).rejects.toThrow('truncated');
   for (const other of [{ file: 'backup' }, new Blob([FIXTURE]), Promise.resolve(FIXTURE)])
     await expect(client.verify(other)).rejects.toThrow('call verifyBackup()');
+});
+
+it('client.verify applies the options after a backup to its check and to the comparison of replicas', async () => {
+  const client = await startClient();
+  // The comparison reports its progress every 1,000 keys.
+  await Promise.all(Array.from({ length: 1000 }, (_, i) => client.put(`key-${i}`, 'value')));
+  const truncated = FIXTURE.subarray(0, -10);
+  await expect(client.verify(truncated, { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'cancelled' });
+  const onProgress = vi.fn();
+  expect(await client.verify(FIXTURE, { onProgress })).toMatchObject({ keys: 1000 });
+  expect(onProgress).toHaveBeenCalledWith(1000);
 });
 
 it.each([1, 2])('restores a void link unchanged from a new backup of %i partitions', async (partitions) => {

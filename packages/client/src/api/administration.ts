@@ -163,11 +163,18 @@ function reportTokens(report: TokenReport | undefined, { onTokens }: BackupToken
     process.emitWarning(report.message, { type: 'KvorumWarning', code: 'KVORUM_TOKENS_OMITTED' });
 }
 
-export async function verify(context: ClientContext, options: BackupOptions): Promise<Verification> {
+/** A caller in JavaScript may pass a backup in place of `options`. Its options are then `afterBackup`. */
+export async function verify(
+  context: ClientContext,
+  options: BackupOptions,
+  afterBackup?: unknown,
+): Promise<Verification> {
   // Without this check, a caller in JavaScript would take the replicas' result for that of its backup.
   if (isMeantAsBackup(options)) {
-    await verifyBackup(options as BackupSource);
-    return verify(context, {});
+    // Anything but an object is ignored, such as the index that `Array.map` passes.
+    const given: BackupOptions = typeof afterBackup === 'object' && afterBackup !== null ? afterBackup : {};
+    await verifyBackup(options as BackupSource, { signal: given.signal });
+    return verify(context, given);
   }
   warnOfUnknownOptions('verify', options, known.progress);
   const { groups } = context.core.layout ?? (await context.ready(options));

@@ -372,8 +372,8 @@ export class NetworkClient implements Client {
     });
   }
 
-  verify(options: BackupOptions = {}): Promise<Verification> {
-    return this.#boundary.run('verify', undefined, () => verify(this.#context, options));
+  verify(options: BackupOptions = {}, afterBackup?: unknown): Promise<Verification> {
+    return this.#boundary.run('verify', undefined, () => verify(this.#context, options, afterBackup));
   }
 
   inspect(address: Address, options: CallOptions = {}): Promise<NodeStatus> {
