@@ -3,6 +3,7 @@ import { frame } from '@kvorum/test-support/redis/resp-client';
 import { seedsUpTo } from '@kvorum/test-support/sample';
 import { RandomStream } from '../../../simulations/src/world/random-stream.ts';
 import { ARGUMENT_BYTES, INLINE_BYTES_MAX, REQUEST_BYTES_MAX, TEXT_BYTES_MAX, VALUE_BYTES_MAX } from '../src/limits.ts';
+import { splitInline } from '../src/resp/inline-command.ts';
 import { ReplyError, toBytes } from '../src/resp/reply.ts';
 import type { Words } from '../src/resp/request-parser.ts';
 import { RequestParser } from '../src/resp/request-parser.ts';
@@ -27,6 +28,22 @@ function parse(input: string, chunkBytes: () => number = () => Infinity) {
     received.push(cause.message.replace('ERR Protocol error', 'closed'));
   }
   return { received, mostBytes, leftBytes: parser.bufferedBytes };
+}
+
+/** Splits a stand-in for the line, which gives access to its characters only through methods that count them. */
+function splitCountingReads(line: string) {
+  let reads = 0;
+  const counted = (text: string): string => {
+    reads += text.length;
+    return text;
+  };
+  const standIn = {
+    length: line.length,
+    charAt: (at: number) => counted(line.charAt(at)),
+    slice: (start: number, end: number) => counted(line.slice(start, end)),
+  };
+  const words = splitInline(standIn as string);
+  return { words, reads };
 }
 
 const PING = frame(['ping']);
@@ -113,15 +130,14 @@ describe('the request parser', () => {
   });
 
   it.each([' ', '\v', '\f ', 'a', 'a\v', 'a ', '\\', "\\'", '\\"', '\\x', '"" ', '"', "'"])(
-    'parses a maximum-length line of %j within 500 ms of CPU time',
+    'splits a maximum-length line of %j with at most four reads per character',
     (unit) => {
       for (const start of ['', '"', "'"])
         for (const end of ['', '"', "'a"]) {
-          const line = `${start}${unit.repeat(Math.floor((INLINE_BYTES_MAX - 4) / unit.length))}${end}\n`;
-          // CPU time, which a busy machine does not stretch. A quadratic search takes seconds.
-          const before = process.cpuUsage();
-          parse(line);
-          expect(process.cpuUsage(before).user / 1000).toBeLessThan(500);
+          const line = `${start}${unit.repeat(Math.floor((INLINE_BYTES_MAX - 4) / unit.length))}${end}`;
+          const { words, reads } = splitCountingReads(line);
+          expect(JSON.stringify(words)).toBe(JSON.stringify(splitInline(line)));
+          expect(reads).toBeLessThanOrEqual(4 * line.length);
         }
     },
   );
