@@ -23,13 +23,13 @@ const QUIET_AFTER_MS = 5000;
 export function tuneV8(hasSmallBudget: boolean): void {
   // Buffers outside the small heap come and go fast, and would cause several full collections a second.
   setFlagsFromString('--heap-growing-percent=200');
-  // The young generation shrinks while idle. Few objects survive, so it would stay small under load, and helper threads
-  // would not pay. A small budget has no room for its 32 MiB or more, and keeps the size that it has. Each new thread
-  // resets a factor of 1.
+  // The young generation shrinks while idle. Few objects survive, so it would stay small under load. A small budget has
+  // no room for its 32 MiB or more, and keeps the size that it has. Each new thread resets a factor of 1.
   const setGrowth = (): void => setFlagsFromString(`--semi-space-growth-factor=${hasSmallBudget ? 1 : 16}`);
   setGrowth();
   if (hasSmallBudget) process.on('worker', (thread) => restoreDuringStart(thread, setGrowth));
-  setFlagsFromString('--no-parallel-scavenge');
+  // Helper threads do not pay for so few survivors. Node.js 24 gains nothing from this flag.
+  if (IS_NODE_20) setFlagsFromString('--no-parallel-scavenge');
 }
 
 /**
