@@ -19,6 +19,21 @@ import { randomRun } from './random-run.ts';
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 const LONG = { timeout: 180_000 };
 
+/** A script that makes the simulator slow: the page's requests reach its workers only after `releaseWorkers()`. */
+const HOLD_WORKERS = `{
+  const { postMessage } = Worker.prototype;
+  const held = [];
+  Worker.prototype.postMessage = function (request) {
+    held.push({ worker: this, request });
+  };
+  window.releaseWorkers = () => {
+    Worker.prototype.postMessage = postMessage;
+    for (const { worker, request } of held) worker.postMessage(request);
+  };
+}`;
+/** The status, where a screen reader announces it: outside every busy element. */
+const COMPUTING = '[role=status]:not([aria-busy=true] *) ::-p-text(Computing)';
+
 /** For each pane, what it shows when the lesson has ended. */
 const RESULTS = {
   1: [[/Linearizable/, /n1not in this group.*n2follows.*x=1.*n3follows.*x=1.*n4not in this group.*n5leader.*x=1/]],
@@ -154,6 +169,58 @@ export function testPlayground(program: string): void {
       }
     },
   );
+
+  it.each(lessons)('clips no caption of lesson $id on a phone', LONG, async ({ run, notes }) => {
+    const { page, settled } = await open(writeLink(run, RELEASE));
+    const clipped = () =>
+      page.$$eval('.now, .lesson p, .pane h2, .verdict .badge', (all) =>
+        all
+          .filter((each) => each.scrollHeight > each.clientHeight || each.scrollWidth > each.clientWidth)
+          .map((each) => each.textContent),
+      );
+    for (const index of notes.keys()) {
+      if (index > 0) await page.click('::-p-text(Skip ahead)').then(settled);
+      for (const width of [320, 390]) {
+        const where = `note ${index + 1} at ${width} px`;
+        await page.setViewport({ width, height: 664 });
+        expect.soft(await clipped(), where).toEqual([]);
+        expect.soft(await page.evaluate('document.documentElement.scrollWidth'), where).toBe(width);
+      }
+    }
+  });
+
+  it.each([
+    ['a change of lesson', (page) => page.type('[name=Lesson]', '4')],
+    ['a skip to the next note', (page) => page.click('::-p-text(Skip ahead)')],
+    ['a step', (page) => page.keyboard.press('ArrowRight')],
+    ['a replay with another seed', (page) => page.click('button::-p-text(Seed)')],
+    ['a change of key', (page) => page.type('[name=Key]', 'y')],
+    ['playback', (page) => page.click('.play')],
+    ['opening a link', (page) => page.evaluate(`location.hash = '${writeLink(lessons[2].run, RELEASE)}'`)],
+  ])('says that it is computing, and keeps the note with its picture, while %s is slow', LONG, async (_, act) => {
+    const { page, texts, settled } = await open(writeLink(lessons[0].run, RELEASE));
+    const noteAndPicture = () => texts('.lesson, .stage, .now, .hash');
+    const before = await noteAndPicture();
+    await page.evaluate(HOLD_WORKERS);
+    await act(page);
+    await page.waitForSelector(COMPUTING, { visible: true });
+    expect(await noteAndPicture()).toEqual(before);
+    await page.evaluate('releaseWorkers()');
+    await settled();
+    await page.waitForSelector(COMPUTING, { hidden: true });
+  });
+
+  it('says that it is computing until the first picture of a link is ready', LONG, async () => {
+    const { page, settled } = await open(writeLink(lessons[0].run, RELEASE));
+    await page.setViewport({ width: 320, height: 568 });
+    await page.evaluateOnNewDocument(HOLD_WORKERS);
+    await page.reload();
+    const status = await page.waitForSelector(COMPUTING, { visible: true });
+    expect(await status.isIntersectingViewport()).toBe(true);
+    await page.evaluate('releaseWorkers()');
+    await settled();
+    expect(await page.$(COMPUTING)).toBeNull();
+  });
 
   it.each([2, 3, 15])('gives link %i the same trace hashes as Node.js', LONG, async (seed) => {
     const link = writeLink({ ...randomRun(seed), beside: 'abd' }, RELEASE);
@@ -383,7 +450,7 @@ export function testPlayground(program: string): void {
     await page.focus('button::-p-text(Copy)');
     await press('Copy');
     expect(await texts('.play')).toEqual(['Play']);
-    await page.waitForSelector('[role=status]:not(:empty)');
+    await page.waitForSelector('.sharing [role=status]:not(:empty)');
   });
 
   it('counts the steps that come before their frames', LONG, async () => {

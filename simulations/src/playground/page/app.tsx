@@ -12,15 +12,20 @@ import { Transport } from './transport.tsx';
 import { addressed, useAddress } from './use-address.ts';
 import { useFrames } from './use-frames.ts';
 import { usePlayback } from './use-playback.ts';
+import { useSlowWait } from './use-slow-wait.ts';
 
 export function App(): JSX.Element {
   const [session, update] = useState(() => addressed(started(undefined)));
   const [key, setKey] = useState<Key>('x');
   const [speed, setSpeed] = useState(1 / 50);
   const { run, isPlaying, notice } = session;
-  const shown = useFrames(run, key);
+  const shown = useFrames(session, key);
   const frames = shown?.frames ?? [];
-  const isCurrent = shown?.run === run;
+  const isCurrent = shown?.session.run === run && shown.key === key;
+  const isComputing = useSlowWait(!isCurrent);
+  // Playback always waits for its next frame, which does not make the page busy.
+  const isPlayingOn = isPlaying && shown?.session.run.plan === run.plan;
+  const isBusy = isComputing || (!isCurrent && !isPlayingOn);
   usePlayback(run.atMs, isPlaying && isCurrent && frames.length > 0 ? frames : undefined, speed, (atMs) =>
     update((now) => (now.run === run ? playedTo(now, atMs) : now)),
   );
@@ -31,13 +36,17 @@ export function App(): JSX.Element {
   return (
     <>
       <Setup session={session} update={update} />
-      <main aria-busy={isPlaying ? shown?.run.plan !== run.plan : !isCurrent}>
+      {/* Screen readers hold back what changes inside a busy element, so the status stands outside it. */}
+      <p class="computing" role="status">
+        {isComputing && <span>Computing…</span>}
+      </p>
+      <main aria-busy={isBusy}>
         {(notice ?? shown?.failure) !== undefined && (
           <p class="notice warn" role="alert">
             {notice ?? `The simulation has failed: ${shown?.failure}`}
           </p>
         )}
-        <LessonCard session={session} update={update} />
+        <LessonCard session={session} drawn={shown?.session ?? session} update={update} />
         <div class="card toolbar">
           <Transport
             session={session}
@@ -55,7 +64,7 @@ export function App(): JSX.Element {
             frames.map((frame, index) => (
               <Pane
                 key={index}
-                protocol={plansOf(shown.run)[index]?.protocol ?? run.plan.protocol}
+                protocol={plansOf(shown.session.run)[index]?.protocol ?? run.plan.protocol}
                 frame={frame}
                 shownKey={shown.key}
                 isPlaying={isPlaying}

@@ -1,12 +1,18 @@
-/** The note of the lesson that belongs to the current time, with buttons to the other notes. */
+/** The note of the lesson that belongs to the picture, with buttons to the other notes. */
 import type { JSX } from 'preact';
 import { lessons } from '../lessons.ts';
 import { Button } from './fields.tsx';
+import type { Session } from './session.ts';
 import { followsLesson, movedTo, started } from './session.ts';
 import type { SessionProps } from './setup.tsx';
 
-export function LessonCard({ session, update }: SessionProps): JSX.Element {
-  const { lesson, run } = session;
+interface Props extends SessionProps {
+  /** The session that the picture shows. It lags behind `session` while the simulator computes. */
+  readonly drawn: Session;
+}
+
+export function LessonCard({ session, drawn, update }: Props): JSX.Element {
+  const { lesson, run } = drawn;
   if (lesson === undefined) {
     return (
       <div class="card lesson">
@@ -19,14 +25,14 @@ export function LessonCard({ session, update }: SessionProps): JSX.Element {
     );
   }
   const { id, title, notes } = lesson;
-  const isFollowed = followsLesson(session);
+  const isFollowed = followsLesson(drawn);
   const index = notes.findLastIndex(([atMs]) => atMs <= run.atMs);
-  const [nextMs] = (isFollowed && notes[index + 1]) || [];
-  const following = lessons[lessons.indexOf(lesson) + 1];
-  const next =
-    nextMs === undefined
-      ? following && (() => update(() => started(following)))
-      : () => update((now) => movedTo(now, nextMs));
+  const hasNextNote = isFollowed && index + 1 < notes.length;
+  const nextLesson = lessons[lessons.indexOf(lesson) + 1];
+  const startNextLesson = nextLesson && (() => update(() => started(nextLesson)));
+  // A press counts from the requested time, so a second press need not wait for the picture of the first.
+  const nextNote = notes.find(([atMs]) => atMs > session.run.atMs);
+  const skipAhead = session.lesson === lesson && nextNote && (() => update((now) => movedTo(now, nextNote[0])));
   return (
     <section class="card lesson" aria-labelledby="lesson">
       <div>
@@ -44,7 +50,9 @@ export function LessonCard({ session, update }: SessionProps): JSX.Element {
       </div>
       <div class="row">
         <Button onPress={() => update(() => started(lesson))}>Restart lesson</Button>
-        <Button onPress={next}>{nextMs === undefined ? 'Next lesson' : 'Skip ahead'}</Button>
+        <Button onPress={hasNextNote ? skipAhead : startNextLesson}>
+          {hasNextNote ? 'Skip ahead' : 'Next lesson'}
+        </Button>
       </div>
     </section>
   );

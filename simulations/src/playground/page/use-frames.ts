@@ -6,15 +6,16 @@
  */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Frame, FrameRequest } from '../frame.ts';
-import type { Key, SharedRun } from '../plan.ts';
+import type { Key } from '../plan.ts';
 import { plansOf } from '../plan.ts';
+import type { Session } from './session.ts';
 
 /** Defined by scripts/bundle/playground.js. */
 declare const WORKER_SOURCE: string;
 
 export interface Frames {
-  /** The run that they show. */
-  readonly run: SharedRun;
+  /** The session that the frames were computed for. */
+  readonly session: Session;
   readonly key: Key;
   readonly frames: readonly Frame[];
   readonly failure: string | undefined;
@@ -40,11 +41,12 @@ function frameOf(request: FrameRequest, index: number): Promise<Frame> {
   });
 }
 
-export function useFrames(run: SharedRun, key: Key): Frames | undefined {
+export function useFrames(session: Session, key: Key): Frames | undefined {
+  const { run } = session;
   const [shown, setShown] = useState<Frames>();
   const isBusy = useRef(false);
   useLayoutEffect(() => {
-    if (isBusy.current || (shown?.run === run && shown.key === key)) return;
+    if (isBusy.current || (shown?.session.run === run && shown.key === key)) return;
     isBusy.current = true;
     void Promise.allSettled(plansOf(run).map((plan, index) => frameOf({ plan, atMs: run.atMs, key }, index))).then(
       (results) => {
@@ -52,7 +54,7 @@ export function useFrames(run: SharedRun, key: Key): Frames | undefined {
         const failure = results.find((result) => result.status === 'rejected');
         const frames =
           failure === undefined ? results.flatMap((result) => (result.status === 'fulfilled' ? result.value : [])) : [];
-        setShown({ run, key, frames, failure: (failure?.reason as Error | undefined)?.message });
+        setShown({ session, key, frames, failure: (failure?.reason as Error | undefined)?.message });
       },
     );
   }, [run, key, shown]);
