@@ -3,20 +3,20 @@ import { describe, expect, it } from 'vitest';
 import { expectMark } from '@kvorum/test-support/core/expect-mark';
 import { ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
 import type { Message } from '../src/sequence-paxos/messages.ts';
-import { Cluster as ClusterOfTests } from './cluster.ts';
-import { ballot, entries, heartbeat, Lone as LoneOfTests } from './lone.ts';
+import { Cluster as BaseCluster, command } from './cluster.ts';
+import { ballot, entries, heartbeat, Lone as BaseLone } from './lone.ts';
 
 const limits = { acceptsInFlightMax: 3 };
 
 /** A cluster that allows only three accepts in flight per member by default. */
-class Cluster extends ClusterOfTests {
-  constructor(ids: readonly number[], options: ConstructorParameters<typeof ClusterOfTests>[1] = {}) {
+class Cluster extends BaseCluster {
+  constructor(ids: readonly number[], options: ConstructorParameters<typeof BaseCluster>[1] = {}) {
     super(ids, { limits, ...options });
   }
 }
 
-class Lone extends LoneOfTests {
-  constructor(self: number, members: readonly number[], disk?: ConstructorParameters<typeof LoneOfTests>[2]) {
+class Lone extends BaseLone {
+  constructor(self: number, members: readonly number[], disk?: ConstructorParameters<typeof BaseLone>[2]) {
     super(self, members, disk, limits);
   }
 }
@@ -29,7 +29,7 @@ function accept(from: number, text: string, decidedIndex = 0): Message {
 }
 
 /** A follower of 9.n1 that is synchronized, with the log "a b". */
-function follower(): Lone {
+function syncedFollower(): Lone {
   const replica = new Lone(2, members, { promised: current, accepted: ballot(4, 2), log: 'a' });
   const sync = { from: 1, to: 2, at: 1, entries: entries('b'), decidedIndex: 1 };
   replica.receive(1, { type: 'accept-sync', ballot: current, ...sync });
@@ -37,7 +37,7 @@ function follower(): Lone {
 }
 
 /** Returns a cluster in which the first member leads, the others are synchronized, and no message is in flight. */
-function led(ids: readonly number[] = members): Cluster {
+function clusterWithLeader(ids: readonly number[] = members): Cluster {
   const cluster = new Cluster(ids);
   cluster.elect(ids[0] as number);
   cluster.rounds(1);
@@ -46,7 +46,7 @@ function led(ids: readonly number[] = members): Cluster {
 }
 
 it('a write takes one accept, one acknowledgement and one decide per follower', () => {
-  const cluster = led();
+  const cluster = clusterWithLeader();
   cluster.propose(1, 'a');
   cluster.deliverAll();
   expect(cluster.takeTrace()).toEqual([
@@ -61,13 +61,13 @@ it('a write takes one accept, one acknowledgement and one decide per follower', 
 
 describe('rule 6: accepts are fenced by ballot and log position', () => {
   it('a follower appends and acknowledges an accept that starts at the end of its log', () => {
-    const replica = follower();
+    const replica = syncedFollower();
     expect(replica.receive(1, accept(2, 'c', 2))).toEqual(['written: n1 accepted 9.n1 3']);
     expect(replica.log).toBe('a b | c');
   });
 
   it('a duplicate accept changes nothing, and an overlapping one appends only its new entries', () => {
-    const replica = follower();
+    const replica = syncedFollower();
     replica.receive(1, accept(2, 'c d'));
     expect(replica.receive(1, accept(2, 'c'))).toEqual(['written: n1 accepted 9.n1 4']);
     expect(replica.effects?.persist).toBeUndefined();
@@ -76,7 +76,7 @@ describe('rule 6: accepts are fenced by ballot and log position', () => {
   });
 
   it('a follower that sees a gap asks to be prepared again and accepts nothing meanwhile', () => {
-    const replica = follower();
+    const replica = syncedFollower();
     expect(replica.receive(1, accept(3, 'd', 3))).toEqual(['n1 prepare-request']);
     expect(replica.receive(1, accept(2, 'c'))).toEqual([]);
     expect(replica.receive(1, { type: 'decide', ballot: current, decidedIndex: 2 })).toEqual([]);
@@ -92,7 +92,7 @@ describe('rule 6: accepts are fenced by ballot and log position', () => {
   });
 
   it('an accept of a ballot below the promise is refused, by a synchronized follower too', () => {
-    const replica = follower();
+    const replica = syncedFollower();
     const prepare = { acceptedBallot: ballot(0, 0), logLength: 0, suffixFrom: 0 };
     replica.receive(3, { type: 'prepare', ballot: ballot(10, 3), ...prepare });
     expect(replica.receive(1, accept(2, 'c', 2))).toEqual([]);
@@ -100,7 +100,7 @@ describe('rule 6: accepts are fenced by ballot and log position', () => {
   });
 
   it('on a prepare-request, the leader pauses accepts to that follower and prepares it in the same ballot', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.propose(1, 'a');
     cluster.drop({ to: 2 });
     cluster.deliverAll();
@@ -125,7 +125,7 @@ describe('rule 6: accepts are fenced by ballot and log position', () => {
   });
 
   it('the leader bounds the accepts in flight and sends the rest as acknowledgements arrive', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     for (const text of 'abcde') cluster.propose(1, text);
     expect(cluster.packets.filter(({ to }) => to === 2)).toHaveLength(3);
     cluster.deliver({ to: 2 });
@@ -137,7 +137,7 @@ describe('rule 6: accepts are fenced by ballot and log position', () => {
   });
 
   it('all logs agree after a burst of accepts is delivered in reverse and duplicated', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     for (const text of 'abc') cluster.propose(1, text);
     const burst = cluster.take();
     for (const packet of [...burst].reverse()) cluster.inject(packet);
@@ -152,7 +152,7 @@ describe('rule 6: accepts are fenced by ballot and log position', () => {
 
 describe('rule 7: the decided index', () => {
   it('is never past what this replica accepted', () => {
-    const replica = follower();
+    const replica = syncedFollower();
     replica.receive(1, accept(2, 'c', 7));
     expect(replica.log).toBe('a b c |');
     replica.receive(1, { type: 'decide', ballot: current, decidedIndex: 9 });
@@ -164,12 +164,18 @@ describe('rule 7: the decided index', () => {
   });
 
   it('never decreases on a stale message, heartbeat, snapshot or compaction', () => {
-    const replica = follower();
+    const replica = syncedFollower();
     replica.receive(1, accept(2, 'c', 3));
     replica.receive(1, accept(2, 'c', 1));
     replica.receive(1, { type: 'decide', ballot: current, decidedIndex: 1 });
     replica.receive(1, {
-      ...{ type: 'accept-sync', ballot: current, from: 1, to: 2, at: 1, entries: entries('b'), decidedIndex: 1 },
+      type: 'accept-sync',
+      ballot: current,
+      from: 1,
+      to: 2,
+      at: 1,
+      entries: entries('b'),
+      decidedIndex: 1,
     });
     replica.round(
       new Map([[1, heartbeat({ ballot: current, leaderBallot: current, happy: true, leadingDecidedIndex: 1 })]]),
@@ -180,7 +186,7 @@ describe('rule 7: the decided index', () => {
   });
 
   it('is taken only from the current leader, after it has synchronized the log', () => {
-    const replica = follower();
+    const replica = syncedFollower();
     const higher = ballot(10, 3);
     const prepare = { acceptedBallot: ballot(0, 0), logLength: 0, suffixFrom: 0 };
     replica.receive(3, { type: 'prepare', ballot: higher, ...prepare });
@@ -197,23 +203,23 @@ describe('rule 7: the decided index', () => {
   });
 
   it('counts an entry once a majority has it, not before', () => {
-    const cluster = led([1, 2, 3, 4, 5]);
+    const cluster = clusterWithLeader([1, 2, 3, 4, 5]);
     cluster.propose(1, 'a');
     cluster.deliver({ to: 2 });
     cluster.deliver({ from: 2 });
     expect(cluster.log(1)).toBe('| a');
     cluster.deliver({ to: 3 });
     const [answer] = cluster.take({ from: 3 });
-    cluster.inject(answer as NonNullable<typeof answer>);
+    cluster.inject(answer);
     expect(cluster.log(1)).toBe('a |');
   });
 
   it('counts a duplicated acknowledgement once', () => {
-    const cluster = led([1, 2, 3, 4, 5]);
+    const cluster = clusterWithLeader([1, 2, 3, 4, 5]);
     cluster.propose(1, 'a');
     cluster.deliver({ to: 2 });
     const [answer] = cluster.take({ from: 2 });
-    for (let i = 0; i < 3; i += 1) cluster.inject(answer as NonNullable<typeof answer>);
+    for (let i = 0; i < 3; i += 1) cluster.inject(answer);
     expect(cluster.log(1)).toBe('| a');
   });
 
@@ -232,7 +238,7 @@ describe('rule 7: the decided index', () => {
 
 describe('rule 8: batches', () => {
   it('the proposals of one step share a message; what is queued is never mutated', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.propose(1, 'a', 'b');
     cluster.propose(1, 'c');
     expect(cluster.takeTrace().filter((line) => line.includes('->n2'))).toEqual([
@@ -251,7 +257,7 @@ describe('rule 8: batches', () => {
     leader.receive(2, { type: 'promise', ballot: leader.replica.leaderBallot, ...promise });
     const prepare = { acceptedBallot: ballot(0, 0), logLength: 0, suffixFrom: 0 };
     const lines = leader.step(
-      { type: 'propose', ticket: 1, entry: entries('a')[0] as ReturnType<typeof entries>[number] },
+      { type: 'propose', ticket: 1, entry: command('a') },
       { type: 'message', from: 3, message: { type: 'prepare', ballot: ballot(8, 3), ...prepare } },
     );
     expect(lines).toEqual(['written: n3 promise 8.n3 log 1.n1:1 decided 0 suffix 0:[a]']);
@@ -259,18 +265,15 @@ describe('rule 8: batches', () => {
   });
 
   it('a follower whose promise arrives in the middle of a batch gets its AcceptSync before the batch', () => {
-    const cluster = led();
-    const inputs = ['a', 'b'].map(
-      (text, i) => ({ type: 'propose', ticket: 100 + i, entry: entries(text)[0] }) as const,
-    );
+    const cluster = clusterWithLeader();
     const lone = new Lone(1, members);
     lone.round();
     const promise = { acceptedBallot: ballot(0, 0), logLength: 0, decidedIndex: 0, suffixFrom: 0, suffix: [] };
     const promised = { type: 'promise', ballot: lone.replica.leaderBallot, ...promise } as const;
     lone.receive(2, promised);
-    const [a, b] = inputs.map((input) => ({ ...input, entry: input.entry as ReturnType<typeof entries>[number] }));
-    if (a === undefined || b === undefined) throw new Error('two inputs');
-    expect(lone.step(a, { type: 'message', from: 3, message: promised }, b)).toEqual([
+    const proposeA = { type: 'propose', ticket: 100, entry: command('a') } as const;
+    const proposeB = { type: 'propose', ticket: 101, entry: command('b') } as const;
+    expect(lone.step(proposeA, { type: 'message', from: 3, message: promised }, proposeB)).toEqual([
       'n3 accept-sync 1.n1 [0,0) 0:[] decided 0',
       'n2 accept 1.n1 0:[a b] decided 0',
       'n3 accept 1.n1 0:[a b] decided 0',
@@ -298,14 +301,14 @@ describe('rule 9: the last message of a burst may be lost', () => {
   });
 
   it('a prepare-request is repeated in each round', () => {
-    const replica = follower();
+    const replica = syncedFollower();
     replica.receive(1, accept(5, 'f'));
     expect(replica.round(new Map())).toContain('n1 prepare-request');
     expect(replica.round(new Map())).toContain('n1 prepare-request');
   });
 
   it('a prepare that answers a prepare-request is repeated', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.step(1, [{ type: 'message', from: 2, message: { type: 'prepare-request' } }]);
     cluster.drop({ type: 'prepare' });
     cluster.takeTrace();
@@ -315,7 +318,7 @@ describe('rule 9: the last message of a burst may be lost', () => {
 
   it('an entry is decided within four rounds if its accept or acknowledgement is lost', () => {
     for (const lost of ['accept', 'accepted'] as const) {
-      const cluster = led();
+      const cluster = clusterWithLeader();
       cluster.cut(1, 3);
       cluster.propose(1, 'a');
       if (lost === 'accepted') cluster.deliver({ to: 2 });
@@ -343,7 +346,7 @@ describe('rule 9: the last message of a burst may be lost', () => {
   });
 
   it("a follower learns a lost decide from the leader's heartbeat", () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.propose(1, 'a');
     cluster.deliver({ type: 'accept' });
     cluster.deliver({ type: 'accepted' });
@@ -354,13 +357,13 @@ describe('rule 9: the last message of a burst may be lost', () => {
   });
 
   it('a follower asks to be prepared again if it lags for two heartbeats without progress', () => {
-    const replica = follower();
+    const replica = syncedFollower();
     const ahead = new Map([
       [1, heartbeat({ ballot: current, leaderBallot: current, happy: true, leadingDecidedIndex: 4 })],
     ]);
     expect(replica.round(ahead)).toEqual([]);
     expect(replica.round(ahead)).toEqual(['n1 prepare-request']);
-    const advancing = follower();
+    const advancing = syncedFollower();
     advancing.round(ahead);
     advancing.receive(1, accept(2, 'c'));
     expect(advancing.round(ahead)).toEqual([]);
@@ -369,7 +372,7 @@ describe('rule 9: the last message of a burst may be lost', () => {
 
 describe('rule 15: the leader sends before its own write is done', () => {
   it('the leader counts itself towards the majority only after its write', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.autoPersist = false;
     cluster.propose(1, 'a');
     expect(cluster.takeTrace()).toEqual(['n1->n2 accept 1.n1 0:[a] decided 0', 'n1->n3 accept 1.n1 0:[a] decided 0']);
@@ -382,7 +385,7 @@ describe('rule 15: the leader sends before its own write is done', () => {
   });
 
   it("two followers' acknowledgements decide an entry while the leader's write is pending", () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.autoPersist = false;
     cluster.propose(1, 'a');
     cluster.deliver({ type: 'accept' });
@@ -394,7 +397,7 @@ describe('rule 15: the leader sends before its own write is done', () => {
   });
 
   it('a follower answers only after its write', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.autoPersist = false;
     cluster.propose(1, 'a');
     cluster.deliver({ to: 2 });
@@ -418,10 +421,10 @@ describe('rule 15: the leader sends before its own write is done', () => {
 });
 
 it('only a leader knows how much its followers have accepted', () => {
-  const cluster = led();
-  const known = () => members.map((id) => cluster.replica(id).acceptedIndexOf(2));
+  const cluster = clusterWithLeader();
+  const acceptedByNode2 = () => members.map((id) => cluster.replica(id).acceptedIndexOf(2));
   cluster.propose(1, 'a');
-  expect(known()).toEqual([0, undefined, undefined]);
+  expect(acceptedByNode2()).toEqual([0, undefined, undefined]);
   cluster.deliverAll();
-  expect(known()).toEqual([1, undefined, undefined]);
+  expect(acceptedByNode2()).toEqual([1, undefined, undefined]);
 });

@@ -28,11 +28,11 @@ export class Cluster extends LogCluster<SequencePaxosTypes, SequencePaxos> {
   override campaign(id: NodeId): void {
     const before = this.replica(id).heartbeat().ballot;
     for (let i = 0; i <= this.ids.length + 1; i += 1) {
-      const blind = [...this.heartbeats(id)].map(([other, { leaderBallot }]): [NodeId, GroupHeartbeat] => [
-        other,
-        { ballot: ZERO_BALLOT, leaderBallot, happy: false, leadingDecidedIndex: 0 },
-      ]);
-      this.step(id, [{ type: 'heartbeat-round', replies: new Map(blind) }]);
+      const replies = new Map<NodeId, GroupHeartbeat>();
+      for (const [other, { leaderBallot }] of this.heartbeats(id)) {
+        replies.set(other, { ballot: ZERO_BALLOT, leaderBallot, happy: false, leadingDecidedIndex: 0 });
+      }
+      this.step(id, [{ type: 'heartbeat-round', replies }]);
       if (compareBallots(this.replica(id).heartbeat().ballot, before) > 0) return;
     }
   }

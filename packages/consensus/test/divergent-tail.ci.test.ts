@@ -63,7 +63,7 @@ function play<T extends TestedTypes, R extends ReplicatedLog<T>>(cluster: LogClu
   // These commands travel in one message, so that even a window of one accept lets them through.
   propose(1, commands('b', given.limits.messageEntryBytesMax === 1 ? 0 : given.unacknowledged));
   for (const packet of cluster.packets.splice(0)) cluster.inject(packet);
-  for (const a of minority) for (const b of majority) cluster.cut(a, b);
+  cluster.cutBetween(minority, majority);
   cluster.propose(1, ...commands('lost', given.tail));
   cluster.deliverAll();
 
@@ -121,7 +121,8 @@ it.each<[string, (ids: NodeId[], options: ClusterOptions, given: Scenario) => bo
   let longTails = 0;
   const property = fc.property(scenario, (given) => {
     const ids = Array.from({ length: given.size }, (_, i) => i + 1);
-    if (run(ids, { limits: given.limits, record: false }, given)) longTails += 1;
+    const outlastsSnapshot = run(ids, { limits: given.limits, record: false }, given);
+    if (outlastsSnapshot) longTails += 1;
   });
   fc.assert(property, { seed: 1, numRuns: 200 });
   expect(longTails).toBeGreaterThan(40);

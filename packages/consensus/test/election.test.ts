@@ -16,11 +16,11 @@ function answers(...list: [NodeId, Partial<GroupHeartbeat>][]): Map<NodeId, Grou
 }
 
 /** Returns the election state of the preferred member, which is the first to campaign. */
-function first(members = 3, promised: Ballot = ZERO_BALLOT): LeaderElection {
+function preferredMember(members = 3, promised: Ballot = ZERO_BALLOT): LeaderElection {
   return new LeaderElection(1, members, members, promised);
 }
 
-function leads(leader: Ballot, happy = true): Partial<GroupHeartbeat> {
+function leaderHeartbeat(leader: Ballot, happy = true): Partial<GroupHeartbeat> {
   return { ballot: leader, leaderBallot: leader, happy };
 }
 
@@ -51,11 +51,11 @@ describe('a member that objects to its leader', () => {
   const follower = (happy: boolean) => ({ ballot: ballot(0, 3), leaderBallot: leader, happy });
 
   it.each([
-    ['takes over if the other member is unhappy', answers([2, leads(leader)], [3, follower(false)]), true],
-    ['follows on if the other member is happy', answers([2, leads(leader)], [3, follower(true)]), false],
-    ['follows on if a quorum needs the leader', answers([2, leads(leader)]), false],
+    ['takes over if the other member is unhappy', answers([2, leaderHeartbeat(leader)], [3, follower(false)]), true],
+    ['follows on if the other member is happy', answers([2, leaderHeartbeat(leader)], [3, follower(true)]), false],
+    ['follows on if a quorum needs the leader', answers([2, leaderHeartbeat(leader)]), false],
   ])('%s', (_what, replies, elected) => {
-    const election = first(3, leader);
+    const election = preferredMember(3, leader);
     election.objectTo(2);
     election.onHeartbeatRound(replies);
     expect(election).toMatchObject({ elected, objects: !elected, happy: true });
@@ -64,7 +64,7 @@ describe('a member that objects to its leader', () => {
 
 describe('only a quorum-connected node may lead', () => {
   it('a node that sees a minority does not raise its ballot', () => {
-    const election = first(5);
+    const election = preferredMember(5);
     for (let i = 0; i < 10; i += 1) election.onHeartbeatRound(answers([2, {}]));
     expect(election.ownBallot.number).toBe(0);
     election.onHeartbeatRound(answers([2, {}], [3, {}]));
@@ -72,7 +72,7 @@ describe('only a quorum-connected node may lead', () => {
   });
 
   it('a leader that loses its majority is no longer happy', () => {
-    const election = first(5);
+    const election = preferredMember(5);
     election.onHeartbeatRound(answers([2, {}], [3, {}]));
     election.onHeartbeatRound(answers([2, {}], [3, {}]));
     expect(election.happy).toBe(true);
@@ -82,7 +82,7 @@ describe('only a quorum-connected node may lead', () => {
 
   it('a leader yields to an unreachable higher leader that its peer follows, and campaigns once that fails', () => {
     expectMark('yielded-to-unseen-leader');
-    const election = first(3);
+    const election = preferredMember(3);
     election.onHeartbeatRound(answers([2, {}], [3, {}]));
     const higher = ballot(5, 3);
     election.onHeartbeatRound(answers([2, { leaderBallot: higher, happy: true }]));
@@ -98,31 +98,31 @@ describe('a node raises its ballot only when it sees no quorum-connected leader'
   const leader = ballot(4, 2);
 
   it('it keeps following a leader that reports being happy', () => {
-    const election = first();
+    const election = preferredMember();
     for (let i = 0; i < 10; i += 1)
-      election.onHeartbeatRound(answers([2, leads(leader)], [3, { leaderBallot: leader }]));
+      election.onHeartbeatRound(answers([2, leaderHeartbeat(leader)], [3, { leaderBallot: leader }]));
     expect(election.leaderBallot).toEqual(leader);
     expect(election.happy).toBe(true);
     expect(election.elected).toBe(false);
   });
 
   it('it campaigns with a higher ballot when the leader reports being unhappy', () => {
-    const election = first();
-    election.onHeartbeatRound(answers([2, leads(leader)], [3, { leaderBallot: leader }]));
-    election.onHeartbeatRound(answers([2, leads(leader, false)], [3, { leaderBallot: leader }]));
+    const election = preferredMember();
+    election.onHeartbeatRound(answers([2, leaderHeartbeat(leader)], [3, { leaderBallot: leader }]));
+    election.onHeartbeatRound(answers([2, leaderHeartbeat(leader, false)], [3, { leaderBallot: leader }]));
     expect(election.elected).toBe(true);
     expect(election.ownBallot).toEqual({ number: 5, priority: 3, node: 1 });
   });
 
   it('it campaigns when the leader does not answer', () => {
-    const election = first();
-    election.onHeartbeatRound(answers([2, leads(leader)], [3, { leaderBallot: leader }]));
+    const election = preferredMember();
+    election.onHeartbeatRound(answers([2, leaderHeartbeat(leader)], [3, { leaderBallot: leader }]));
     election.onHeartbeatRound(answers([3, { leaderBallot: leader }]));
     expect(election.elected).toBe(true);
   });
 
   it('it does not campaign while a neighbour is happy with a leader that it cannot reach', () => {
-    const election = first();
+    const election = preferredMember();
     for (let i = 0; i < 10; i += 1) election.onHeartbeatRound(answers([3, { leaderBallot: leader, happy: true }]));
     expect(election.happy).toBe(false);
     expect(election.elected).toBe(false);
@@ -130,20 +130,20 @@ describe('a node raises its ballot only when it sees no quorum-connected leader'
   });
 
   it('it does not follow a leader whose ballot is below its promise', () => {
-    const election = first(3, ballot(9, 3));
-    election.onHeartbeatRound(answers([2, leads(leader, false)], [3, {}]));
+    const election = preferredMember(3, ballot(9, 3));
+    election.onHeartbeatRound(answers([2, leaderHeartbeat(leader, false)], [3, {}]));
     expect(election.leaderBallot.number).toBe(10);
-    const follower = first(3, ballot(9, 3));
-    follower.onHeartbeatRound(answers([2, leads(leader)]));
+    const follower = preferredMember(3, ballot(9, 3));
+    follower.onHeartbeatRound(answers([2, leaderHeartbeat(leader)]));
     expect(follower.leaderBallot).toEqual(ballot(9, 3));
   });
 
   it('its highest known leader ballot never decreases', () => {
-    const election = first();
+    const election = preferredMember();
     election.onPromised(ballot(7, 3));
     election.onPromised(ballot(3, 2));
     expect(election.leaderBallot).toEqual(ballot(7, 3));
-    election.onHeartbeatRound(answers([2, leads(leader)], [3, leads(ballot(7, 3))]));
+    election.onHeartbeatRound(answers([2, leaderHeartbeat(leader)], [3, leaderHeartbeat(ballot(7, 3))]));
     expect(election.leaderBallot).toEqual(ballot(7, 3));
   });
 });

@@ -16,19 +16,19 @@ import { LeaderElection } from '../src/sequence-paxos/leader-election.ts';
 import { ballot, heartbeat, Lone } from './lone.ts';
 
 const members = [1, 2, 3];
-const far = ballot(BALLOT_NUMBER_MAX, 3);
-const near = ballot(2 ** 32, 3);
+const implausibleBallot = ballot(BALLOT_NUMBER_MAX, 3);
+const plausibleBallot = ballot(2 ** 32, 3);
 const emptyLog = { acceptedBallot: ballot(0, 0), logLength: 0, suffixFrom: 0 };
 
 describe('rule 19: an implausibly high ballot', () => {
   it('is rejected and reported when it arrives in a prepare', () => {
     const replica = new Lone(2, members);
-    expect(replica.receive(3, { type: 'prepare', ballot: far, ...emptyLog })).toEqual([]);
+    expect(replica.receive(3, { type: 'prepare', ballot: implausibleBallot, ...emptyLog })).toEqual([]);
     expect(replica.effects?.persist).toBeUndefined();
     expect(replica.events).toContain('implausible');
     expect(replica.replica.promisedBallot.number).toBe(0);
     // The replica still promises a plausible ballot afterwards.
-    expect(replica.receive(3, { type: 'prepare', ballot: near, ...emptyLog })).toHaveLength(1);
+    expect(replica.receive(3, { type: 'prepare', ballot: plausibleBallot, ...emptyLog })).toHaveLength(1);
   });
 
   it("is reported when it arrives in a heartbeat, and does not raise the next campaign's ballot", () => {
@@ -36,10 +36,10 @@ describe('rule 19: an implausibly high ballot', () => {
     replica.step({
       type: 'heartbeat-news',
       from: 3,
-      heartbeat: heartbeat({ ballot: far, leaderBallot: far, happy: true }),
+      heartbeat: heartbeat({ ballot: implausibleBallot, leaderBallot: implausibleBallot, happy: true }),
     });
     expect(replica.events).toContain('implausible');
-    replica.round(new Map([[3, heartbeat({ leaderBallot: far })]]));
+    replica.round(new Map([[3, heartbeat({ leaderBallot: implausibleBallot })]]));
     expect(replica.events).toContain('implausible');
     replica.round();
     expect(replica.replica.leaderBallot).toMatchObject({ number: 1, node: 1 });
@@ -47,8 +47,8 @@ describe('rule 19: an implausibly high ballot', () => {
 
   it('fails the plausibility check, which a ballot of 2^32 passes', () => {
     const { replica } = new Lone(2, members);
-    expect(replica.isPlausible(far)).toBe(false);
-    expect(replica.isPlausible(near)).toBe(true);
+    expect(replica.isPlausible(implausibleBallot)).toBe(false);
+    expect(replica.isPlausible(plausibleBallot)).toBe(true);
   });
 });
 
@@ -69,17 +69,11 @@ describe('the maximum ballot number', () => {
       return writer.finish();
     };
     const read = (bytes: Uint8Array): Ballot => decodeAll(bytes, (reader) => sequencePaxosCodec.readProof(reader));
-    expect(read(encode(far))).toEqual(far);
+    expect(read(encode(implausibleBallot))).toEqual(implausibleBallot);
     expect(() => encode(ballot(BALLOT_NUMBER_MAX + 1, 3))).toThrow(RangeError);
-    expect(() =>
-      read(
-        new Writer()
-          .uint(BALLOT_NUMBER_MAX + 1)
-          .uint(0)
-          .uint(3)
-          .finish(),
-      ),
-    ).toThrow(DecodeError);
+    const tooHigh = BALLOT_NUMBER_MAX + 1;
+    const tooHighBytes = new Writer().uint(tooHigh).uint(0).uint(3).finish();
+    expect(() => read(tooHighBytes)).toThrow(DecodeError);
   });
 });
 
@@ -111,11 +105,11 @@ describe('implausible numbers in register protocols', () => {
 
   it("a member does not store a write whose timestamp is ahead of its sender's clock", () => {
     const member = new TotalOrderBroadcast(options, { asksForReads: false });
-    const tell = (tag: number) => {
+    const receiveWrite = (tag: number) => {
       const message = { after: 0, writes: [{ key, tag, value: key }], clock: 10 * 1024 + 1, stored: 0, asks: false };
       return member.step([{ type: 'message', from: 1, message }]);
     };
-    expect(tell(2 ** 52 + 1).persist?.cells ?? []).toEqual([]);
-    expect(tell(9 * 1024 + 1).persist?.cells).toHaveLength(1);
+    expect(receiveWrite(2 ** 52 + 1).persist?.cells ?? []).toEqual([]);
+    expect(receiveWrite(9 * 1024 + 1).persist?.cells).toHaveLength(1);
   });
 });

@@ -51,7 +51,7 @@ describe.each([
   ['Multi-Paxos', () => new MultiPaxosCluster(members)],
 ])('a leader of %s', (_name, create) => {
   /** Returns a cluster in which member 1 leads and every member has an entry. */
-  function led(): Pick<Cluster, 'cut' | 'deliverAll' | 'leaders' | 'log' | 'propose' | 'rounds'> & {
+  function clusterWithLeader(): Pick<Cluster, 'cut' | 'deliverAll' | 'leaders' | 'log' | 'propose' | 'rounds'> & {
     transferTo(to: NodeId): readonly string[];
   } {
     const cluster = create() as Cluster;
@@ -65,7 +65,7 @@ describe.each([
   }
 
   it('transfers leadership to the named member without losing a proposal in flight', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.propose(1, 'b');
     expect(cluster.transferTo(2)).toEqual(['leader-transferred']);
     cluster.deliverAll();
@@ -76,7 +76,7 @@ describe.each([
   });
 
   it('does not transfer leadership to a member that lags by more than one message', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.cut(1, 2);
     cluster.propose(1, ...Array.from({ length: 3 }, (_, i) => String(i).repeat(2 ** 20)));
     cluster.deliverAll();
@@ -86,7 +86,7 @@ describe.each([
   });
 
   it("keeps leading and deciding if the transfer's target is unreachable", () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.cut(1, 2);
     cluster.transferTo(2);
     cluster.deliverAll();
@@ -100,8 +100,11 @@ describe.each([
 it('a follower campaigns on timeout-now only if its current leader sent it', () => {
   const leader = ballot(4, 2);
   const follower = new Lone(1, members, { promised: leader, accepted: leader, log: 'a' });
-  const leads = { ballot: leader, leaderBallot: leader, happy: true };
-  follower.round(new Map([2, 3].map((id) => [id, heartbeat(id === 2 ? leads : { leaderBallot: leader })])));
+  const replies = new Map([
+    [2, heartbeat({ ballot: leader, leaderBallot: leader, happy: true })],
+    [3, heartbeat({ leaderBallot: leader })],
+  ]);
+  follower.round(replies);
   expect(follower.receive(3, { type: 'timeout-now', ballot: ballot(3, 3) })).toEqual([]);
   expect(follower.receive(2, { type: 'timeout-now', ballot: leader })).toHaveLength(2);
   expect(follower.events).toContain('asked-to-lead');
@@ -114,7 +117,9 @@ it.each([
 ])('random schedules of %s keep all invariants across leadership transfers', (_name, run) => {
   let transfers = 0;
   for (let seed = 1; seed <= 100; seed += 1) {
-    transfers += run(seed % 2 === 0 ? [7, 2, 40] : [3, 9, 1, 12, 5], seed, 400).counts.get('leader-transferred') ?? 0;
+    const ids = seed % 2 === 0 ? [7, 2, 40] : [3, 9, 1, 12, 5];
+    const cluster = run(ids, seed, 400);
+    transfers += cluster.counts.get('leader-transferred') ?? 0;
   }
   expect(transfers).toBeGreaterThan(100);
 });

@@ -7,27 +7,30 @@ import { ballot, entries, Lone } from './lone.ts';
 const members = [1, 2, 3];
 const RUN = 7;
 
-const recalled = (promised: Ballot, part: { sentLength?: number; isWhole?: boolean; run?: number } = {}): Message => ({
+const recalled = (
+  promised: Ballot,
+  overrides: { sentLength?: number; isWhole?: boolean; run?: number } = {},
+): Message => ({
   type: 'recalled',
   run: RUN,
   isWhole: true,
   ballot: promised,
   sentLength: undefined,
-  ...part,
+  ...overrides,
 });
 
 /** Builds a prepare from a leader in the accept phase or, given a lower `acceptedBallot`, in the prepare phase. */
-const prepare = (of: Ballot, logLength: number, acceptedBallot = of): Message => ({
+const prepare = (leaderBallot: Ballot, logLength: number, acceptedBallot = leaderBallot): Message => ({
   type: 'prepare',
-  ballot: of,
+  ballot: leaderBallot,
   acceptedBallot,
   logLength,
   suffixFrom: 0,
 });
 
-const acceptSync = (of: Ballot, log: string): Message => {
+const acceptSync = (leaderBallot: Ballot, log: string): Message => {
   const all = entries(log);
-  return { type: 'accept-sync', ballot: of, from: 0, to: all.length, at: 0, entries: all, decidedIndex: 0 };
+  return { type: 'accept-sync', ballot: leaderBallot, from: 0, to: all.length, at: 0, entries: all, decidedIndex: 0 };
 };
 
 const learner = (): Lone => new Lone(1, members, { accepted: ballot(2, 2), log: 'a' }, {}, RUN);
@@ -41,18 +44,22 @@ it('a learner sends a recall to every peer in each round, and does not campaign 
 });
 
 it('a blocked learner reports once which peers have not answered, even if all have', () => {
-  const waits = (lone: Lone): unknown[] =>
-    Array.from({ length: 50 }, () => {
+  const waitEvents = (lone: Lone): unknown[] => {
+    const events: unknown[] = [];
+    for (let round = 0; round < 50; round += 1) {
       lone.round();
-      return lone.effects?.events.find(({ type }) => type === 'learner-waits');
-    }).filter((event) => event !== undefined);
+      const event = lone.effects?.events.find(({ type }) => type === 'learner-waits');
+      if (event !== undefined) events.push(event);
+    }
+    return events;
+  };
   const waiting = learner();
   waiting.receive(2, recalled(ballot(4, 3)));
-  expect(waits(waiting)).toEqual([{ type: 'learner-waits', missing: [3] }]);
+  expect(waitEvents(waiting)).toEqual([{ type: 'learner-waits', missing: [3] }]);
   const lost = learner();
   lost.receive(2, recalled(ballot(4, 3), { isWhole: false }));
   lost.receive(3, recalled(ballot(4, 3)));
-  expect(waits(lost)).toEqual([{ type: 'learner-waits', missing: [] }]);
+  expect(waitEvents(lost)).toEqual([{ type: 'learner-waits', missing: [] }]);
 });
 
 it('a learner promises only after all peers answer its recall, and never below their ballots', () => {

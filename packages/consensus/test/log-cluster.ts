@@ -70,7 +70,7 @@ interface Member<T extends TestedTypes, R> {
   /** The last snapshot-needed event. */
   needed: Extract<LogEvent, { type: 'snapshot-needed' }> | undefined;
   /** The unanswered reads, each with the highest decided index of any replica when the read was requested. */
-  readonly reading: Map<number, number>;
+  readonly pendingReads: Map<number, number>;
 }
 
 export interface ClusterOptions {
@@ -135,7 +135,13 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
     for (const [i, id] of ids.entries()) {
       const replica = subject.create({ self: id, members: ids, limits: this.#limits });
       const disk = disks[i] as Disk<T>;
-      const fresh = { pending: [], decided: 0, proposed: [], needed: undefined, reading: new Map<number, number>() };
+      const fresh = {
+        pending: [],
+        decided: 0,
+        proposed: [],
+        needed: undefined,
+        pendingReads: new Map<number, number>(),
+      };
       this.#members.set(id, { id, disk, replica, ...fresh });
     }
   }
@@ -157,7 +163,7 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
   }
 
   unansweredReads(id: NodeId): number {
-    return this.#member(id).reading.size;
+    return this.#member(id).pendingReads.size;
   }
 
   pendingWrites(id: NodeId): number {
@@ -174,7 +180,8 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
     const { compactedIndex, decidedIndex, logLength } = replica;
     const decided = replica.entries(compactedIndex, decidedIndex).map(entryText);
     const rest = replica.entries(decidedIndex, logLength).map(entryText);
-    return [...(compactedIndex > 0 ? [`(${compactedIndex})`] : []), ...decided, '|', ...rest].join(' ');
+    const compacted = compactedIndex > 0 ? [`(${compactedIndex})`] : [];
+    return [...compacted, ...decided, '|', ...rest].join(' ');
   }
 
   leaders(): NodeId[] {
@@ -192,15 +199,15 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
 
   step(id: NodeId, given: readonly Input<T>[]): Effects<T> {
     const inputs = given.flatMap((input) =>
-      input.type === 'heartbeat-round' ? [input, ...this.#endRound()] : [input],
+      input.type === 'heartbeat-round' ? [input, ...this.#transferIfDue()] : [input],
     );
     const member = this.#member(id);
     const replica = this.replica(id);
     for (const input of inputs) {
-      if (input.type === 'read') member.reading.set(input.ticket, this.chosen.length);
+      if (input.type === 'read') member.pendingReads.set(input.ticket, this.chosen.length);
     }
     const effects = replica.step(inputs);
-    for (const outgoing of effects.send) this.#post(id, outgoing);
+    for (const outgoing of effects.send) this.#send(id, outgoing);
     if (effects.persist !== undefined || effects.sendAfterPersist.length > 0) {
       member.pending.push({ persist: effects.persist, sends: effects.sendAfterPersist });
     }
@@ -212,7 +219,7 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
     return effects;
   }
 
-  #endRound(): readonly Input<T>[] {
+  #transferIfDue(): readonly Input<T>[] {
     this.#rounds += 1;
     if (this.#rounds % this.#roundsPerTransfer !== 0) return [];
     const to = this.ids[(this.#rounds / this.#roundsPerTransfer) % this.ids.length] as NodeId;
@@ -225,12 +232,14 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
     const write = member.pending.shift();
     if (write === undefined) throw new Error(`n${id} has nothing to write`);
     if (write.persist !== undefined) member.disk.apply(write.persist);
-    for (const outgoing of write.sends) this.#post(id, outgoing);
+    for (const outgoing of write.sends) this.#send(id, outgoing);
     if (write.persist !== undefined) this.step(id, [{ type: 'persisted', receipt: write.persist.receipt }]);
   }
 
   persistAll(): void {
-    for (const id of this.ids) while (this.isUp(id) && this.pendingWrites(id) > 0) this.persist(id);
+    for (const id of this.ids) {
+      while (this.isUp(id) && this.pendingWrites(id) > 0) this.persist(id);
+    }
   }
 
   propose(id: NodeId, ...entries: (string | Entry)[]): ProposalOutcome[] {
@@ -294,10 +303,21 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
     this.#cuts.add(linkOf(a, b));
   }
 
+  /** Cuts every link from one side to the other. */
+  cutBetween(side: readonly NodeId[], otherSide: readonly NodeId[]): void {
+    for (const a of side) {
+      for (const b of otherSide) this.cut(a, b);
+    }
+  }
+
   /** Cuts every link but these. */
   onlyLinks(...links: readonly (readonly [NodeId, NodeId])[]): void {
     const keep = new Set(links.map(([a, b]) => linkOf(a, b)));
-    for (const a of this.ids) for (const b of this.ids) if (!keep.has(linkOf(a, b))) this.cut(a, b);
+    for (const a of this.ids) {
+      for (const b of this.ids) {
+        if (!keep.has(linkOf(a, b))) this.cut(a, b);
+      }
+    }
   }
 
   heal(): void {
@@ -331,8 +351,13 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
   deliverAll(): void {
     for (let i = 0; i < 20_000; i += 1) {
       const packet = this.packets.shift();
-      if (packet !== undefined) this.inject(packet);
-      else if (!this.autoSnapshot || !this.ids.some((id) => this.installNeeded(id))) return;
+      if (packet !== undefined) {
+        this.inject(packet);
+        continue;
+      }
+      if (!this.autoSnapshot) return;
+      const hasInstalled = this.ids.some((id) => this.installNeeded(id));
+      if (!hasInstalled) return;
     }
     throw new Error('the network does not come to rest');
   }
@@ -346,7 +371,7 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
     member.pending = [];
     member.proposed = [];
     member.needed = undefined;
-    member.reading.clear();
+    member.pendingReads.clear();
   }
 
   restart(id: NodeId): void {
@@ -408,7 +433,8 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
       this.#checkMember(member, member.replica);
       if (member.pending.length > 0) continue;
       const { compactedIndex, logLength } = member.replica;
-      const inMemory = `${compactedIndex}:[${member.replica.entries(compactedIndex, logLength).map(entryText).join(' ')}]`;
+      const texts = member.replica.entries(compactedIndex, logLength).map(entryText);
+      const inMemory = `${compactedIndex}:[${texts.join(' ')}]`;
       if (!member.disk.blank && member.disk.text() !== inMemory) {
         throw new Error(`n${member.id}: disk ${member.disk.text()}, memory ${inMemory}`);
       }
@@ -421,7 +447,7 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
     return member;
   }
 
-  #post(from: NodeId, { to, message }: Outgoing<T['message']>): void {
+  #send(from: NodeId, { to, message }: Outgoing<T['message']>): void {
     if (to === from) return this.#count('sent to itself');
     if (!this.ids.includes(to)) throw new Error(`n${from} sends ${message.type} to n${to}, who is no member`);
     if (this.#record) this.trace.push(`n${from}->n${to} ${this.#subject.messageText(message)}`);
@@ -464,14 +490,14 @@ export abstract class LogCluster<T extends TestedTypes, R extends ReplicatedLog<
       if ('index' in outcome && !steppedDown) member.proposed.push({ index: outcome.index, entry: input.entry });
     });
     for (const outcome of effects.reads) {
-      const floor = member.reading.get(outcome.ticket);
+      const floor = member.pendingReads.get(outcome.ticket);
       if (floor === undefined) throw new Error(`read ${outcome.ticket} is answered twice`);
-      member.reading.delete(outcome.ticket);
+      member.pendingReads.delete(outcome.ticket);
       if (!('index' in outcome)) continue;
       this.readsServed += 1;
       if (outcome.index < floor) throw new Error(`stale read: index ${outcome.index}, but ${floor} were decided`);
     }
-    if (member.reading.size > 0 && !this.replica(member.id).leading) throw new Error('a read is left over');
+    if (member.pendingReads.size > 0 && !this.replica(member.id).leading) throw new Error('a read is left over');
   }
 
   #checkMember(member: Member<T, R>, replica: R): void {

@@ -9,6 +9,7 @@ import { SequencePaxos } from '../src/sequence-paxos/sequence-paxos.ts';
 import type {
   GroupHeartbeat,
   PersistReceipt,
+  Recovered,
   SequencePaxosEffects,
   SequencePaxosInput,
 } from '../src/sequence-paxos/types.ts';
@@ -46,6 +47,18 @@ export function heartbeat(changes: Partial<GroupHeartbeat> = {}): GroupHeartbeat
   };
 }
 
+function recoveredFrom(disk: OnDisk): Recovered {
+  const acceptedBallot = disk.accepted ?? ZERO_BALLOT;
+  const promisedBallot = disk.promised ?? acceptedBallot;
+  const compactedIndex = disk.compacted ?? 0;
+  const decidedIndex = disk.decided ?? compactedIndex;
+  return {
+    hardState: { promisedBallot, acceptedBallot, decidedIndex },
+    compactedIndex,
+    entries: entries(disk.log ?? ''),
+  };
+}
+
 export class Lone {
   readonly replica: SequencePaxos;
   readonly #others: readonly NodeId[];
@@ -61,23 +74,12 @@ export class Lone {
     learnerRun?: number,
   ) {
     this.#others = members.filter((member) => member !== self);
-    const accepted = disk?.accepted ?? ZERO_BALLOT;
     this.replica = new SequencePaxos({
       self,
       members,
       learnerRun,
       limits: { ...defaultProtocolLimits, ...limits },
-      ...(disk !== undefined && {
-        recovered: {
-          hardState: {
-            promisedBallot: disk.promised ?? accepted,
-            acceptedBallot: accepted,
-            decidedIndex: disk.decided ?? disk.compacted ?? 0,
-          },
-          compactedIndex: disk.compacted ?? 0,
-          entries: entries(disk.log ?? ''),
-        },
-      }),
+      recovered: disk === undefined ? undefined : recoveredFrom(disk),
     });
   }
 

@@ -11,17 +11,17 @@ const members = [1, 2, 3];
 describe('rule 11: a proposal or read that cannot be taken is refused at once and for good', () => {
   it('not-leader: before the first leader, on a follower, while preparing, after a step-down', () => {
     const cluster = new Cluster(members);
-    const refused = (id: number) => {
+    const expectNotLeader = (id: number) => {
       expect(cluster.propose(id, 'x')).toMatchObject([{ refusal: 'not-leader' }]);
       expect(cluster.outcomeOf(cluster.read(id))).toBe('not-leader');
     };
-    refused(1);
+    expectNotLeader(1);
     cluster.campaign(1);
-    refused(1);
+    expectNotLeader(1);
     cluster.deliverAll();
-    refused(2);
+    expectNotLeader(2);
     cluster.elect(2);
-    refused(1);
+    expectNotLeader(1);
     expect(cluster.chosen.length).toBe(0);
     cluster.propose(2, 'a');
     cluster.deliverAll();

@@ -26,7 +26,12 @@ const entries: fc.Arbitrary<Entry[]> = fc.array(
 const kinds: { readonly [T in Message['type']]: fc.Arbitrary<Omit<Extract<Message, { type: T }>, 'type'>> } = {
   prepare: fc.record({ ballot, acceptedBallot: ballot, logLength: uint, suffixFrom: uint }),
   promise: fc.record({
-    ...{ ballot, acceptedBallot: ballot, logLength: uint, decidedIndex: uint, suffixFrom: uint, suffix: entries },
+    ballot,
+    acceptedBallot: ballot,
+    logLength: uint,
+    decidedIndex: uint,
+    suffixFrom: uint,
+    suffix: entries,
   }),
   'prepare-request': fc.constant({}),
   'accept-sync': fc.record({ ballot, from: uint, to: uint, at: uint, entries, decidedIndex: uint }),
@@ -99,7 +104,9 @@ describe('messages', () => {
     let refused = 0;
     for (let i = 0; i < 300_000; i += 1) {
       const sample = random.pick(samples);
-      refused += survives((bytes) => decodeAll(bytes, readMessage), damage(random, sample, i % 3)) ? 0 : 1;
+      const damaged = damage(random, sample, i % 3);
+      const isDecoded = survives((bytes) => decodeAll(bytes, readMessage), damaged);
+      if (!isDecoded) refused += 1;
     }
     expect(refused).toBeGreaterThan(150_000);
   });

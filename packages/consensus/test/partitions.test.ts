@@ -28,7 +28,7 @@ function oneByOne(cluster: Cluster, ids: readonly NodeId[]): void {
 }
 
 /** A group that has been led by `leader` for a while and has decided something. */
-function settled(ids: readonly NodeId[], leader: NodeId): Cluster {
+function settledCluster(ids: readonly NodeId[], leader: NodeId): Cluster {
   const cluster = new Cluster(ids);
   cluster.elect(leader);
   cluster.rounds(2);
@@ -55,7 +55,7 @@ function leaderChanges(cluster: Cluster): number {
   return cluster.events.filter((event) => event.endsWith(' leading')).length;
 }
 
-function star(ids: readonly NodeId[], center: NodeId): [NodeId, NodeId][] {
+function starLinks(ids: readonly NodeId[], center: NodeId): [NodeId, NodeId][] {
   return ids.filter((id) => id !== center).map((id) => [center, id]);
 }
 
@@ -81,8 +81,8 @@ describe('quorum loss: the leader loses its majority while one node still sees a
   for (const order of allOrders) {
     it(`five members, rounds ${order}: the centre takes over`, () => {
       for (const [leader, center] of pairs(five)) {
-        const cluster = settled(five, leader);
-        cluster.onlyLinks(...star(five, center));
+        const cluster = settledCluster(five, leader);
+        cluster.onlyLinks(...starLinks(five, center));
         const rounds = roundsToDecide(cluster, order);
         expect(rounds, `leader ${leader}, centre ${center}`).toBeLessThanOrEqual(ROUNDS_MAX);
         expect(cluster.replica(center).leading).toBe(true);
@@ -92,7 +92,7 @@ describe('quorum loss: the leader loses its majority while one node still sees a
 
     it(`three members, rounds ${order}: a leader that sees nobody is replaced`, () => {
       for (const leader of three) {
-        const cluster = settled(three, leader);
+        const cluster = settledCluster(three, leader);
         for (const id of three) if (id !== leader) cluster.cut(leader, id);
         expect(roundsToDecide(cluster, order), `leader ${leader}`).toBeLessThanOrEqual(ROUNDS_MAX);
         expectHealing(cluster);
@@ -101,8 +101,8 @@ describe('quorum loss: the leader loses its majority while one node still sees a
   }
 
   it('a leader in the centre stays', () => {
-    const cluster = settled(five, 3);
-    cluster.onlyLinks(...star(five, 3));
+    const cluster = settledCluster(five, 3);
+    cluster.onlyLinks(...starLinks(five, 3));
     expect(roundsToDecide(cluster, 'together')).toBe(1);
     cluster.rounds(10);
     expect(leaderChanges(cluster)).toBe(0);
@@ -113,12 +113,12 @@ describe('constrained election: the only quorum-connected node has an older log'
   for (const order of allOrders) {
     it(`five members, rounds ${order}: that node adopts the missed entries and decisions resume`, () => {
       for (const [leader, center] of pairs(five)) {
-        const cluster = settled(five, leader);
+        const cluster = settledCluster(five, leader);
         cluster.cut(leader, center);
         cluster.propose(leader, 'missed1', 'missed2');
         cluster.deliverAll();
         expect(cluster.replica(center).logLength).toBe(1);
-        cluster.onlyLinks(...star(five, center).filter(([, id]) => id !== leader));
+        cluster.onlyLinks(...starLinks(five, center).filter(([, id]) => id !== leader));
         const rounds = roundsToDecide(cluster, order);
         expect(rounds, `leader ${leader}, centre ${center}`).toBeLessThanOrEqual(ROUNDS_MAX);
         expect(cluster.log(center)).toMatch(/^before missed1 missed2 after/);
@@ -128,7 +128,7 @@ describe('constrained election: the only quorum-connected node has an older log'
 
     it(`three members, rounds ${order}: decisions resume within four rounds`, () => {
       for (const [leader, outdated] of pairs(three)) {
-        const cluster = settled(three, leader);
+        const cluster = settledCluster(three, leader);
         cluster.cut(leader, outdated);
         cluster.propose(leader, 'missed');
         cluster.deliverAll();
@@ -146,8 +146,8 @@ describe('chained: A-B-C without A-C', () => {
     it(`three members, rounds ${order}: the leader changes at most once`, () => {
       for (const leader of three) {
         for (const middle of three) {
-          const cluster = settled(three, leader);
-          cluster.onlyLinks(...star(three, middle));
+          const cluster = settledCluster(three, leader);
+          cluster.onlyLinks(...starLinks(three, middle));
           expect(roundsToDecide(cluster, order), `leader ${leader}, middle ${middle}`).toBeLessThanOrEqual(ROUNDS_MAX);
           for (let i = 0; i < 20; i += 1) orders[order](cluster);
           expect(leaderChanges(cluster), `leader ${leader}, middle ${middle}`).toBeLessThanOrEqual(1);
@@ -158,7 +158,7 @@ describe('chained: A-B-C without A-C', () => {
 
     it(`five members, one link lost, rounds ${order}: the leader changes at most once`, () => {
       for (const [leader, other] of pairs(five)) {
-        const cluster = settled(five, leader);
+        const cluster = settledCluster(five, leader);
         cluster.cut(leader, other);
         expect(roundsToDecide(cluster, order)).toBeLessThanOrEqual(ROUNDS_MAX);
         for (let i = 0; i < 20; i += 1) orders[order](cluster);
@@ -169,7 +169,7 @@ describe('chained: A-B-C without A-C', () => {
 
     it(`five members in a line, rounds ${order}: decisions resume and the leader settles`, () => {
       for (const leader of five) {
-        const cluster = settled(five, leader);
+        const cluster = settledCluster(five, leader);
         cluster.onlyLinks([1, 2], [2, 3], [3, 4], [4, 5]);
         expect(roundsToDecide(cluster, order), `leader ${leader}`).toBeLessThanOrEqual(ROUNDS_MAX);
         for (let i = 0; i < 6; i += 1) orders[order](cluster);
@@ -182,7 +182,7 @@ describe('chained: A-B-C without A-C', () => {
   }
 
   it('a node that cannot see the leader does not disturb it while a neighbour is happy', () => {
-    const cluster = settled(three, 3);
+    const cluster = settledCluster(three, 3);
     cluster.onlyLinks([1, 2], [2, 3]);
     cluster.rounds(20);
     expect(leaderChanges(cluster)).toBe(0);
@@ -195,7 +195,7 @@ describe('a crash', () => {
     for (const ids of [three, five]) {
       for (const order of allOrders) {
         for (const leader of ids) {
-          const cluster = settled(ids, leader);
+          const cluster = settledCluster(ids, leader);
           cluster.crash(leader);
           expect(roundsToDecide(cluster, order), `leader ${leader} of ${ids.length}`).toBeLessThanOrEqual(ROUNDS_MAX);
           cluster.restart(leader);
@@ -208,7 +208,7 @@ describe('a crash', () => {
   it('of all: decisions resume within a bounded number of rounds', () => {
     for (const ids of [three, five]) {
       for (const order of allOrders) {
-        const cluster = settled(ids, 3);
+        const cluster = settledCluster(ids, 3);
         for (const id of ids) cluster.restart(id);
         expect(roundsToDecide(cluster, order)).toBeLessThanOrEqual(ROUNDS_MAX + ids.length);
         expect(cluster.log(1)).toMatch(/^before after/);

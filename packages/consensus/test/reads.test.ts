@@ -7,7 +7,7 @@ import { ballot, entries, heartbeat, Lone } from './lone.ts';
 const members = [1, 2, 3];
 
 /** Member 1 leads and has decided "a". */
-function led(ids: readonly number[] = members): Cluster {
+function clusterWithLeader(ids: readonly number[] = members): Cluster {
   const cluster = new Cluster(ids);
   cluster.elect(1);
   cluster.propose(1, 'a');
@@ -16,14 +16,14 @@ function led(ids: readonly number[] = members): Cluster {
   return cluster;
 }
 
-function checked(cluster: Cluster, from: number, round: number, at = cluster.replica(1).leaderBallot): void {
-  const message: Message = { type: 'read-checked', ballot: at, round };
+function confirmRead(cluster: Cluster, from: number, round: number, inBallot = cluster.replica(1).leaderBallot): void {
+  const message: Message = { type: 'read-checked', ballot: inBallot, round };
   cluster.step(1, [{ type: 'message', from, message }]);
 }
 
 describe('rule 18: a read', () => {
   it('notes the decided index, confirms the ballot with a majority, and is served', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     const ticket = cluster.read(1);
     expect(cluster.outcomeOf(ticket)).toBeUndefined();
     cluster.deliverAll();
@@ -37,7 +37,7 @@ describe('rule 18: a read', () => {
   });
 
   it('gets the decided index from the start of its round, and appends nothing to the log', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     const ticket = cluster.read(1);
     const checks = cluster.take({ type: 'read-check' });
     cluster.propose(1, 'b');
@@ -50,7 +50,7 @@ describe('rule 18: a read', () => {
   });
 
   it('that arrives during a round waits for the next one, with its own number', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     const first = cluster.read(1);
     const checks = cluster.take({ type: 'read-check' });
     cluster.propose(1, 'b');
@@ -70,7 +70,7 @@ describe('rule 18: a read', () => {
   });
 
   it("checks only with the previous read's fastest quorum, until the next heartbeat round", () => {
-    const cluster = led([1, 2, 3, 4, 5]);
+    const cluster = clusterWithLeader([1, 2, 3, 4, 5]);
     cluster.read(1);
     for (const id of [4, 3, 2, 5]) {
       cluster.deliver({ to: id });
@@ -87,7 +87,7 @@ describe('rule 18: a read', () => {
   });
 
   it('checks with the remaining members if another read arrives before it is confirmed', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.read(1);
     cluster.deliverAll();
     const ticket = cluster.read(1);
@@ -100,7 +100,7 @@ describe('rule 18: a read', () => {
   });
 
   it('shares one confirmation round with the other reads of its step', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.step(1, [
       { type: 'read', ticket: 901 },
       { type: 'read', ticket: 902 },
@@ -111,36 +111,36 @@ describe('rule 18: a read', () => {
   });
 
   it('ignores confirmations with another round number', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.read(1);
     cluster.deliverAll();
     const ticket = cluster.read(1);
-    checked(cluster, 2, 1);
-    checked(cluster, 2, 3);
+    confirmRead(cluster, 2, 1);
+    confirmRead(cluster, 2, 3);
     expect(cluster.outcomeOf(ticket)).toBeUndefined();
-    checked(cluster, 2, 2);
+    confirmRead(cluster, 2, 2);
     expect(cluster.outcomeOf(ticket)).toBe('index 1');
   });
 
   it('ignores confirmations of another ballot', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     const ticket = cluster.read(1);
-    checked(cluster, 2, 1, ballot(1, 2));
-    checked(cluster, 2, 1, ballot(0, 1));
+    confirmRead(cluster, 2, 1, ballot(1, 2));
+    confirmRead(cluster, 2, 1, ballot(0, 1));
     expect(cluster.outcomeOf(ticket)).toBeUndefined();
   });
 
   it('counts a duplicated confirmation once', () => {
-    const cluster = led([1, 2, 3, 4, 5]);
+    const cluster = clusterWithLeader([1, 2, 3, 4, 5]);
     const ticket = cluster.read(1);
-    for (let i = 0; i < 3; i += 1) checked(cluster, 2, 1);
+    for (let i = 0; i < 3; i += 1) confirmRead(cluster, 2, 1);
     expect(cluster.outcomeOf(ticket)).toBeUndefined();
-    checked(cluster, 3, 1);
+    confirmRead(cluster, 3, 1);
     expect(cluster.outcomeOf(ticket)).toBe('index 1');
   });
 
   it('a lost check is repeated in the next heartbeat round, to those who did not answer', () => {
-    const cluster = led([1, 2, 3, 4, 5]);
+    const cluster = clusterWithLeader([1, 2, 3, 4, 5]);
     const ticket = cluster.read(1);
     cluster.deliver({ to: 2 });
     cluster.deliver({ from: 2 });
@@ -161,7 +161,7 @@ describe('rule 18: a read', () => {
   });
 
   it('is not served by a leader that is unaware of being deposed', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.cut(1, 2);
     cluster.cut(1, 3);
     cluster.elect(2);
@@ -179,7 +179,7 @@ describe('rule 18: a read', () => {
   });
 
   it('is refused when the leader steps down, whether its round has started or not', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     const tickets = [cluster.read(1), cluster.read(1)];
     cluster.campaign(2);
     cluster.deliverAll();
@@ -207,25 +207,25 @@ describe('no read before every inherited entry is decided', () => {
     };
     leader.receive(2, { type: 'promise', ballot: leader.replica.leaderBallot, ...promise });
     expect(leader.log).toBe('| a b');
-    const index = () => leader.effects?.reads;
+    const readOutcomes = () => leader.effects?.reads;
     expect(leader.step({ type: 'read', ticket: 1 })).toEqual([]);
     leader.written();
     leader.receive(2, { type: 'accepted', ballot: leader.replica.leaderBallot, acceptedIndex: 1 });
     expect(leader.log).toBe('a | b');
     leader.receive(2, { type: 'read-checked', ballot: leader.replica.leaderBallot, round: 1 });
     leader.receive(3, { type: 'read-checked', ballot: leader.replica.leaderBallot, round: 1 });
-    expect(index()).toEqual([]);
+    expect(readOutcomes()).toEqual([]);
     expect(leader.receive(2, { type: 'accepted', ballot: leader.replica.leaderBallot, acceptedIndex: 2 })).toEqual([
       'n2 decide 6.n1 2',
       'n2 read-check 6.n1 #1',
       'n3 read-check 6.n1 #1',
     ]);
     leader.receive(2, { type: 'read-checked', ballot: leader.replica.leaderBallot, round: 1 });
-    expect(index()).toEqual([{ ticket: 1, index: 2 }]);
+    expect(readOutcomes()).toEqual([{ ticket: 1, index: 2 }]);
   });
 
   it("a read does not wait for undecided entries of the leader's own ballot", () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.propose(1, 'b');
     cluster.drop();
     const ticket = cluster.read(1);
@@ -235,7 +235,7 @@ describe('no read before every inherited entry is decided', () => {
   });
 
   it('a candidate refuses reads during the prepare phase', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.campaign(2);
     expect(cluster.outcomeOf(cluster.read(2))).toBe('not-leader');
   });

@@ -70,7 +70,7 @@ describe('a snapshot that arrives late', () => {
    */
   function supersededLeaderWithSnapshotUnderWay(): Cluster {
     const cluster = new Cluster(five);
-    for (const id of [3, 4, 5]) for (const cutOff of [1, 2]) cluster.cut(id, cutOff);
+    cluster.cutBetween([3, 4, 5], [1, 2]);
     cluster.elect(3);
     cluster.propose(3, 'a', 'b', 'c');
     cluster.deliverAll();
@@ -82,12 +82,12 @@ describe('a snapshot that arrives late', () => {
     expect(cluster.neededSnapshot(1)).toMatchObject({ from: 3, atLeast: 3 });
     cluster.deliverAll();
     expect(cluster.replica(1).leading).toBe(true);
-    for (const id of [3, 4, 5]) for (const cutOff of [1, 2]) cluster.cut(id, cutOff);
+    cluster.cutBetween([3, 4, 5], [1, 2]);
     cluster.elect(3);
     cluster.propose(3, 'y', 'z');
     cluster.deliverAll();
     cluster.heal();
-    for (const id of [4, 5]) for (const cutOff of [1, 2]) cluster.cut(id, cutOff);
+    cluster.cutBetween([4, 5], [1, 2]);
     cluster.cut(2, 3);
     cluster.takeTrace();
     return cluster;
@@ -106,7 +106,7 @@ describe('a snapshot that arrives late', () => {
     expect(cluster.neededSnapshot(2)).toMatchObject({ from: 3 });
     cluster.elect(1);
     expect(cluster.log(2)).toMatch(/^a b c/);
-    for (const id of [3, 4, 5]) for (const cutOff of [1, 2]) cluster.cut(id, cutOff);
+    cluster.cutBetween([3, 4, 5], [1, 2]);
     cluster.elect(3);
     cluster.propose(3, 'y', 'z');
     cluster.deliverAll();

@@ -14,8 +14,8 @@ const HEALING_ROUNDS_MAX = 12;
 const PACKETS_MAX = 60;
 const KEPT_PACKETS = 40;
 
-/** The weight of each action, by mood. Each mood stresses a different part of the protocol. */
-const moods = {
+/** The weight of each action, by profile. Each profile stresses a different part of the protocol. */
+const profiles = {
   mixed: {
     deliver: 60,
     lose: 3,
@@ -123,22 +123,22 @@ const moods = {
   },
 } as const;
 
-type Action = keyof (typeof moods)['mixed'];
+type Action = keyof (typeof profiles)['mixed'];
 
 export class Schedule<T extends TestedTypes> {
   readonly cluster: LogCluster<T, ReplicatedLog<T>>;
   readonly #random: Random;
   readonly #weights: Readonly<Record<Action, number>>;
   /** Old packets, kept to be delivered again much later. */
-  #past: Packet<T>[] = [];
+  #oldPackets: Packet<T>[] = [];
   /** Heartbeat answers that were given a while ago. */
-  readonly #stale = new Map<NodeId, Map<NodeId, T['heartbeat']>>();
+  readonly #staleReplies = new Map<NodeId, Map<NodeId, T['heartbeat']>>();
   #proposals = 0;
 
   constructor(cluster: LogCluster<T, ReplicatedLog<T>>, seed: number) {
     this.#random = new Random(seed);
     this.cluster = cluster;
-    this.#weights = moods[this.#random.pick(Object.keys(moods) as (keyof typeof moods)[])];
+    this.#weights = profiles[this.#random.pick(Object.keys(profiles) as (keyof typeof profiles)[])];
   }
 
   run(steps: number): void {
@@ -150,7 +150,7 @@ export class Schedule<T extends TestedTypes> {
     const { cluster } = this;
     const random = this.#random;
     const id = random.pick(cluster.ids);
-    const up = cluster.isUp(id);
+    const isUp = cluster.isUp(id);
     switch (action) {
       case 'deliver':
         return this.#deliver();
@@ -158,31 +158,35 @@ export class Schedule<T extends TestedTypes> {
         if (cluster.packets.length > 0) cluster.packets.splice(random.below(cluster.packets.length), 1);
         return;
       case 'repeat':
-        if (this.#past.length > 0) cluster.inject(random.pick(this.#past));
+        if (this.#oldPackets.length > 0) cluster.inject(random.pick(this.#oldPackets));
         return;
       case 'write':
-        if (up && cluster.pendingWrites(id) > 0) cluster.persist(id);
+        if (isUp && cluster.pendingWrites(id) > 0) cluster.persist(id);
         return;
       case 'round':
-        return up ? this.#round(id) : undefined;
+        if (isUp) this.#round(id);
+        return;
       case 'propose':
-        return this.#propose(this.#target(id));
+        return this.#propose(this.#pickTarget(id));
       case 'read':
-        return this.#read(this.#target(id));
+        return this.#read(this.#pickTarget(id));
       case 'crash':
-        return up ? cluster.crash(id) : undefined;
+        if (isUp) cluster.crash(id);
+        return;
       case 'restart':
-        return up ? undefined : cluster.restart(id);
+        if (!isUp) cluster.restart(id);
+        return;
       case 'link':
-        return this.#link();
+        return this.#changeLinks();
       case 'compact':
-        if (up) cluster.compact(id, Math.max(0, cluster.replica(id).decidedIndex - random.below(3)));
+        if (isUp) cluster.compact(id, Math.max(0, cluster.replica(id).decidedIndex - random.below(3)));
         return;
       case 'snapshot':
-        if (up) cluster.installNeeded(id);
+        if (isUp) cluster.installNeeded(id);
         return;
       case 'elect':
-        return up && cluster.heartbeats(id).size > 0 ? cluster.campaign(id) : undefined;
+        if (isUp && cluster.heartbeats(id).size > 0) cluster.campaign(id);
+        return;
     }
   }
 
@@ -194,8 +198,8 @@ export class Schedule<T extends TestedTypes> {
     const place = this.#random.chance(0.7) ? 0 : this.#random.below(packets.length);
     const packet = packets[place] as Packet<T>;
     if (!this.#random.chance(0.05)) packets.splice(place, 1);
-    this.#past.push(packet);
-    if (this.#past.length > KEPT_PACKETS) this.#past.splice(this.#random.below(this.#past.length), 1);
+    this.#oldPackets.push(packet);
+    if (this.#oldPackets.length > KEPT_PACKETS) this.#oldPackets.splice(this.#random.below(this.#oldPackets.length), 1);
     this.cluster.inject(packet);
   }
 
@@ -203,22 +207,26 @@ export class Schedule<T extends TestedTypes> {
   #round(id: NodeId): void {
     const replies = this.cluster.heartbeats(id);
     if (this.#random.chance(0.2)) {
-      for (const [other, answer] of this.#stale.get(id) ?? []) if (replies.has(other)) replies.set(other, answer);
+      for (const [other, answer] of this.#staleReplies.get(id) ?? [])
+        if (replies.has(other)) replies.set(other, answer);
     }
     for (const other of [...replies.keys()]) if (this.#random.chance(0.08)) replies.delete(other);
-    if (this.#random.chance(0.2)) this.#stale.set(id, this.cluster.heartbeats(id));
+    if (this.#random.chance(0.2)) this.#staleReplies.set(id, this.cluster.heartbeats(id));
     this.cluster.step(id, [{ type: 'heartbeat-round', replies }]);
   }
 
   /** Picks the member that gets a request: usually one that believes it leads. */
-  #target(id: NodeId): NodeId {
+  #pickTarget(id: NodeId): NodeId {
     const leaders = this.cluster.leaders();
     return leaders.length > 0 && this.#random.chance(0.9) ? this.#random.pick(leaders) : id;
   }
 
   #propose(target: NodeId): void {
     if (!this.cluster.isUp(target)) return;
-    const entries = Array.from({ length: 1 + this.#random.below(3) }, () => `e${(this.#proposals += 1)}`);
+    const count = 1 + this.#random.below(3);
+    const firstNumber = this.#proposals + 1;
+    this.#proposals += count;
+    const entries = Array.from({ length: count }, (_, offset) => `e${firstNumber + offset}`);
     this.cluster.propose(target, ...entries);
   }
 
@@ -226,13 +234,14 @@ export class Schedule<T extends TestedTypes> {
     if (this.cluster.isUp(target)) this.cluster.read(target);
   }
 
-  #link(): void {
+  #changeLinks(): void {
     const { cluster } = this;
     const random = this.#random;
     if (random.chance(0.25)) return cluster.heal();
     if (random.chance(0.15)) return this.#star();
     if (random.chance(0.25)) return this.#split();
-    const [a, b] = [random.pick(cluster.ids), random.pick(cluster.ids)];
+    const a = random.pick(cluster.ids);
+    const b = random.pick(cluster.ids);
     if (a !== b) cluster.cut(a, b);
   }
 
@@ -251,7 +260,8 @@ export class Schedule<T extends TestedTypes> {
     const within = (ids: readonly NodeId[]): [NodeId, NodeId][] =>
       ids.flatMap((a) => ids.map((b): [NodeId, NodeId] => [a, b]));
     cluster.heal();
-    cluster.onlyLinks(...within(side), ...within(other), [this.#random.pick(side), this.#random.pick(other)]);
+    const bridge = [this.#random.pick(side), this.#random.pick(other)] as const;
+    cluster.onlyLinks(...within(side), ...within(other), bridge);
   }
 
   /** Ends all faults, and checks that every replica decides a new proposal. */
@@ -263,17 +273,18 @@ export class Schedule<T extends TestedTypes> {
     for (const id of cluster.ids) if (!cluster.isUp(id)) cluster.restart(id);
     cluster.persistAll();
     cluster.deliverAll();
-    let proposed: number | undefined;
+    let proposedIndex: number | undefined;
     for (let round = 1; round <= HEALING_ROUNDS_MAX; round += 1) {
       cluster.rounds(1);
       const { length } = cluster.chosen;
       const replicas = cluster.ids.map((id) => cluster.replica(id));
-      if (proposed !== undefined && length > proposed && replicas.every((each) => each.decidedIndex === length)) break;
+      const isProposalChosen = proposedIndex !== undefined && length > proposedIndex;
+      if (isProposalChosen && replicas.every((each) => each.decidedIndex === length)) break;
       if (round === HEALING_ROUNDS_MAX) throw new Error('no progress after healing');
       const leader = cluster.leaders().find((id) => cluster.replica(id).term.node === id);
-      if (leader === undefined || proposed !== undefined) continue;
+      if (leader === undefined || proposedIndex !== undefined) continue;
       const outcome = cluster.propose(leader, 'healed')[0];
-      if (outcome !== undefined && 'index' in outcome) proposed = outcome.index;
+      if (outcome !== undefined && 'index' in outcome) proposedIndex = outcome.index;
       cluster.deliverAll();
     }
     cluster.checkAll();

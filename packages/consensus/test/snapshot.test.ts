@@ -2,21 +2,21 @@
 import { describe, expect, it } from 'vitest';
 import { expectMark } from '@kvorum/test-support/core/expect-mark';
 import { ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
-import { Cluster as ClusterOfTests } from './cluster.ts';
-import { ballot, entries, Lone as LoneOfTests } from './lone.ts';
+import { Cluster as BaseCluster } from './cluster.ts';
+import { ballot, entries, Lone as BaseLone } from './lone.ts';
 
 // The leader keeps at most one accept in flight per member.
 const limits = { acceptsInFlightMax: 1 };
 
 /** A cluster that uses these limits by default. */
-class Cluster extends ClusterOfTests {
-  constructor(ids: readonly number[], options: ConstructorParameters<typeof ClusterOfTests>[1] = {}) {
+class Cluster extends BaseCluster {
+  constructor(ids: readonly number[], options: ConstructorParameters<typeof BaseCluster>[1] = {}) {
     super(ids, { limits, ...options });
   }
 }
 
-class Lone extends LoneOfTests {
-  constructor(self: number, members: readonly number[], disk?: ConstructorParameters<typeof LoneOfTests>[2]) {
+class Lone extends BaseLone {
+  constructor(self: number, members: readonly number[], disk?: ConstructorParameters<typeof BaseLone>[2]) {
     super(self, members, disk, limits);
   }
 }
@@ -24,7 +24,7 @@ class Lone extends LoneOfTests {
 const members = [1, 2, 3];
 
 /** Members 1 and 2 have decided and compacted three entries that member 3 never saw; member 1 leads. */
-function behind(): Cluster {
+function clusterWithLaggard(): Cluster {
   const cluster = new Cluster(members);
   cluster.elect(1);
   cluster.rounds(1);
@@ -58,11 +58,18 @@ describe('rule 12: compaction', () => {
   it('in the same step as an append persists only the entries that remain', () => {
     const replica = new Lone(2, members, { accepted: ballot(4, 1), log: 'a' });
     replica.receive(1, {
-      ...{ type: 'accept-sync', ballot: ballot(4, 1), from: 1, to: 3, at: 1, entries: entries('b c'), decidedIndex: 2 },
+      type: 'accept-sync',
+      ballot: ballot(4, 1),
+      from: 1,
+      to: 3,
+      at: 1,
+      entries: entries('b c'),
+      decidedIndex: 2,
     });
     replica.step(
       {
-        ...{ type: 'message', from: 1 },
+        type: 'message',
+        from: 1,
         message: { type: 'accept', ballot: ballot(4, 1), from: 3, entries: entries('d e'), decidedIndex: 4 },
       },
       { type: 'compact', index: 4 },
@@ -71,14 +78,14 @@ describe('rule 12: compaction', () => {
   });
 
   it('a restarted replica treats the compacted prefix as decided', () => {
-    const cluster = behind();
+    const cluster = clusterWithLaggard();
     cluster.restart(1);
     expect(cluster.replica(1).decidedIndex).toBe(3);
     expect(cluster.log(1)).toBe('(3) |');
   });
 
   it('a follower behind the trim point gets a snapshot', () => {
-    const cluster = behind();
+    const cluster = clusterWithLaggard();
     cluster.round([3]);
     cluster.deliverAll();
     expect(cluster.takeTrace()).toEqual([
@@ -105,7 +112,7 @@ describe('rule 12: compaction', () => {
   });
 
   it('a lost snapshot offer is repeated in the next round', () => {
-    const cluster = behind();
+    const cluster = clusterWithLaggard();
     cluster.round([3]);
     cluster.deliver({ to: 1 });
     cluster.deliver({ to: 3 });
@@ -175,7 +182,7 @@ describe('rule 12: compaction', () => {
 
   it('a candidate that needs entries which its peer has compacted installs a snapshot, then leads', () => {
     expectMark('snapshot-needed-by-leader');
-    const cluster = behind();
+    const cluster = clusterWithLaggard();
     cluster.crash(1);
     cluster.campaign(3);
     cluster.deliverAll();

@@ -2,22 +2,22 @@
 import { describe, expect, it } from 'vitest';
 import { ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
 import type { Message } from '../src/sequence-paxos/messages.ts';
-import { Cluster as ClusterOfTests } from './cluster.ts';
+import { Cluster as BaseCluster } from './cluster.ts';
 import type { OnDisk } from './lone.ts';
-import { ballot, entries, Lone as LoneOfTests } from './lone.ts';
+import { ballot, entries, Lone as BaseLone } from './lone.ts';
 
 // A message holds two one-letter entries.
 const limits = { messageEntryBytesMax: 34 };
 
 /** A cluster that uses these limits by default. */
-class Cluster extends ClusterOfTests {
-  constructor(ids: readonly number[], options: ConstructorParameters<typeof ClusterOfTests>[1] = {}) {
+class Cluster extends BaseCluster {
+  constructor(ids: readonly number[], options: ConstructorParameters<typeof BaseCluster>[1] = {}) {
     super(ids, { limits, ...options });
   }
 }
 
-class Lone extends LoneOfTests {
-  constructor(self: number, members: readonly number[], disk?: ConstructorParameters<typeof LoneOfTests>[2]) {
+class Lone extends BaseLone {
+  constructor(self: number, members: readonly number[], disk?: ConstructorParameters<typeof BaseLone>[2]) {
     super(self, members, disk, limits);
   }
 }
@@ -33,7 +33,7 @@ class LoneLeader extends Lone {
     this.round();
   }
 
-  promised(from: number, fields: Fields<'promise'>): string[] {
+  receivePromise(from: number, fields: Fields<'promise'>): string[] {
     return this.receive(from, { type: 'promise', ballot: this.replica.leaderBallot, ...fields });
   }
 }
@@ -45,11 +45,11 @@ describe('rule 4: AcceptSync starts at', () => {
 
   it("min(both lengths) if the accepted ballots are equal, not the leader's current length", () => {
     const leader = new LoneLeader(own);
-    leader.promised(2, same);
+    leader.receivePromise(2, same);
     leader.propose('c');
     expect(leader.log).toBe('a | b c');
     // This member has more entries of ballot 5 than the leader adopted; its third entry is not the leader's.
-    expect(leader.promised(3, { ...same, logLength: 3, suffix: entries('x') })).toEqual([
+    expect(leader.receivePromise(3, { ...same, logLength: 3, suffix: entries('x') })).toEqual([
       'n3 accept-sync 6.n1 [2,2) 2:[] decided 1',
       'n3 accept 6.n1 2:[c] decided 1',
     ]);
@@ -57,12 +57,12 @@ describe('rule 4: AcceptSync starts at', () => {
 
   it("the member's log length if the accepted ballots are equal and its log is shorter", () => {
     const leader = new LoneLeader({ ...own, log: 'a b c' });
-    expect(leader.promised(2, { ...same, suffix: [] })).toEqual(['n2 accept-sync 6.n1 [2,3) 2:[c] decided 1']);
+    expect(leader.receivePromise(2, { ...same, suffix: [] })).toEqual(['n2 accept-sync 6.n1 [2,3) 2:[c] decided 1']);
   });
 
   it("the member's decided index if the accepted ballots differ", () => {
     const leader = new LoneLeader(own);
-    expect(leader.promised(2, { ...same, acceptedBallot: ballot(4, 2), logLength: 2, suffixFrom: 2 })).toEqual([
+    expect(leader.receivePromise(2, { ...same, acceptedBallot: ballot(4, 2), logLength: 2, suffixFrom: 2 })).toEqual([
       'n2 accept-sync 6.n1 [1,2) 1:[b] decided 1',
     ]);
   });
@@ -70,17 +70,17 @@ describe('rule 4: AcceptSync starts at', () => {
   it("a position that depends on the adopted log's ballot, not on the leader's earlier one", () => {
     const leader = new LoneLeader({ ...own, promised: ballot(6, 2) });
     const higher = { ...same, acceptedBallot: ballot(6, 2), suffixFrom: 1, suffix: entries('x') };
-    expect(leader.promised(2, higher)).toEqual(['n2 accept-sync 7.n1 [2,2) 2:[] decided 1']);
-    expect(leader.promised(3, same)).toEqual(['n3 accept-sync 7.n1 [1,2) 1:[x] decided 1']);
+    expect(leader.receivePromise(2, higher)).toEqual(['n2 accept-sync 7.n1 [2,2) 2:[] decided 1']);
+    expect(leader.receivePromise(3, same)).toEqual(['n3 accept-sync 7.n1 [1,2) 1:[x] decided 1']);
   });
 
   it("the member's accepted length if it already accepted in this round", () => {
     const leader = new LoneLeader(own);
-    leader.promised(2, same);
+    leader.receivePromise(2, same);
     leader.propose('c');
     leader.receive(3, { type: 'prepare-request' });
     expect(
-      leader.promised(3, { ...same, acceptedBallot: leader.replica.leaderBallot, logLength: 3, suffixFrom: 3 }),
+      leader.receivePromise(3, { ...same, acceptedBallot: leader.replica.leaderBallot, logLength: 3, suffixFrom: 3 }),
     ).toEqual(['n3 accept-sync 6.n1 [3,3) 3:[] decided 1']);
   });
 
@@ -115,7 +115,7 @@ describe('rule 4: a multi-part AcceptSync is applied atomically', () => {
   it('the leader splits it at the message size limit', () => {
     const leader = new LoneLeader({ accepted: ballot(5, 1), log: 'a b c d e' });
     const promise = { acceptedBallot: ballot(5, 1), logLength: 1, decidedIndex: 0, suffixFrom: 1, suffix: [] };
-    expect(leader.promised(2, promise)).toEqual([
+    expect(leader.receivePromise(2, promise)).toEqual([
       'n2 accept-sync 6.n1 [1,5) 1:[b c] decided 0',
       'n2 accept-sync 6.n1 [1,5) 3:[d e] decided 0',
     ]);
@@ -152,7 +152,11 @@ describe('rule 4: a multi-part AcceptSync is applied atomically', () => {
     expect(replica.receive(1, { ...range, to: 5, at: 3, entries: entries('d e') })).toEqual([]);
     expect(replica.receive(1, { ...range, from: 0, to: 5, at: 3, entries: entries('d e') })).toEqual([]);
     replica.receive(3, {
-      ...{ type: 'prepare', ballot: ballot(10, 3), acceptedBallot: ballot(0, 0), logLength: 0, suffixFrom: 0 },
+      type: 'prepare',
+      ballot: ballot(10, 3),
+      acceptedBallot: ballot(0, 0),
+      logLength: 0,
+      suffixFrom: 0,
     });
     for (const part of parts) expect(replica.receive(1, part)).toEqual([]);
     const later = { ...range, ballot: ballot(10, 3) };
@@ -221,15 +225,15 @@ describe('rule 2: a promise of several parts', () => {
 
   it('counts towards the majority only when its last part arrives', () => {
     const leader = new LoneLeader(disk);
-    expect(leader.promised(2, { ...head, suffixFrom: 1, suffix: entries('b c') })).toEqual([
+    expect(leader.receivePromise(2, { ...head, suffixFrom: 1, suffix: entries('b c') })).toEqual([
       'n2 prepare 9.n1 log 5.n1:2 from 3',
     ]);
-    expect(leader.promised(2, { ...head, suffixFrom: 3, suffix: entries('d e') })).toEqual([
+    expect(leader.receivePromise(2, { ...head, suffixFrom: 3, suffix: entries('d e') })).toEqual([
       'n2 prepare 9.n1 log 5.n1:2 from 5',
     ]);
     expect(leader.replica.leading).toBe(false);
     expect(leader.log).toBe('a | x');
-    expect(leader.promised(2, { ...head, suffixFrom: 5, suffix: entries('f') })).toEqual([
+    expect(leader.receivePromise(2, { ...head, suffixFrom: 5, suffix: entries('f') })).toEqual([
       'n2 accept-sync 9.n1 [6,6) 6:[] decided 1',
     ]);
     expect(leader.log).toBe('a | b c d e f');
@@ -238,8 +242,8 @@ describe('rule 2: a promise of several parts', () => {
   it('a lost part is asked for again in the next round, a repeated one does no harm', () => {
     const leader = new LoneLeader(disk);
     const part = { ...head, suffixFrom: 1, suffix: entries('b c') };
-    leader.promised(2, part);
-    expect(leader.promised(2, part)).toEqual([]);
+    leader.receivePromise(2, part);
+    expect(leader.receivePromise(2, part)).toEqual([]);
     expect(leader.round()).toEqual([
       'written: n2 prepare 9.n1 log 5.n1:2 from 3',
       'written: n3 prepare 9.n1 log 5.n1:2 from 1',
@@ -260,7 +264,13 @@ describe('rule 2: a promise of several parts', () => {
 
 describe('rule 6: a delayed AcceptSync', () => {
   const sync: Message = {
-    ...{ type: 'accept-sync', ballot: ballot(9, 1), from: 1, to: 3, at: 1, entries: entries('b c'), decidedIndex: 1 },
+    type: 'accept-sync',
+    ballot: ballot(9, 1),
+    from: 1,
+    to: 3,
+    at: 1,
+    entries: entries('b c'),
+    decidedIndex: 1,
   };
   const accepted = { promised: ballot(9, 1), accepted: ballot(9, 1), decided: 1, log: 'a b c d e' };
 

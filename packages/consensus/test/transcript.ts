@@ -49,7 +49,9 @@ export function messageText(message: Message): string {
       return head;
     case 'recalled': {
       const { run, isWhole, sentLength } = message;
-      return `${head} #${run}${isWhole ? '' : ' learner'}${sentLength === undefined ? '' : ` sent ${sentLength}`}`;
+      const role = isWhole ? '' : ' learner';
+      const sent = sentLength === undefined ? '' : ` sent ${sentLength}`;
+      return `${head} #${run}${role}${sent}`;
     }
   }
 }

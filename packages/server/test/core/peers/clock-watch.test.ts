@@ -5,18 +5,19 @@ import type { PeerMessage } from '../../../src/core/index.ts';
 import { ClockWatch } from '../../../src/core/peers/clock-watch.ts';
 
 function setUp(clusterVersion = 4) {
-  const [clock, logger] = [new ManualClock(), new ListLogger()];
+  const clock = new ManualClock();
+  const logger = new ListLogger();
   const sent: PeerMessage[] = [];
   const layout = () => ({ ...layoutOf(1, [1, 2]), clusterVersion });
   const watch = new ClockWatch(clock, logger, { send: (_to, message) => sent.push(message), layout });
   /** The peer's clock is ahead by `offsetMs`. */
-  const measure = (offsetMs: number, thereMs = 0, backMs = 0): number | undefined => {
+  const measure = (offsetMs: number, requestDelayMs = 0, replyDelayMs = 0): number | undefined => {
     clock.advance(10_000);
     watch.onHeartbeat(2);
     const { probe } = sent.at(-1) as { probe: number };
-    clock.advance(thereMs);
+    clock.advance(requestDelayMs);
     const wallMs = clock.wallMs() + offsetMs;
-    clock.advance(backMs);
+    clock.advance(replyDelayMs);
     watch.onReply(2, { type: 'clock-reply', probe, wallMs });
     return watch.offsetMsOf(2);
   };

@@ -4,7 +4,7 @@ import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { b } from '@kvorum/test-support/core/values';
 import { GRACE_MS } from '../../../src/core/peers/grace-period.ts';
 
-function rig() {
+function setUp() {
   const cluster = MemoryCluster.form(3, { partitions: 1 });
   cluster.run(3000);
   const replicaAt = (node) => cluster.server(node).running?.group(1);
@@ -26,7 +26,7 @@ function rig() {
 }
 
 it('keeps a leader that is silent for 700 ms during a grace period, but not after it', () => {
-  const { cluster, survivesSilence, announce } = rig();
+  const { cluster, survivesSilence, announce } = setUp();
   announce();
   expect(survivesSilence(700)).toBe(true);
   cluster.run(GRACE_MS);
@@ -34,13 +34,13 @@ it('keeps a leader that is silent for 700 ms during a grace period, but not afte
 });
 
 it('replaces a leader that is silent for 1.5 s despite a grace period', () => {
-  const { survivesSilence, announce } = rig();
+  const { survivesSilence, announce } = setUp();
   announce();
   expect(survivesSilence(1500)).toBe(false);
 });
 
 it('starts a grace period when a part of a large transaction is sent straight to the leader', () => {
-  const { cluster, leader, survivesSilence } = rig();
+  const { cluster, leader, survivesSilence } = setUp();
   const ask = (request) => cluster.ask(leader, { type: 'group', forward: true, request });
   const { session } = ask({ type: 'open-session', group: 1 });
   const command = { type: 'part', key: b('k'), number: 0, checks: [], operations: [] };

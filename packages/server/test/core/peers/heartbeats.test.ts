@@ -7,7 +7,7 @@ import type { HeartbeatHost } from '../../../src/core/peers/heartbeats.ts';
 import { answersByGroup, Heartbeats } from '../../../src/core/peers/heartbeats.ts';
 import type { PeerMessage } from '../../../src/core/index.ts';
 
-/** One for both, so that rounds without an answer are suspicions. */
+/** The length of a round and of the election timeout, so that one silent round causes a suspicion. */
 const ROUND_MS = 100;
 
 type Reply = Extract<PeerMessage, { type: 'heartbeat-reply' }>;
@@ -17,7 +17,7 @@ class Rig {
   readonly logger = new ListLogger();
   readonly asked: { to: NodeId; round: number }[] = [];
   readonly rounds: ReadonlyMap<NodeId, Reply>[] = [];
-  readonly beats: Heartbeats;
+  readonly heartbeats: Heartbeats;
 
   constructor(timings: Partial<Timings> = {}) {
     const host: HeartbeatHost = {
@@ -26,11 +26,11 @@ class Rig {
       },
       onHeartbeatRound: (answers) => this.rounds.push(answers),
     };
-    const all = settingsWith({
+    const allTimings = settingsWith({
       timings: { heartbeatRoundMs: ROUND_MS, electionTimeoutMs: ROUND_MS, ...timings },
     }).timings;
-    this.beats = new Heartbeats(this.clock, this.logger, [2, 3], host, all);
-    this.beats.start(countingRandom());
+    this.heartbeats = new Heartbeats(this.clock, this.logger, [2, 3], host, allTimings);
+    this.heartbeats.start(countingRandom());
     this.clock.advance(ROUND_MS - 1);
     expect(this.asked).toHaveLength(2);
   }
@@ -39,33 +39,34 @@ class Rig {
     return this.asked.at(-1)?.round ?? 0;
   }
 
-  #number = 0;
+  #replyNumber = 0;
 
-  answer(from: NodeId, part: Partial<Reply> = {}): void {
-    this.beats.onReply(from, {
+  answer(from: NodeId, overrides: Partial<Reply> = {}): void {
+    this.#replyNumber += 1;
+    this.heartbeats.onReply(from, {
       type: 'heartbeat-reply',
       round: this.round,
       incarnation: 1,
-      number: (this.#number += 1),
+      number: this.#replyNumber,
       epoch: 1,
       reaches: [],
       groups: [],
-      ...part,
+      ...overrides,
     });
   }
 }
 
-const beat = (group: number, number: number) => ({ group, body: b(`${number}`) });
+const groupHeartbeat = (group: number, number: number) => ({ group, body: b(`${number}`) });
 
 describe('heartbeat rounds', () => {
   it('ask every peer once, deliver the timely replies and suspect a silent peer', () => {
     const rig = new Rig();
     expect(rig.asked.map(({ to }) => to)).toEqual([2, 3]);
-    rig.answer(2, { groups: [beat(1, 5)] });
+    rig.answer(2, { groups: [groupHeartbeat(1, 5)] });
     rig.clock.advance(ROUND_MS);
     expect(new Set(rig.rounds.flatMap((answers) => [...answers.keys()]))).toEqual(new Set([2]));
     expect(rig.asked.map(({ round }) => round)).toEqual([1, 1, 2, 2]);
-    expect([...rig.beats.suspects]).toEqual([3]);
+    expect([...rig.heartbeats.suspects]).toEqual([3]);
     expect(rig.logger.lines).toEqual(['warn node n3 is suspected: no heartbeat for 124 ms']);
   });
 
@@ -73,19 +74,19 @@ describe('heartbeat rounds', () => {
     const rig = new Rig();
     rig.answer(2);
     rig.answer(3);
-    rig.beats.onEnded(3);
-    rig.beats.onEnded(3);
+    rig.heartbeats.onEnded(3);
+    rig.heartbeats.onEnded(3);
     expect(rig.logger.lines).toEqual(['warn node n3 is down: its address refuses connections']);
     expect(rig.rounds.map((answers) => [...answers.keys()])).toEqual([[2]]);
-    rig.beats.stop();
-    rig.beats.onEnded(2);
+    rig.heartbeats.stop();
+    rig.heartbeats.onEnded(2);
     rig.clock.advance(ROUND_MS);
     expect(rig.rounds).toHaveLength(1);
   });
 
   it('deliver replies early when a peer answers for the first time or after a silence', () => {
     const rig = new Rig();
-    rig.beats.onLinked(3);
+    rig.heartbeats.onLinked(3);
     expect(rig.asked.at(-1)).toEqual({ to: 3, round: 1 });
     rig.answer(3);
     rig.answer(3);
@@ -101,35 +102,35 @@ describe('heartbeat rounds', () => {
   it('stop suspecting a peer that answers again', () => {
     const rig = new Rig();
     rig.clock.advance(ROUND_MS);
-    expect(rig.beats.suspects.size).toBe(2);
+    expect(rig.heartbeats.suspects.size).toBe(2);
     rig.answer(2);
-    expect([...rig.beats.suspects]).toEqual([3]);
+    expect([...rig.heartbeats.suspects]).toEqual([3]);
     expect(rig.logger.lines.at(-1)).toBe('info node n2 is back');
   });
 
   it("merge an unsolicited heartbeat into the peer's reply, but do not count it as a reply", () => {
     const rig = new Rig();
-    rig.answer(2, { groups: [beat(1, 5), beat(2, 6)] });
-    rig.answer(2, { round: 0, groups: [beat(2, 9)] });
-    rig.answer(3, { round: 0, groups: [beat(1, 9)] });
+    rig.answer(2, { groups: [groupHeartbeat(1, 5), groupHeartbeat(2, 6)] });
+    rig.answer(2, { round: 0, groups: [groupHeartbeat(2, 9)] });
+    rig.answer(3, { round: 0, groups: [groupHeartbeat(1, 9)] });
     rig.clock.advance(ROUND_MS);
-    expect(rig.rounds[0]?.get(2)?.groups).toEqual([beat(1, 5), beat(2, 9)]);
+    expect(rig.rounds[0]?.get(2)?.groups).toEqual([groupHeartbeat(1, 5), groupHeartbeat(2, 9)]);
     expect(rig.rounds[0]?.has(3)).toBe(false);
-    expect([...rig.beats.suspects]).toEqual([3]);
+    expect([...rig.heartbeats.suspects]).toEqual([3]);
   });
 
   // aimed-3, seed 113: a copy from before an election, a second late, made a member give up a leader that was well.
   it('ignore a heartbeat with a lower number or incarnation than one already received', () => {
     const rig = new Rig();
-    rig.answer(2, { number: 8, groups: [beat(1, 5)] });
-    rig.answer(2, { number: 7, round: 0, groups: [beat(1, 3)] });
-    rig.answer(3, { number: 2, incarnation: 4, groups: [beat(1, 5)] });
-    rig.answer(3, { number: 9, incarnation: 3, round: 0, groups: [beat(1, 3)] });
-    rig.answer(3, { number: 4, incarnation: 4, round: 0, groups: [beat(1, 6)] });
-    rig.answer(3, { number: 2, incarnation: 4, groups: [beat(1, 5)] });
+    rig.answer(2, { number: 8, groups: [groupHeartbeat(1, 5)] });
+    rig.answer(2, { number: 7, round: 0, groups: [groupHeartbeat(1, 3)] });
+    rig.answer(3, { number: 2, incarnation: 4, groups: [groupHeartbeat(1, 5)] });
+    rig.answer(3, { number: 9, incarnation: 3, round: 0, groups: [groupHeartbeat(1, 3)] });
+    rig.answer(3, { number: 4, incarnation: 4, round: 0, groups: [groupHeartbeat(1, 6)] });
+    rig.answer(3, { number: 2, incarnation: 4, groups: [groupHeartbeat(1, 5)] });
     rig.clock.advance(ROUND_MS);
-    expect(rig.rounds[0]?.get(2)?.groups).toEqual([beat(1, 5)]);
-    expect(rig.rounds[0]?.get(3)?.groups).toEqual([beat(1, 6)]);
+    expect(rig.rounds[0]?.get(2)?.groups).toEqual([groupHeartbeat(1, 5)]);
+    expect(rig.rounds[0]?.get(3)?.groups).toEqual([groupHeartbeat(1, 6)]);
   });
 
   it('count the replies that arrived while the node was busy', () => {
@@ -140,15 +141,15 @@ describe('heartbeat rounds', () => {
     });
     expect(rig.rounds).toHaveLength(1);
     expect(rig.rounds[0]?.size).toBe(2);
-    expect(rig.beats.suspects.size).toBe(0);
+    expect(rig.heartbeats.suspects.size).toBe(0);
   });
 
   it('keep the highest incarnation that a peer has reported', () => {
     const rig = new Rig();
-    expect(rig.beats.incarnationOf(2)).toBe(0);
+    expect(rig.heartbeats.incarnationOf(2)).toBe(0);
     rig.answer(2, { incarnation: 4 });
     rig.answer(2, { incarnation: 3, round: 0 });
-    expect(rig.beats.incarnationOf(2)).toBe(4);
+    expect(rig.heartbeats.incarnationOf(2)).toBe(4);
   });
 });
 
@@ -157,53 +158,54 @@ describe('a node whose process was paused', () => {
     const rig = new Rig();
     rig.clock.standStill(3 * ROUND_MS + 100);
     expect(rig.rounds).toEqual([]);
-    expect(rig.beats.suspects.size).toBe(0);
+    expect(rig.heartbeats.suspects.size).toBe(0);
     expect(rig.asked.map(({ round }) => round)).toEqual([1, 1, 2, 2]);
     rig.answer(2);
     rig.clock.advance(ROUND_MS);
-    expect([...rig.beats.suspects]).toEqual([3]);
+    expect([...rig.heartbeats.suspects]).toEqual([3]);
   });
 
   it('for only two rounds still suspects its silent peers', () => {
     const rig = new Rig();
     rig.clock.standStill(2 * ROUND_MS);
-    expect(rig.beats.suspects.size).toBe(2);
+    expect(rig.heartbeats.suspects.size).toBe(2);
   });
 });
 
 describe('the peers', () => {
   it('can change, and a removed peer is then not asked or suspected, and its reply is dropped', () => {
     const rig = new Rig();
-    rig.answer(2, { groups: [beat(1, 5)] });
-    rig.beats.setPeers([3, 4]);
+    rig.answer(2, { groups: [groupHeartbeat(1, 5)] });
+    rig.heartbeats.setPeers([3, 4]);
     rig.clock.advance(ROUND_MS);
     expect([...(rig.rounds[0]?.keys() ?? [])]).toEqual([]);
     expect(rig.asked.slice(2).map(({ to }) => to)).toEqual([3, 4]);
     for (const peer of [2, 3, 4]) rig.answer(peer);
     rig.clock.advance(ROUND_MS);
     expect([...(rig.rounds.at(-1)?.keys() ?? [])]).toEqual([3, 4]);
-    expect(rig.beats.suspects.size).toBe(0);
+    expect(rig.heartbeats.suspects.size).toBe(0);
   });
 
   it('are suspected only after the election timeout when that spans several rounds', () => {
     const rig = new Rig({ electionTimeoutMs: 5 * ROUND_MS });
     const answerAndWait = (): void => {
       rig.answer(3);
-      for (const { round } = rig; rig.round === round;) rig.clock.advance(1);
+      const { round } = rig;
+      while (rig.round === round) rig.clock.advance(1);
     };
     for (let round = 0; round < 4; round += 1) {
       answerAndWait();
-      expect([...rig.beats.suspects]).toEqual([]);
+      expect([...rig.heartbeats.suspects]).toEqual([]);
     }
     answerAndWait();
-    expect([...rig.beats.suspects]).toEqual([2]);
+    expect([...rig.heartbeats.suspects]).toEqual([2]);
     expect(rig.logger.lines).toEqual(['warn node n2 is suspected: no heartbeat for 500 ms']);
   });
 });
 
 it('a stopped node sends no more heartbeat requests', () => {
   const rig = new Rig();
-  rig.beats.stop();
+  rig.heartbeats.stop();
   rig.clock.advance(10 * ROUND_MS);
   expect(rig.asked).toHaveLength(2);
   expect(rig.rounds).toEqual([]);
@@ -220,7 +222,7 @@ it('answersByGroup indexes heartbeat bodies by group and then by peer', () => {
         number: 1,
         epoch: 1,
         reaches: [],
-        groups: [beat(1, 5), beat(4, 6)],
+        groups: [groupHeartbeat(1, 5), groupHeartbeat(4, 6)],
       },
     ],
     [
@@ -232,7 +234,7 @@ it('answersByGroup indexes heartbeat bodies by group and then by peer', () => {
         number: 1,
         epoch: 1,
         reaches: [],
-        groups: [beat(4, 7)],
+        groups: [groupHeartbeat(4, 7)],
       },
     ],
   ]);
@@ -248,16 +250,16 @@ it('a peer whose answers wait behind bulk data is not silent', () => {
   const rig = new Rig();
   rig.answer(2);
   rig.clock.advance(10 * ROUND_MS);
-  rig.beats.onProgress(2, 'inbound');
-  expect([rig.beats.silentForMs(2), rig.beats.silentForMs(3)]).toEqual([0, Infinity]);
+  rig.heartbeats.onProgress(2, 'inbound');
+  expect([rig.heartbeats.silentForMs(2), rig.heartbeats.silentForMs(3)]).toEqual([0, Infinity]);
 });
 
 it('keeps a suspect out of the answers when a grace period begins', () => {
   const rig = new Rig();
   rig.answer(2);
   rig.answer(3);
-  rig.beats.onEnded(3);
-  rig.beats.grace.extend();
+  rig.heartbeats.onEnded(3);
+  rig.heartbeats.grace.extend();
   rig.clock.advance(3 * ROUND_MS);
   expect([...rig.rounds.at(-1).keys()]).toEqual([2]);
 });
