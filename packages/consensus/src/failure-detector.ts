@@ -38,6 +38,12 @@ export interface RoundEnd {
  * long enough for the link's next transfer.
  */
 const BURST_MEMORY = 10;
+/** A silence is long if it exceeds this fraction of the shortest round. */
+const LONG_SILENCE_FRACTION = 0.75;
+/** The number of consecutive long silences that make a link bursty. */
+const BURSTY_SILENCES_MIN = 3;
+/** The length of a round while a link is bursty, in multiples of its silence. */
+const BURST_MARGIN = 1.5;
 
 export class FailureDetector {
   /** The current timeout, initially `options.timeoutMs`. @internal */
@@ -52,12 +58,12 @@ export class FailureDetector {
   #round = 0;
   readonly #roundTrips: RoundTrips;
   /** How much false suspicions have added to the delay. */
-  #extraMs = 0;
-  #calm = 0;
+  #extraDelayMs = 0;
+  #calmRounds = 0;
   /** The peers that answered in the current round. */
-  readonly #alive = new Set<NodeId>();
+  readonly #answered = new Set<NodeId>();
   /** The suspects that were cleared in this round by a late answer to an earlier round. */
-  readonly #late = new Set<NodeId>();
+  readonly #answeredLate = new Set<NodeId>();
   readonly #suspects = new Set<NodeId>();
   /** For how many rounds each peer has not answered. */
   readonly #silentRounds = new Map<NodeId, number>();
@@ -105,7 +111,7 @@ export class FailureDetector {
   get delayMs(): number {
     const { delayMsMax } = this.#options;
     const delayMs = Math.max(this.#options.delayMs, this.#burst.roundMs);
-    return Math.min(Math.max(delayMs, this.#roundTrips.longestMs) + this.#extraMs, delayMsMax);
+    return Math.min(Math.max(delayMs, this.#roundTrips.longestMs) + this.#extraDelayMs, delayMsMax);
   }
 
   /** The time within which the slowest peer usually answers. @internal */
@@ -122,13 +128,18 @@ export class FailureDetector {
     this.#round += 1;
     if (this.#round > this.#burst.untilRound) this.#burst.roundMs = 0;
     this.#roundTrips.start(this.#round, nowMs);
-    this.#alive.clear();
-    const [due, others] = [this.#distant.slice(0, 1), this.#distant.slice(1)];
-    this.#distant = [...others, ...due];
-    const owing = others.filter((peer) => this.#needed.has(peer) || (this.#silentRounds.get(peer) ?? 0) > 0);
+    this.#answered.clear();
+    const inTurn = this.#distant.slice(0, 1);
+    const others = this.#distant.slice(1);
+    this.#distant = [...others, ...inTurn];
+    const outOfTurn = others.filter((peer) => this.#needed.has(peer) || this.#silentRoundsOf(peer) > 0);
     this.#needed.clear();
-    this.#asked = [...this.#peers, ...due, ...owing];
+    this.#asked = [...this.#peers, ...inTurn, ...outOfTurn];
     return { round: this.#round, ask: this.#asked };
+  }
+
+  #silentRoundsOf(peer: NodeId): number {
+    return this.#silentRounds.get(peer) ?? 0;
   }
 
   /** Records a peer's answer to the request of `round`. Returns true if that ends a suspicion. */
@@ -136,9 +147,10 @@ export class FailureDetector {
     const isMeasured = this.#roundTrips.onAnswer(from, round, nowMs);
     this.#heardMs.set(from, nowMs);
     this.#longSilences.delete(from);
-    if (round === this.#round) this.#alive.add(from);
-    if (!this.#suspects.delete(from)) return false;
-    if (isMeasured && round !== this.#round) this.#late.add(from);
+    if (round === this.#round) this.#answered.add(from);
+    if (!this.#suspects.has(from)) return false;
+    this.#suspects.delete(from);
+    if (isMeasured && round !== this.#round) this.#answeredLate.add(from);
     return true;
   }
 
@@ -150,10 +162,11 @@ export class FailureDetector {
   onProgress(from: NodeId, nowMs: number): boolean {
     const silenceMs = nowMs - (this.#heardMs.get(from) ?? -Infinity);
     this.#heardMs.set(from, nowMs);
-    this.#alive.add(from);
+    this.#answered.add(from);
     this.need(from);
-    this.#noteSilence(from, silenceMs);
-    if (!this.#suspects.delete(from)) return false;
+    this.#adaptToBursts(from, silenceMs);
+    if (!this.#suspects.has(from)) return false;
+    this.#suspects.delete(from);
     // A slow link delivers in bursts, such as TLS records, and a round must span the silence between two bursts.
     this.#roundTrips.note(from, silenceMs);
     return true;
@@ -163,12 +176,13 @@ export class FailureDetector {
    * Counts a peer's long silences, and lengthens the rounds after three. One long silence may be a pause of the peer.
    * Several in a row, without an answer between them, are the pace of its link.
    */
-  #noteSilence(from: NodeId, silenceMs: number): void {
+  #adaptToBursts(from: NodeId, silenceMs: number): void {
     const { delayMs, delayMsMax, calmRounds } = this.#options;
-    const count = silenceMs > 0.75 * delayMs && silenceMs <= delayMsMax ? (this.#longSilences.get(from) ?? 0) + 1 : 0;
-    this.#longSilences.set(from, count);
-    if (count < 3) return;
-    const roundMs = Math.max(this.#burst.roundMs, 1.5 * silenceMs);
+    const isLong = silenceMs > LONG_SILENCE_FRACTION * delayMs && silenceMs <= delayMsMax;
+    const longSilences = isLong ? (this.#longSilences.get(from) ?? 0) + 1 : 0;
+    this.#longSilences.set(from, longSilences);
+    if (longSilences < BURSTY_SILENCES_MIN) return;
+    const roundMs = Math.max(this.#burst.roundMs, BURST_MARGIN * silenceMs);
     this.#burst = { roundMs, untilRound: this.#round + BURST_MEMORY * calmRounds };
   }
 
@@ -177,7 +191,7 @@ export class FailureDetector {
     if (!this.knows(peer) || this.#suspects.has(peer)) return false;
     this.#suspects.add(peer);
     this.#silentRounds.set(peer, this.#silentRoundsMax);
-    this.#alive.delete(peer);
+    this.#answered.delete(peer);
     return true;
   }
 
@@ -188,10 +202,10 @@ export class FailureDetector {
   endRound(): RoundEnd {
     const suspected: NodeId[] = [];
     const alive = new Set(this.#distant.filter((peer) => !this.#suspects.has(peer)));
-    const { calmRounds, delayMs, delayStepMs, delayMsMax } = this.#options;
+    const { calmRounds } = this.#options;
     const silentRoundsMax = this.#silentRoundsMax;
     for (const peer of this.#asked) {
-      const silentRounds = this.#alive.has(peer) ? 0 : (this.#silentRounds.get(peer) ?? 0) + 1;
+      const silentRounds = this.#answered.has(peer) ? 0 : this.#silentRoundsOf(peer) + 1;
       this.#silentRounds.set(peer, silentRounds);
       // The round-trip time of a peer that is long gone must not keep rounds long.
       if (silentRounds > calmRounds) this.#roundTrips.forget(peer);
@@ -205,22 +219,30 @@ export class FailureDetector {
       }
     }
     // If no peer answered, this node may be the one that is cut off. Probing all peers finds that out quickly.
-    if (this.#alive.size === 0) for (const peer of this.#distant) this.need(peer);
+    if (this.#answered.size === 0) {
+      for (const peer of this.#distant) this.need(peer);
+    }
     this.#roundTrips.endRound();
+    this.#adjustDelay();
+    return { alive, suspected };
+  }
+
+  /** Lengthens the rounds by one step after a false suspicion, and shortens them by one after enough calm rounds. */
+  #adjustDelay(): void {
+    const { calmRounds, delayMs, delayStepMs, delayMsMax } = this.#options;
     // A late peer that also answered this round was only paused. Any other late peer shows that the delay is too short.
-    const isTooShort = [...this.#late].some((peer) => !this.#alive.has(peer));
-    this.#late.clear();
+    const isTooShort = [...this.#answeredLate].some((peer) => !this.#answered.has(peer));
+    this.#answeredLate.clear();
     if (isTooShort) {
       mark('late-heartbeat');
-      this.#extraMs = Math.min(this.#extraMs + delayStepMs, delayMsMax - delayMs);
-      this.#calm = 0;
-      return { alive, suspected };
+      this.#extraDelayMs = Math.min(this.#extraDelayMs + delayStepMs, delayMsMax - delayMs);
+      this.#calmRounds = 0;
+      return;
     }
-    this.#calm += 1;
-    if (this.#calm >= calmRounds) {
-      this.#calm = 0;
-      this.#extraMs = Math.max(this.#extraMs - delayStepMs, 0);
+    this.#calmRounds += 1;
+    if (this.#calmRounds >= calmRounds) {
+      this.#calmRounds = 0;
+      this.#extraDelayMs = Math.max(this.#extraDelayMs - delayStepMs, 0);
     }
-    return { alive, suspected };
   }
 }

@@ -38,14 +38,18 @@ export class RoundTrips {
 
   /** Returns whether the answer counts as a round-trip sample. */
   onAnswer(from: NodeId, round: number, nowMs: number): boolean {
-    return this.note(from, nowMs - (this.#startedMs.get(round) ?? -Infinity));
+    const askedMs = this.#startedMs.get(round) ?? -Infinity;
+    return this.note(from, nowMs - askedMs);
   }
 
   /** Takes a sample. Returns false if it is too long to count. */
   note(from: NodeId, tookMs: number): boolean {
     if (tookMs > this.#msMax) return false;
     let peer = this.#byPeer.get(from);
-    if (peer === undefined) this.#byPeer.set(from, (peer = { usual: new SmoothedTime(0), fastestMs: Infinity }));
+    if (peer === undefined) {
+      peer = { usual: new SmoothedTime(0), fastestMs: Infinity };
+      this.#byPeer.set(from, peer);
+    }
     peer.fastestMs = Math.min(peer.fastestMs, tookMs);
     return true;
   }
@@ -54,7 +58,8 @@ export class RoundTrips {
     for (const peer of this.#byPeer.values()) {
       if (peer.fastestMs === Infinity) continue;
       // Caps the sample, so that one outlier does not lengthen the rounds for all peers.
-      peer.usual.note(Math.min(peer.fastestMs, 2 * Math.max(this.#msMin, peer.usual.longestMs)));
+      const sampleMsMax = 2 * Math.max(this.#msMin, peer.usual.longestMs);
+      peer.usual.note(Math.min(peer.fastestMs, sampleMsMax));
       peer.fastestMs = Infinity;
     }
   }

@@ -97,12 +97,12 @@ const furtherBugs = [
     edits: [
       {
         at: 'Follower.#learnDecided',
-        find: 'if (this.#recovering || !sameBallot(word.ballot, state.promisedBallot)) return;',
+        find: 'if (this.#recovering || !sameBallot(decision.ballot, state.promisedBallot)) return;',
         replace: '',
       },
       {
         at: 'Follower.#learnDecided',
-        find: 'if (!sameBallot(word.ballot, state.acceptedBallot)) return;',
+        find: 'if (!sameBallot(decision.ballot, state.acceptedBallot)) return;',
         replace: '',
       },
     ],

@@ -7,7 +7,10 @@ import type { SequencePaxosTypes } from './types.ts';
 export const sequencePaxosCodec: LogCodec<SequencePaxosTypes> = {
   writeMessage,
   readMessage,
-  entriesIn: (message) => (message.type === 'promise' ? message.suffix : 'entries' in message ? message.entries : []),
+  entriesIn(message) {
+    if (message.type === 'promise') return message.suffix;
+    return 'entries' in message ? message.entries : [];
+  },
   writeHardState(writer, hardState) {
     writeBallot(writer, hardState.promisedBallot);
     writeBallot(writer, hardState.acceptedBallot);

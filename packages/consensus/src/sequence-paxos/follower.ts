@@ -13,7 +13,7 @@ import type { Entry } from '../entry.ts';
 import { differs } from '../log.ts';
 import type { Message } from './messages.ts';
 import type { ReplicaState } from './replica-state.ts';
-import type { RoleParts } from './role.ts';
+import type { RoleDependencies } from './role.ts';
 import type { GroupHeartbeat, SequencePaxosTypes } from './types.ts';
 
 type MessageOf<T extends Message['type']> = Extract<Message, { type: T }>;
@@ -26,14 +26,14 @@ export class Follower {
   readonly #limits: LogLimits;
   #recovering: boolean;
   /** Parts of an accept-sync that have arrived so far. */
-  #parts: { readonly of: MessageOf<'accept-sync'>; readonly entries: Entry[] } | undefined;
+  #partialSync: { readonly firstPart: MessageOf<'accept-sync'>; readonly entries: Entry[] } | undefined;
   /**
    * The log's length at the last heartbeat round, if the leader was ahead then. If it has not grown a round later, the
    * follower resyncs.
    */
-  #behindAt: number | undefined;
+  #lengthWhenBehind: number | undefined;
 
-  constructor({ state, outbox, others, limits }: RoleParts, recovering: boolean) {
+  constructor({ state, outbox, others, limits }: RoleDependencies, recovering: boolean) {
     this.#state = state;
     this.#outbox = outbox;
     this.#others = others;
@@ -43,7 +43,7 @@ export class Follower {
 
   /** Whether the follower is neither recovering nor behind the leader. */
   get isSteady(): boolean {
-    return !this.#recovering && this.#behindAt === undefined;
+    return !this.#recovering && this.#lengthWhenBehind === undefined;
   }
 
   onPrepare(from: NodeId, message: MessageOf<'prepare'>): void {
@@ -52,7 +52,7 @@ export class Follower {
     if (order < 0) return;
     if (order > 0) state.promise(message.ballot);
     else mark('prepare-repeated');
-    this.#parts = undefined;
+    this.#partialSync = undefined;
     const { log } = state;
     const start = this.#suffixStart(message);
     this.#outbox.sendAfterPersist(from, {
@@ -83,17 +83,17 @@ export class Follower {
       this.#outbox.emit({ type: 'other-log', from, follows: true });
       return;
     }
-    const entries = this.#collect(message);
+    const entries = this.#collectSync(message);
     if (entries === undefined) return;
     if (sameBallot(state.acceptedBallot, message.ballot)) {
       // A late or duplicate accept-sync. Within a ballot the leader's log only grows, so later entries must be kept.
       mark('accept-sync-repeated');
-      if (message.from > state.log.length) return this.#askAgain(from);
+      if (message.from > state.log.length) return this.#startRecovery(from);
       state.append(entries.slice(state.log.length - message.from));
     } else {
       // Decided entries are the same in both logs, so the cut can move up to where they end.
       const cut = Math.max(message.from, state.decidedIndex);
-      if (cut > state.log.length) return this.#askAgain(from);
+      if (cut > state.log.length) return this.#startRecovery(from);
       state.acceptRound(message.ballot, cut, entries.slice(cut - message.from));
     }
     this.#recovering = false;
@@ -102,20 +102,20 @@ export class Follower {
   }
 
   /** Collects the parts of an accept-sync. Returns all its entries once the last part has arrived. */
-  #collect(message: MessageOf<'accept-sync'>): readonly Entry[] | undefined {
-    if (message.at === message.from) this.#parts = { of: message, entries: [] };
-    const parts = this.#parts;
-    if (parts === undefined || !sameBallot(parts.of.ballot, message.ballot)) return undefined;
-    if (parts.of.from !== message.from || parts.of.to !== message.to) return undefined;
-    if (message.at !== message.from + parts.entries.length) return undefined;
+  #collectSync(message: MessageOf<'accept-sync'>): readonly Entry[] | undefined {
+    if (message.at === message.from) this.#partialSync = { firstPart: message, entries: [] };
+    const partial = this.#partialSync;
+    if (partial === undefined || !sameBallot(partial.firstPart.ballot, message.ballot)) return undefined;
+    if (partial.firstPart.from !== message.from || partial.firstPart.to !== message.to) return undefined;
+    if (message.at !== message.from + partial.entries.length) return undefined;
     // A spread into push() could exceed the limit on the number of arguments.
-    for (const entry of message.entries) parts.entries.push(entry);
-    if (message.from + parts.entries.length < message.to) {
+    for (const entry of message.entries) partial.entries.push(entry);
+    if (message.from + partial.entries.length < message.to) {
       mark('accept-sync-in-parts');
       return undefined;
     }
-    this.#parts = undefined;
-    return parts.entries;
+    this.#partialSync = undefined;
+    return partial.entries;
   }
 
   onAccept(from: NodeId, message: MessageOf<'accept'>): void {
@@ -125,7 +125,7 @@ export class Follower {
     // The follower is not synchronized in this ballot, or there is a gap. Either way, an earlier message was lost.
     if (!sameBallot(state.acceptedBallot, message.ballot) || message.from > length) {
       mark('accept-gap');
-      return this.#askAgain(from);
+      return this.#startRecovery(from);
     }
     state.append(message.entries.slice(length - message.from));
     state.decide(message.decidedIndex);
@@ -150,7 +150,7 @@ export class Follower {
   onSnapshotInstalled(): void {
     // The promised ballot may be this replica's own, from a time when it led.
     const leader = this.#state.promisedBallot.node;
-    if (this.#others.includes(leader)) this.#askAgain(leader);
+    if (this.#others.includes(leader)) this.#startRecovery(leader);
     else this.#recovering = true;
   }
 
@@ -162,30 +162,32 @@ export class Follower {
     const state = this.#state;
     if (this.#recovering) {
       mark('recovering');
-      for (const member of this.#others) if (delayed?.has(member) !== true) this.#ask(member);
+      for (const member of this.#others) {
+        if (delayed?.has(member) !== true) this.#requestPrepare(member);
+      }
       return;
     }
     const leader = replies.get(state.promisedBallot.node);
     if (leader === undefined) return;
     this.#learnDecided({ ballot: leader.ballot, decidedIndex: leader.leadingDecidedIndex });
     if (delayed?.has(state.promisedBallot.node) === true) return;
-    const behind = sameBallot(leader.ballot, state.promisedBallot) && leader.leadingDecidedIndex > state.decidedIndex;
-    if (behind && this.#behindAt === state.log.length) {
+    const isBehind = sameBallot(leader.ballot, state.promisedBallot) && leader.leadingDecidedIndex > state.decidedIndex;
+    if (isBehind && this.#lengthWhenBehind === state.log.length) {
       mark('left-behind-round');
-      this.#askAgain(state.promisedBallot.node);
+      this.#startRecovery(state.promisedBallot.node);
     }
-    this.#behindAt = behind ? state.log.length : undefined;
+    this.#lengthWhenBehind = isBehind ? state.log.length : undefined;
   }
 
   /**
    * Adopts a decided index. The index counts only if it comes from the leader of the ballot in which this whole log was
    * accepted.
    */
-  #learnDecided(word: Pick<MessageOf<'decide'>, 'ballot' | 'decidedIndex'>): void {
+  #learnDecided(decision: Pick<MessageOf<'decide'>, 'ballot' | 'decidedIndex'>): void {
     const state = this.#state;
-    if (this.#recovering || !sameBallot(word.ballot, state.promisedBallot)) return;
-    if (!sameBallot(word.ballot, state.acceptedBallot)) return;
-    state.decide(word.decidedIndex);
+    if (this.#recovering || !sameBallot(decision.ballot, state.promisedBallot)) return;
+    if (!sameBallot(decision.ballot, state.acceptedBallot)) return;
+    state.decide(decision.decidedIndex);
   }
 
   #answerAccepted(to: NodeId): void {
@@ -193,12 +195,12 @@ export class Follower {
     this.#outbox.sendAfterPersist(to, { type: 'accepted', ballot, acceptedIndex: log.length });
   }
 
-  #askAgain(leader: NodeId): void {
+  #startRecovery(leader: NodeId): void {
     this.#recovering = true;
-    this.#ask(leader);
+    this.#requestPrepare(leader);
   }
 
-  #ask(member: NodeId): void {
+  #requestPrepare(member: NodeId): void {
     this.#outbox.send(member, { type: 'prepare-request' });
   }
 }

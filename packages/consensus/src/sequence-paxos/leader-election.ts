@@ -26,13 +26,13 @@ export class LeaderElection {
   #leaderBallot: Ballot;
   #happy = false;
   #hasFollowers = false;
-  #unwanted: NodeId | undefined;
+  #unwantedLeader: NodeId | undefined;
   /** How many more rounds this node waits before its first election, so that the preferred members can go first. */
-  #patience: number;
+  #roundsToWait: number;
   /**
    * Whether a new leader has appeared since the last round ended. Its answer in this round may predate its election.
    */
-  #newLeaderSince = false;
+  #isLeaderNew = false;
   /**
    * The leader ballot at the end of the last round, unless that leader was too new for the round's answers to confirm
    * it.
@@ -48,7 +48,7 @@ export class LeaderElection {
     this.#ownBallot = { number: 0, priority, node: self };
     this.#leaderBallot = promised;
     // The extra round allows for a preferred member that started almost a round later, so that its rounds end later.
-    this.#patience = priority === members ? 0 : members - priority + 1;
+    this.#roundsToWait = priority === members ? 0 : members - priority + 1;
   }
 
   get ownBallot(): Ballot {
@@ -65,7 +65,7 @@ export class LeaderElection {
 
   /** Whether this node wants its leader replaced. @internal */
   get objects(): boolean {
-    return this.#leaderBallot.node === this.#unwanted;
+    return this.#leaderBallot.node === this.#unwantedLeader;
   }
 
   /** Whether this node is happy because of the last round's answers, and not only because a leader is new. @internal */
@@ -88,62 +88,66 @@ export class LeaderElection {
 
   /** Learns of a new leader before the round ends, so that fewer nodes start a competing election. */
   onNews(heartbeat: GroupHeartbeat): void {
-    if (heartbeat.happy && sameBallot(heartbeat.leaderBallot, heartbeat.ballot)) this.#onLeaderAtWork(heartbeat.ballot);
+    const isFromLeader = sameBallot(heartbeat.leaderBallot, heartbeat.ballot);
+    if (heartbeat.happy && isFromLeader) this.#onActiveLeader(heartbeat.ballot);
   }
 
   /** Notes the leader that a promise reveals, which no heartbeat may have announced yet. */
   onPromised(ballot: Ballot): void {
-    this.#onLeaderAtWork(ballot);
+    this.#onActiveLeader(ballot);
   }
 
-  #onLeaderAtWork(ballot: Ballot): void {
+  #onActiveLeader(ballot: Ballot): void {
     if (compareBallots(ballot, this.#leaderBallot) <= 0) return;
     this.#leaderBallot = ballot;
     this.#happy = true;
-    this.#newLeaderSince = true;
+    this.#isLeaderNew = true;
   }
 
   /** Names the node that this one does not want as its leader, if any. @internal */
   objectTo(node: NodeId | undefined): void {
-    this.#unwanted = node;
+    this.#unwantedLeader = node;
   }
 
   /** Processes the answers of one heartbeat round. A node with a stalled disk neither leads nor starts an election. */
   onHeartbeatRound(replies: ReadonlyMap<NodeId, GroupHeartbeat>, stalled = false): void {
     const answers = [...replies.values()];
     // A ballot with number 0 means that the member never tried to lead.
-    for (const { ballot } of answers) if (ballot.number > 0) this.#leaderBallot = maxBallot(this.#leaderBallot, ballot);
+    for (const { ballot } of answers) {
+      if (ballot.number > 0) this.#leaderBallot = maxBallot(this.#leaderBallot, ballot);
+    }
     const followers = answers.filter((answer) => compareBallots(answer.leaderBallot, this.#ownBallot) <= 0);
     this.#hasFollowers = !stalled && this.#isMajority(followers.length);
     if (this.elected && !this.#hasFollowers) this.#yield(answers);
     this.#happy = this.#seesLeader(answers);
-    this.#confirmedBallot = this.#newLeaderSince ? undefined : this.#leaderBallot;
-    this.#newLeaderSince = false;
+    this.#confirmedBallot = this.#isLeaderNew ? undefined : this.#leaderBallot;
+    this.#isLeaderNew = false;
     if (stalled) {
       mark('stalled-disk');
       // A stalled leader would block the group. It reports itself unhappy, so that another node starts an election.
-      this.#happy &&= !this.elected;
+      if (this.elected) this.#happy = false;
       return;
     }
     // The preference applies only to the first election.
-    if (this.#happy) this.#patience = 0;
+    if (this.#happy) this.#roundsToWait = 0;
     if (this.elected && this.#hasFollowers && answers.some((answer) => this.#isLeftBehind(answer))) {
       mark('left-behind-member');
       this.#takeOver(answers);
       return;
     }
     if (this.objects) {
-      const others = answers.filter(({ ballot }) => ballot.node !== this.#unwanted);
-      if (this.#isMajority(others.length) && !others.some(({ happy }) => happy)) return this.#takeOver(answers);
+      const others = answers.filter(({ ballot }) => ballot.node !== this.#unwantedLeader);
+      const isMajorityUnhappy = this.#isMajority(others.length) && !others.some(({ happy }) => happy);
+      if (isMajorityUnhappy) return this.#takeOver(answers);
     }
     if (this.#happy || !this.#isMajority(answers.length) || answers.some((answer) => answer.happy)) return;
-    if (this.#patience > 0) this.#patience -= 1;
+    if (this.#roundsToWait > 0) this.#roundsToWait -= 1;
     else this.#takeOver(answers);
   }
 
   #seesLeader(answers: readonly GroupHeartbeat[]): boolean {
     // A leader that was just elected may have answered before its election.
-    if (this.#newLeaderSince) return true;
+    if (this.#isLeaderNew) return true;
     if (!this.elected) return answers.some((answer) => answer.happy && sameBallot(answer.ballot, this.#leaderBallot));
     return this.#hasFollowers;
   }
@@ -176,10 +180,11 @@ export class LeaderElection {
   }
 
   #takeOver(answers: readonly GroupHeartbeat[]): void {
-    const seen = answers.reduce((max, answer) => Math.max(max, answer.leaderBallot.number), this.#leaderBallot.number);
+    let highestNumber = this.#leaderBallot.number;
+    for (const { leaderBallot } of answers) highestNumber = Math.max(highestNumber, leaderBallot.number);
     // The ballot numbers are exhausted.
-    if (seen >= BALLOT_NUMBER_MAX) return;
-    this.#ownBallot = { ...this.#ownBallot, number: seen + 1 };
+    if (highestNumber >= BALLOT_NUMBER_MAX) return;
+    this.#ownBallot = { ...this.#ownBallot, number: highestNumber + 1 };
     this.#leaderBallot = this.#ownBallot;
     this.#happy = true;
     this.#hasFollowers = true;

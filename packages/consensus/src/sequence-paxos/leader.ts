@@ -19,7 +19,7 @@ import type { Message } from './messages.ts';
 import { majorityOf } from '../quorum.ts';
 import type { Refusal } from '../replicated-log.ts';
 import type { ReplicaState } from './replica-state.ts';
-import type { RoleParts } from './role.ts';
+import type { RoleDependencies } from './role.ts';
 import type { PersistReceipt, SequencePaxosTypes } from './types.ts';
 
 type MessageOf<T extends Message['type']> = Extract<Message, { type: T }>;
@@ -95,7 +95,7 @@ export class Leader {
   /** Whether the decision limit has changed since the last step. */
   #hasNewLimit = false;
 
-  constructor({ state, outbox, others, limits }: RoleParts, ballot: Ballot) {
+  constructor({ state, outbox, others, limits }: RoleDependencies, ballot: Ballot) {
     this.#state = state;
     this.#outbox = outbox;
     this.#others = others;
@@ -120,13 +120,17 @@ export class Leader {
   /** Whether every member is synchronized and was making progress at the last round, and no read is waiting. */
   get isSteady(): boolean {
     if (this.#phase.type !== 'accepting' || this.#reads.waiting) return false;
-    return [...this.#phase.progress.values()].every((each) => each.stage === 'accepting' && each.stalledRounds === 0);
+    return [...this.#phase.progress.values()].every(
+      (member) => member.stage === 'accepting' && member.stalledRounds === 0,
+    );
   }
 
   /** Whether a member owes an answer. */
   get hasInFlight(): boolean {
     if (this.#phase.type !== 'accepting') return true;
-    return [...this.#phase.progress.values()].some((each) => each.stage !== 'accepting' || each.inFlight.length > 0);
+    return [...this.#phase.progress.values()].some(
+      (member) => member.stage !== 'accepting' || member.inFlight.length > 0,
+    );
   }
 
   /**
@@ -145,8 +149,9 @@ export class Leader {
     if (this.#phase.type !== 'accepting' || this.#majority === 1) return false;
     const { applicableIndex, decidedIndex } = this.#state;
     if (decidedIndex > applicableIndex) return false;
-    for (const each of this.#phase.progress.values())
-      if (each.stage !== 'accepting' || each.acceptedIndex > applicableIndex) return false;
+    for (const member of this.#phase.progress.values()) {
+      if (member.stage !== 'accepting' || member.acceptedIndex > applicableIndex) return false;
+    }
     return true;
   }
 
@@ -154,7 +159,7 @@ export class Leader {
    * Whether an `accepted` message decides nothing new, and no unsent entry is waiting for room in the member's window.
    */
   isRedundant(from: NodeId, { acceptedIndex }: MessageOf<'accepted'>): boolean {
-    const member = this.#member(from);
+    const member = this.#progressOf(from);
     const { decidedIndex, log } = this.#state;
     return member?.stage === 'accepting' && acceptedIndex <= decidedIndex && member.sentIndex === log.length;
   }
@@ -165,11 +170,11 @@ export class Leader {
    */
   start(): void {
     this.#state.promise(this.ballot);
-    for (const member of this.#others) this.#outbox.sendAfterPersist(member, this.#prepare());
+    for (const member of this.#others) this.#outbox.sendAfterPersist(member, this.#prepareMessage());
     this.#adoptIfPromised();
   }
 
-  #prepare(suffixFrom = this.#state.decidedIndex): Message {
+  #prepareMessage(suffixFrom = this.#state.decidedIndex): Message {
     const { acceptedBallot, log } = this.#state;
     return { type: 'prepare', ballot: this.ballot, acceptedBallot, logLength: log.length, suffixFrom };
   }
@@ -185,12 +190,12 @@ export class Leader {
       this.#outbox.emit({ type: 'other-log', from, follows: false });
       return;
     }
-    const promise = this.#collect(from, message, this.#phase.promises.get(from));
+    const promise = this.#collectPromise(from, message, this.#phase.promises.get(from));
     if (promise === undefined) return;
     this.#phase.promises.set(from, promise);
     if (!isComplete(promise)) {
       mark('promise-in-parts');
-      this.#outbox.send(from, this.#prepare(endOf(promise)));
+      this.#outbox.send(from, this.#prepareMessage(endOf(promise)));
     }
     this.#adoptIfPromised();
   }
@@ -206,10 +211,10 @@ export class Leader {
   }
 
   /** Joins the parts of a promise. Returns undefined if this part cannot be used. */
-  #collect(from: NodeId, message: MessageOf<'promise'>, soFar: Promised | undefined): Promised | undefined {
+  #collectPromise(from: NodeId, message: MessageOf<'promise'>, soFar: Promised | undefined): Promised | undefined {
     const known = soFar !== undefined && sameLog(soFar, message) ? soFar : undefined;
-    const next = known === undefined ? this.#suffixStart(message) : endOf(known);
-    if (message.suffixFrom > next) {
+    const expectedFrom = known === undefined ? this.#suffixStart(message) : endOf(known);
+    if (message.suffixFrom > expectedFrom) {
       // Either the member has compacted the gap, which is then decided and available as a snapshot, or this part came
       // too early.
       if (message.suffixFrom <= message.decidedIndex) {
@@ -218,7 +223,7 @@ export class Leader {
       }
       return undefined;
     }
-    if (message.suffixFrom < next) return undefined;
+    if (message.suffixFrom < expectedFrom) return undefined;
     return known === undefined ? message : { ...known, suffix: [...known.suffix, ...message.suffix] };
   }
 
@@ -227,7 +232,8 @@ export class Leader {
     const { acceptedBallot, decidedIndex, log } = this.#state;
     const order = compareBallots(promised.acceptedBallot, acceptedBallot);
     if (order < 0) return promised.logLength;
-    return Math.min(order > 0 ? decidedIndex : log.length, promised.logLength);
+    const sharedLength = order > 0 ? decidedIndex : log.length;
+    return Math.min(sharedLength, promised.logLength);
   }
 
   #adoptIfPromised(): void {
@@ -236,7 +242,8 @@ export class Leader {
     if (complete.length + 1 < this.#majority) return;
     const adoptedBallot = this.#adopt(complete.map(([, promise]) => promise));
     if (adoptedBallot !== undefined) return this.#becomeAccepting(adoptedBallot, complete);
-    const [from] = complete.reduce((a, b) => (b[1].decidedIndex > a[1].decidedIndex ? b : a));
+    // The logs diverge. The leader discards the promise that has decided the most, and waits for another majority.
+    const from = furthestDecided(complete);
     this.#phase.promises.delete(from);
     this.#outbox.emit({ type: 'other-log', from, follows: false });
   }
@@ -248,7 +255,7 @@ export class Leader {
    */
   #adopt(promises: readonly Promised[]): Ballot | undefined {
     const state = this.#state;
-    let highest: { acceptedBallot: Ballot; logLength: number; suffixFrom: number; suffix: readonly Entry[] } = {
+    let highest: Omit<Promised, 'decidedIndex'> = {
       acceptedBallot: state.acceptedBallot,
       logLength: state.log.length,
       suffixFrom: state.log.length,
@@ -281,7 +288,7 @@ export class Leader {
   /** Sends the adopted log to a member that has promised. */
   #synchronize(member: NodeId, promised: Omit<Promised, 'suffix' | 'suffixFrom'>): void {
     // If the member is past the preparing stage, this promise answers a duplicate prepare.
-    if (this.#phase.type !== 'accepting' || this.#member(member)?.stage !== 'preparing') return;
+    if (this.#phase.type !== 'accepting' || this.#progressOf(member)?.stage !== 'preparing') return;
     const { log, decidedIndex } = this.#state;
     const from = this.#syncFrom(promised, this.#phase.adoptedBallot, this.#phase.adoptedLength);
     // The member has decided more than this leader's log holds, so this leader has been superseded and will soon learn
@@ -345,25 +352,31 @@ export class Leader {
   setNewcomers(newcomers: readonly NodeId[]): void {
     if (this.#phase.type !== 'accepting') return;
     const { progress } = this.#phase;
-    for (const node of progress.keys())
+    for (const node of progress.keys()) {
       if (!this.#others.includes(node) && !newcomers.includes(node)) progress.delete(node);
-    for (const node of newcomers) if (!progress.has(node)) progress.set(node, { stage: 'preparing' });
+    }
+    for (const node of newcomers) {
+      if (!progress.has(node)) progress.set(node, { stage: 'preparing' });
+    }
   }
 
   acceptedIndexOf(node: NodeId): number | undefined {
-    const progress = this.#member(node);
-    return progress && (progress.stage === 'accepting' ? progress.acceptedIndex : 0);
+    const progress = this.#progressOf(node);
+    if (progress === undefined) return undefined;
+    return progress.stage === 'accepting' ? progress.acceptedIndex : 0;
   }
 
   /** Whether the node has acknowledged the log of this ballot, except for what fits into one message. */
   isInSync(node: NodeId): boolean {
-    const progress = this.#member(node);
-    if (progress?.stage !== 'accepting' || (progress.acceptedIndex === 0 && progress.inFlight.length > 0)) return false;
+    const progress = this.#progressOf(node);
+    if (progress?.stage !== 'accepting') return false;
+    const owesFirstAnswer = progress.acceptedIndex === 0 && progress.inFlight.length > 0;
+    if (owesFirstAnswer) return false;
     return this.#state.log.endsWithin(progress.acceptedIndex, this.#limits.messageEntryBytesMax);
   }
 
   onAccepted(from: NodeId, message: MessageOf<'accepted'>): void {
-    const member = this.#member(from);
+    const member = this.#progressOf(from);
     if (!sameBallot(message.ballot, this.ballot) || member?.stage !== 'accepting') return;
     // The log only grows within a ballot, so no member can have accepted more.
     if (message.acceptedIndex > this.#state.log.length) return;
@@ -398,7 +411,7 @@ export class Leader {
   }
 
   onPrepareRequest(from: NodeId): void {
-    const member = this.#member(from);
+    const member = this.#progressOf(from);
     // The leader ignores the request, which has probably crossed the accept-sync in flight. If the accept-sync was lost
     // instead, the member stalls and then gets a new prepare.
     if (member?.stage === 'accepting' && member.isLargeSyncInFlight) return;
@@ -409,7 +422,7 @@ export class Leader {
     if (this.#phase.type === 'accepting' && this.#phase.progress.has(from)) {
       this.#phase.progress.set(from, { stage: 'preparing' });
     }
-    this.#outbox.sendAfterPersist(from, this.#prepare());
+    this.#outbox.sendAfterPersist(from, this.#prepareMessage());
   }
 
   onReadChecked(from: NodeId, message: MessageOf<'read-checked'>): void {
@@ -420,7 +433,7 @@ export class Leader {
   onSnapshotInstalled(): void {
     if (this.#phase.type !== 'preparing') return;
     this.#phase.promises.clear();
-    for (const member of this.#others) this.#outbox.sendAfterPersist(member, this.#prepare());
+    for (const member of this.#others) this.#outbox.sendAfterPersist(member, this.#prepareMessage());
   }
 
   /**
@@ -433,17 +446,23 @@ export class Leader {
         if (delayed?.has(member) === true) continue;
         const promise = this.#phase.promises.get(member);
         if (promise !== undefined && isComplete(promise)) continue;
-        this.#outbox.sendAfterPersist(member, this.#prepare(promise && endOf(promise)));
+        this.#outbox.sendAfterPersist(member, this.#prepareMessage(promise && endOf(promise)));
       }
       return;
     }
     for (const [member, progress] of this.#phase.progress) {
       if (delayed?.has(member) === true) continue;
-      if (progress.stage === 'accepting' && !isStalled(progress, this.#limits.stalledAcceptRoundsMax)) continue;
-      if (progress.stage === 'accepting') mark('replicate-stalled');
+      if (progress.stage === 'accepting') {
+        countStalledRounds(progress);
+        // Accepts that stay unanswered for this long must have been lost.
+        const isStalled = progress.stalledRounds >= this.#limits.stalledAcceptRoundsMax;
+        if (!isStalled) continue;
+        mark('replicate-stalled');
+      }
       this.#prepareAgain(member);
     }
-    if (this.#reads.onHeartbeatRound()) mark('read-round-repeated');
+    const repeatsReadRound = this.#reads.onHeartbeatRound();
+    if (repeatsReadRound) mark('read-round-repeated');
   }
 
   /** Ends the step: sends each member the entries that it lacks, and starts a read round. */
@@ -465,11 +484,12 @@ export class Leader {
   #askSuccessor(): void {
     const to = this.#successor;
     this.#successor = undefined;
-    const progress = to === undefined ? undefined : this.#member(to);
-    if (to === undefined || progress?.stage !== 'accepting' || !this.#others.includes(to)) return;
+    if (to === undefined || !this.#others.includes(to)) return;
+    const progress = this.#progressOf(to);
+    if (progress?.stage !== 'accepting') return;
     const { log } = this.#state;
-    const hasAll = progress.sentIndex === log.length;
-    if (!hasAll || !log.endsWithin(progress.acceptedIndex, this.#limits.messageEntryBytesMax)) return;
+    const isAllSent = progress.sentIndex === log.length;
+    if (!isAllSent || !log.endsWithin(progress.acceptedIndex, this.#limits.messageEntryBytesMax)) return;
     this.#outbox.send(to, { type: 'timeout-now', ballot: this.ballot });
     this.#outbox.emit({ type: 'leader-transferred', term: this.ballot, to });
   }
@@ -510,7 +530,8 @@ export class Leader {
 
   #finishReads(): void {
     const served = this.#reads.finish();
-    for (const ticket of served?.tickets ?? []) this.#outbox.readOutcome({ ticket, index: served?.index ?? 0 });
+    if (served === undefined) return;
+    for (const ticket of served.tickets) this.#outbox.readOutcome({ ticket, index: served.index });
   }
 
   /** Refuses the pending reads. The replica still leads, but cannot confirm reads for now. */
@@ -530,7 +551,7 @@ export class Leader {
     if (this.accepting) this.#outbox.emit({ type: 'stepped-down', term: this.ballot });
   }
 
-  #member(id: NodeId): Progress | undefined {
+  #progressOf(id: NodeId): Progress | undefined {
     return this.#phase.type === 'accepting' ? this.#phase.progress.get(id) : undefined;
   }
 }
@@ -544,17 +565,25 @@ function isComplete(promise: Promised): boolean {
   return endOf(promise) === promise.logLength;
 }
 
+/** Returns the first of the members whose promise has the highest decided index. */
+function furthestDecided(promises: readonly (readonly [NodeId, Promised])[]): NodeId {
+  let furthest = 0;
+  let highestIndex = -1;
+  for (const [member, { decidedIndex }] of promises) {
+    if (decidedIndex <= highestIndex) continue;
+    furthest = member;
+    highestIndex = decidedIndex;
+  }
+  return furthest;
+}
+
 function sameLog(a: Promised, b: Promised): boolean {
   return sameBallot(a.acceptedBallot, b.acceptedBallot) && a.logLength === b.logLength;
 }
 
-/**
- * Counts a heartbeat round. Returns whether accepts have gone unanswered for so long that a message must have been
- * lost.
- */
-function isStalled(progress: Extract<Progress, { stage: 'accepting' }>, roundsMax: number): boolean {
-  const standstill = progress.inFlight.length > 0 && progress.acceptedAtRound === progress.acceptedIndex;
+/** Counts a heartbeat round in which the member owed an answer and made no progress, or else restarts the count. */
+function countStalledRounds(progress: Extract<Progress, { stage: 'accepting' }>): void {
+  const isStuck = progress.inFlight.length > 0 && progress.acceptedAtRound === progress.acceptedIndex;
   progress.acceptedAtRound = progress.acceptedIndex;
-  progress.stalledRounds = standstill ? progress.stalledRounds + 1 : 0;
-  return progress.stalledRounds >= roundsMax;
+  progress.stalledRounds = isStuck ? progress.stalledRounds + 1 : 0;
 }

@@ -20,7 +20,7 @@
 import type { NodeId } from '@kvorum/common';
 import { majorityOf } from '../quorum.ts';
 import type { Ballot } from './ballot.ts';
-import { compareBallots, sameBallot } from './ballot.ts';
+import { compareBallots, maxBallot, sameBallot } from './ballot.ts';
 import type { Message } from './messages.ts';
 import type { ReplicaState } from './replica-state.ts';
 
@@ -36,9 +36,9 @@ export class Learner {
   readonly #run: number;
   readonly #answers = new Map<NodeId, Recalled>();
   /** The ballot of the leader that the learner follows. */
-  #ballot: Ballot | undefined;
+  #followedBallot: Ballot | undefined;
   /** The number of heartbeat rounds in which the learner had too few answers to follow a leader. */
-  #rounds = 0;
+  #waitedRounds = 0;
 
   /** `run` is a number that this member has never used, so that no answer to an earlier recall counts. */
   constructor(others: readonly NodeId[], members: number, run: number) {
@@ -64,8 +64,9 @@ export class Learner {
    */
   onHeartbeatRound(): readonly NodeId[] | undefined {
     if (this.#highest() !== undefined) return undefined;
-    this.#rounds += 1;
-    return this.#rounds === PATIENCE_ROUNDS ? this.#others.filter((other) => !this.#answers.has(other)) : undefined;
+    this.#waitedRounds += 1;
+    if (this.#waitedRounds !== PATIENCE_ROUNDS) return undefined;
+    return this.#others.filter((other) => !this.#answers.has(other));
   }
 
   /** Whether the replica may process the message. A learner takes messages only from a leader that it follows. */
@@ -73,14 +74,14 @@ export class Learner {
     switch (message.type) {
       case 'prepare':
         if (!this.#mayFollow(message)) return false;
-        this.#ballot = message.ballot;
+        this.#followedBallot = message.ballot;
         return true;
       case 'accept-sync':
       case 'accept':
       case 'decide':
       case 'snapshot-offer':
       case 'read-check':
-        return this.#ballot !== undefined && sameBallot(message.ballot, this.#ballot);
+        return this.#followedBallot !== undefined && sameBallot(message.ballot, this.#followedBallot);
       default:
         return false;
     }
@@ -113,10 +114,9 @@ export class Learner {
   #highest(): { readonly ballot: Ballot; readonly sentLength: number } | undefined {
     const whole = [...this.#answers.values()].filter((answer) => answer.isWhole);
     if (this.#answers.size < this.#answersMin || whole.length < this.#majority) return undefined;
-    const { ballot } = whole.reduce((a, b) => (compareBallots(b.ballot, a.ballot) > 0 ? b : a));
+    const ballot = whole.map((answer) => answer.ballot).reduce(maxBallot);
+    const leaderAnswer = whole.find((answer) => answer.sentLength !== undefined && sameBallot(answer.ballot, ballot));
     // If the ballot's owner no longer leads, there is no bound on what it has sent.
-    const { sentLength = Infinity } =
-      whole.find((answer) => answer.sentLength !== undefined && sameBallot(answer.ballot, ballot)) ?? {};
-    return { ballot, sentLength };
+    return { ballot, sentLength: leaderAnswer?.sentLength ?? Infinity };
   }
 }

@@ -119,7 +119,10 @@ export const messageKinds = [
 export function writeMessage(writer: Writer, message: Message): void {
   writer.u8(messageKinds.indexOf(message.type));
   if (message.type === 'prepare-request') return;
-  if (message.type === 'recall') return void writer.uint(message.run);
+  if (message.type === 'recall') {
+    writer.uint(message.run);
+    return;
+  }
   writeBallot(writer, message.ballot);
   switch (message.type) {
     case 'prepare':
@@ -226,8 +229,11 @@ export function readMessageBody(reader: Reader, type: Message['type']): Message 
     case 'timeout-now':
       return { type, ballot };
     case 'recalled': {
-      const [run, isWhole] = [reader.uint(), reader.bool()];
-      return { type, run, isWhole, ballot, sentLength: reader.bool() ? reader.uint() : undefined };
+      const run = reader.uint();
+      const isWhole = reader.bool();
+      const hasSentLength = reader.bool();
+      const sentLength = hasSentLength ? reader.uint() : undefined;
+      return { type, run, isWhole, ballot, sentLength };
     }
   }
 }

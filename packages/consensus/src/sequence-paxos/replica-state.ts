@@ -50,7 +50,7 @@ export class ReplicaState {
     // Every applied entry was decided, even if the stored decided index lags behind.
     this.#decidedIndex = Math.max(hardState.decidedIndex, compactedIndex, appliedIndex);
     this.#durableLength = this.log.length;
-    this.#check();
+    this.#checkInvariants();
   }
 
   get promisedBallot(): Ballot {
@@ -153,7 +153,8 @@ export class ReplicaState {
   /** Drops the decided entries below `index`. */
   compact(index: number): void {
     // The stop-sign stays: without it the log would take entries again.
-    const upTo = Math.min(index, this.#decidedIndex, this.isSealed ? this.log.length - 1 : Infinity);
+    const stopSignIndex = this.isSealed ? this.log.length - 1 : Infinity;
+    const upTo = Math.min(index, this.#decidedIndex, stopSignIndex);
     if (upTo <= this.log.compactedIndex) return;
     this.log.compact(upTo);
     this.#hardStateChanged = true;
@@ -175,7 +176,7 @@ export class ReplicaState {
 
   /** Ends the step. Returns its write, or undefined if nothing has changed. */
   takePersist(): Persist<SequencePaxosTypes> | undefined {
-    this.#check();
+    this.#checkInvariants();
     const from = this.#changedFrom;
     if (from === undefined && !this.#hardStateChanged) return undefined;
     const configuration = this.#configuration;
@@ -206,7 +207,7 @@ export class ReplicaState {
     this.#changedFrom = Math.min(from, this.#changedFrom ?? from);
   }
 
-  #check(): void {
+  #checkInvariants(): void {
     const { compactedIndex, length } = this.log;
     const decided = this.#decidedIndex;
     // This runs twice per step, so the messages are built only on failure.

@@ -5,7 +5,7 @@ import type { Outbox } from '../outbox.ts';
 import type { ReplicaState } from './replica-state.ts';
 import type { SequencePaxosTypes } from './types.ts';
 
-export interface RoleParts {
+export interface RoleDependencies {
   readonly state: ReplicaState;
   readonly outbox: Outbox<SequencePaxosTypes>;
   /** The other members. */

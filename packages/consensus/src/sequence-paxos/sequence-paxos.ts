@@ -22,7 +22,7 @@ import { LeaderElection } from './leader-election.ts';
 import { Learner } from './learner.ts';
 import type { Message } from './messages.ts';
 import { ReplicaState } from './replica-state.ts';
-import type { RoleParts } from './role.ts';
+import type { RoleDependencies } from './role.ts';
 import type {
   GroupHeartbeat,
   Recovered,
@@ -55,7 +55,12 @@ export interface SequencePaxosOptions {
 type FollowerOrLeaderMessage = Exclude<Message, { type: 'recall' | 'recalled' }>;
 
 /** The messages that a newcomer sends to follow the leader. Any other message from it is ignored. */
-const fromNewcomers: ReadonlySet<Message['type']> = new Set(['promise', 'accepted', 'prepare-request', 'recall']);
+const newcomerMessageTypes: ReadonlySet<Message['type']> = new Set([
+  'promise',
+  'accepted',
+  'prepare-request',
+  'recall',
+]);
 
 export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   readonly #others: readonly NodeId[];
@@ -63,7 +68,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   #newcomers: readonly NodeId[] = [];
   readonly #state: ReplicaState;
   readonly #outbox = new Outbox<SequencePaxosTypes>();
-  readonly #parts: RoleParts;
+  readonly #roleDependencies: RoleDependencies;
   readonly #election: LeaderElection;
   #role: Follower | Leader;
   /** The learner, while the replica is recovering lost state. The replica does not lead during that time. */
@@ -79,12 +84,13 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     invariant(this.#isVoter || state !== undefined, `node ${self} is not a member`);
     this.#others = members.filter((member) => member !== self);
     this.#state = state ?? new ReplicaState(recovered);
-    this.#parts = { state: this.#state, outbox: this.#outbox, others: this.#others, limits };
+    this.#roleDependencies = { state: this.#state, outbox: this.#outbox, others: this.#others, limits };
     const promised = this.#state.promisedBallot;
     this.#election = new LeaderElection(self, members.length - place, members.length, promised);
     this.#knownLeaderBallot = promised;
     this.#learner = learnerRun === undefined ? undefined : new Learner(this.#others, members.length, learnerRun);
-    this.#role = new Follower(this.#parts, this.#learner !== undefined || !sameBallot(promised, ZERO_BALLOT));
+    const isRecovering = this.#learner !== undefined || !sameBallot(promised, ZERO_BALLOT);
+    this.#role = new Follower(this.#roleDependencies, isRecovering);
   }
 
   get decidedIndex(): number {
@@ -225,24 +231,25 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   }
 
   step(inputs: readonly SequencePaxosInput[]): SequencePaxosEffects {
-    for (const input of inputs) this.#take(input);
+    for (const input of inputs) this.#onInput(input);
     if (this.#role.kind === 'leader') this.#role.flush();
-    this.#endLearning();
-    this.#noteLeader();
-    this.#noteHeartbeat();
-    this.#check();
+    this.#endLearningIfDone();
+    this.#reportLeaderChange();
+    this.#reportHeartbeatChange();
+    this.#checkInvariants();
     return this.#outbox.take(this.#state.takePersist());
   }
 
-  #take(input: SequencePaxosInput): void {
+  #onInput(input: SequencePaxosInput): void {
     switch (input.type) {
       case 'message':
         this.#onMessage(input.from, input.message);
         return;
       case 'propose': {
-        const index = this.#propose(input.entry);
-        const { ticket } = input;
-        this.#outbox.proposalOutcome(typeof index === 'number' ? { ticket, index } : { ticket, refusal: index });
+        const { ticket, entry } = input;
+        const outcome = this.#propose(entry);
+        if (typeof outcome === 'number') this.#outbox.proposalOutcome({ ticket, index: outcome });
+        else this.#outbox.proposalOutcome({ ticket, refusal: outcome });
         return;
       }
       case 'read': {
@@ -256,7 +263,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
         if (this.#role.kind === 'leader') this.#role.onPersisted(input.receipt);
         return;
       case 'heartbeat-news':
-        if (this.#isHeartbeatPlausible(input.from, input.heartbeat)) this.#election.onNews(input.heartbeat);
+        if (this.#checkHeartbeat(input.from, input.heartbeat)) this.#election.onNews(input.heartbeat);
         return;
       case 'heartbeat-round':
         this.#election.objectTo(input.unwanted);
@@ -289,18 +296,23 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     return this.#state.isSealed ? 'stopped' : undefined;
   }
 
+  #isAllowedSender(from: NodeId, message: Message): boolean {
+    if (this.#others.includes(from)) return true;
+    return this.#newcomers.includes(from) && newcomerMessageTypes.has(message.type);
+  }
+
   #onMessage(from: NodeId, message: Message): void {
-    if (!this.#others.includes(from) && !(this.#newcomers.includes(from) && fromNewcomers.has(message.type))) return;
+    if (!this.#isAllowedSender(from, message)) return;
     if (message.type === 'recall') return this.#onRecall(from, message.run);
-    if (message.type !== 'prepare-request' && !this.#isKnownOrNear(from, message.ballot)) return;
+    if (message.type !== 'prepare-request' && !this.#checkBallot(from, message.ballot)) return;
     if (message.type === 'recalled') return this.#learner?.onRecalled(from, message);
     if (this.#learner !== undefined && !this.#learner.admits(message)) return;
     if (message.type === 'prepare' && compareBallots(message.ballot, this.#state.promisedBallot) > 0) {
       this.#becomeFollower();
       this.#election.onPromised(message.ballot);
     }
-    if (this.#role.kind === 'leader') this.#leaderOn(this.#role, from, message);
-    else this.#followerOn(this.#role, from, message);
+    if (this.#role.kind === 'leader') this.#dispatchToLeader(this.#role, from, message);
+    else this.#dispatchToFollower(this.#role, from, message);
   }
 
   #onRecall(from: NodeId, run: number): void {
@@ -315,20 +327,20 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     });
   }
 
-  #ask(learner: Learner): void {
+  #sendRecalls(learner: Learner): void {
     for (const member of this.#others) this.#outbox.send(member, learner.question);
     const missing = learner.onHeartbeatRound();
     if (missing !== undefined) this.#outbox.emit({ type: 'learner-waits', missing });
   }
 
-  #endLearning(): void {
+  #endLearningIfDone(): void {
     if (this.#learner?.isDone(this.#state) !== true) return;
     mark('learner-done');
     this.#learner = undefined;
     this.#outbox.emit({ type: 'learner-done' });
   }
 
-  #leaderOn(leader: Leader, from: NodeId, message: FollowerOrLeaderMessage): void {
+  #dispatchToLeader(leader: Leader, from: NodeId, message: FollowerOrLeaderMessage): void {
     switch (message.type) {
       case 'promise':
         return leader.onPromise(from, message);
@@ -350,7 +362,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     }
   }
 
-  #followerOn(follower: Follower, from: NodeId, message: FollowerOrLeaderMessage): void {
+  #dispatchToFollower(follower: Follower, from: NodeId, message: FollowerOrLeaderMessage): void {
     switch (message.type) {
       case 'prepare':
         return follower.onPrepare(from, message);
@@ -365,7 +377,8 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
       case 'read-check':
         return follower.onReadCheck(from, message);
       case 'timeout-now':
-        return this.#isVoter ? this.#onTimeoutNow(from, message.ballot) : undefined;
+        if (this.#isVoter) this.#onTimeoutNow(from, message.ballot);
+        return;
       case 'promise':
       case 'accepted':
       case 'prepare-request':
@@ -405,19 +418,22 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     delayed?: ReadonlySet<NodeId>,
   ): void {
     const replies = new Map<NodeId, GroupHeartbeat>();
-    for (const [from, answer] of answers) if (this.#isHeartbeatPlausible(from, answer)) replies.set(from, answer);
+    for (const [from, answer] of answers) {
+      if (this.#checkHeartbeat(from, answer)) replies.set(from, answer);
+    }
     const hadFollowers = this.#election.hasFollowers;
-    this.#election.onHeartbeatRound(replies, stalled || this.#learner !== undefined || !this.#isVoter);
-    if (this.#learner !== undefined) this.#ask(this.#learner);
-    if (this.#role.kind === 'leader') this.#role.setNewcomers(this.#newcomers);
-    if (this.#role.kind === 'leader') this.#role.onHeartbeatRound(delayed);
-    else this.#role.onHeartbeatRound(replies, delayed);
+    const cannotLead = stalled || this.#learner !== undefined || !this.#isVoter;
+    this.#election.onHeartbeatRound(replies, cannotLead);
+    if (this.#learner !== undefined) this.#sendRecalls(this.#learner);
     if (this.#role.kind === 'leader') {
+      this.#role.setNewcomers(this.#newcomers);
+      this.#role.onHeartbeatRound(delayed);
       if (hadFollowers && !this.#election.hasFollowers) this.#role.onQuorumLost();
       if (!this.#election.elected) this.#becomeFollower();
       else if (compareBallots(this.#election.ownBallot, this.#role.ballot) > 0) this.#becomeLeader();
-    } else if (this.#election.elected) {
-      this.#becomeLeader();
+    } else {
+      this.#role.onHeartbeatRound(replies, delayed);
+      if (this.#election.elected) this.#becomeLeader();
     }
   }
 
@@ -425,11 +441,12 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
    * Whether the heartbeat's ballots are plausible. An implausible ballot must be ignored: this replica would persist it
    * as a promise, or start an election above it.
    */
-  #isHeartbeatPlausible(from: NodeId, { ballot, leaderBallot }: GroupHeartbeat): boolean {
-    return this.#isKnownOrNear(from, maxBallot(ballot, leaderBallot));
+  #checkHeartbeat(from: NodeId, { ballot, leaderBallot }: GroupHeartbeat): boolean {
+    return this.#checkBallot(from, maxBallot(ballot, leaderBallot));
   }
 
-  #isKnownOrNear(from: NodeId, ballot: Ballot): boolean {
+  /** Returns whether the ballot is plausible, and reports it if it is not. */
+  #checkBallot(from: NodeId, ballot: Ballot): boolean {
     if (this.isPlausible(ballot)) return true;
     this.#outbox.emit({ type: 'implausible', from, term: ballot });
     return false;
@@ -437,7 +454,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
 
   #becomeLeader(): void {
     this.#becomeFollower();
-    const leader = new Leader(this.#parts, this.#election.ownBallot);
+    const leader = new Leader(this.#roleDependencies, this.#election.ownBallot);
     this.#role = leader;
     this.#outbox.emit({ type: 'standing', term: leader.ballot });
     leader.start();
@@ -446,25 +463,26 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   #becomeFollower(): void {
     if (this.#role.kind === 'follower') return;
     this.#role.stepDown();
-    this.#role = new Follower(this.#parts, false);
+    this.#role = new Follower(this.#roleDependencies, false);
   }
 
-  #noteLeader(): void {
+  #reportLeaderChange(): void {
     const { leaderBallot } = this;
     if (sameBallot(this.#knownLeaderBallot, leaderBallot)) return;
     this.#outbox.emit({ type: 'leader-changed', term: leaderBallot, former: this.#knownLeaderBallot });
     this.#knownLeaderBallot = leaderBallot;
   }
 
-  #noteHeartbeat(): void {
+  #reportHeartbeatChange(): void {
     const now = this.heartbeat();
     const before = this.#lastHeartbeat;
     this.#lastHeartbeat = now;
-    if (before !== undefined && before.happy === now.happy && sameBallot(before.ballot, now.ballot)) return;
-    if (before !== undefined) this.#outbox.emit({ type: 'heartbeat-changed' });
+    if (before === undefined) return;
+    const hasChanged = before.happy !== now.happy || !sameBallot(before.ballot, now.ballot);
+    if (hasChanged) this.#outbox.emit({ type: 'heartbeat-changed' });
   }
 
-  #check(): void {
+  #checkInvariants(): void {
     if (this.#role.kind !== 'leader') return;
     const { promisedBallot, acceptedBallot } = this.#state;
     invariant(sameBallot(this.#role.ballot, promisedBallot), 'a leader has promised its own ballot');

@@ -54,7 +54,7 @@ export const boundBugs = [
     'a node heard nothing of another one',
     'protocol',
     {
-      at: 'Heartbeats.#begin',
+      at: 'Heartbeats.#startRound',
       find: 'setTimer(this.#roundMs,',
       replace: 'setTimer((this.#round > 5 ? 3 : 1) * this.#roundMs,',
     },
@@ -160,7 +160,7 @@ export const boundBugs = [
     'protocol',
     {
       at: 'FailureDetector.delayMs',
-      find: 'return Math.min(Math.max(delayMs, this.#roundTrips.longestMs) + this.#extraMs, delayMsMax);',
+      find: 'return Math.min(Math.max(delayMs, this.#roundTrips.longestMs) + this.#extraDelayMs, delayMsMax);',
       replace: 'return delayMs;',
     },
   ),

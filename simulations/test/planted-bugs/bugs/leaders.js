@@ -140,7 +140,7 @@ export const leaderBugs = [
     edits: [
       {
         at: 'Leader.#askSuccessor',
-        find: '!hasAll || !log.endsWithin(progress.acceptedIndex, this.#limits.messageEntryBytesMax)',
+        find: '!isAllSent || !log.endsWithin(progress.acceptedIndex, this.#limits.messageEntryBytesMax)',
         replace: 'false',
       },
     ],

@@ -13,7 +13,7 @@ export const moveBugs = [
     edits: [
       { at: 'LogReplica.step', find: 'if (!this.#isParking)', replace: 'if (!this.#isCandidate)' },
       {
-        at: 'SequencePaxos.#take',
+        at: 'SequencePaxos.#onInput',
         find: 'const refusal = this.#refusal();',
         replace: "const refusal = this.#refusal() === 'stopped' ? undefined : this.#refusal();",
       },

@@ -217,7 +217,7 @@ export const protocolBugs = [
     edits: [
       {
         at: 'Follower.#learnDecided',
-        find: 'if (!sameBallot(word.ballot, state.acceptedBallot)) return;',
+        find: 'if (!sameBallot(decision.ballot, state.acceptedBallot)) return;',
         replace: '',
       },
     ],
@@ -288,8 +288,8 @@ export const protocolBugs = [
     edits: [
       {
         at: 'Leader.start',
-        find: 'this.#outbox.sendAfterPersist(member, this.#prepare());',
-        replace: 'this.#outbox.send(member, this.#prepare());',
+        find: 'this.#outbox.sendAfterPersist(member, this.#prepareMessage());',
+        replace: 'this.#outbox.send(member, this.#prepareMessage());',
       },
     ],
   },
@@ -330,9 +330,9 @@ export const protocolBugs = [
     scenario: 'chaos-limits',
     edits: [
       {
-        at: 'isStalled',
-        find: 'return progress.stalledRounds >= roundsMax;',
-        replace: 'return false;',
+        at: 'Leader.onHeartbeatRound',
+        find: 'progress.stalledRounds >= this.#limits.stalledAcceptRoundsMax',
+        replace: 'false',
       },
     ],
   },
@@ -347,7 +347,7 @@ export const protocolBugs = [
     },
     edits: [
       {
-        at: 'Leader.#collect',
+        at: 'Leader.#collectPromise',
         find: 'soFar !== undefined && sameLog(soFar, message) ? soFar : undefined',
         replace: 'soFar',
       },

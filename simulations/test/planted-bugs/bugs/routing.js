@@ -116,8 +116,8 @@ export const routingBugs = [
     edits: [
       {
         at: 'FailureDetector.onReply',
-        find: 'if (!this.#suspects.delete(from))',
-        replace: 'if (!this.#suspects.has(from))',
+        find: 'this.#suspects.delete(from);',
+        replace: '',
       },
     ],
   },

@@ -45,46 +45,56 @@ export class ClockWatch {
    * measurement.
    */
   offsetMsOf(peer: NodeId): number | undefined {
-    const { offsetMs, measuredMs = -Infinity } = this.#offsets.get(peer) ?? {};
-    return this.#clock.monotonicMs() - measuredMs <= OFFSET_LIFETIME_MS ? offsetMs : undefined;
+    const measurement = this.#offsets.get(peer);
+    if (measurement === undefined) return undefined;
+    const ageMs = this.#clock.monotonicMs() - measurement.measuredMs;
+    return ageMs <= OFFSET_LIFETIME_MS ? measurement.offsetMs : undefined;
   }
 
   /** Asks for the peer's clock if that is due. Every live peer answers heartbeats, so this needs no timer. */
   onHeartbeat(peer: NodeId): void {
     const lastMs = this.#probes.get(peer)?.monotonicMs ?? -Infinity;
-    if (this.#clock.monotonicMs() - lastMs < PROBE_INTERVAL_MS || !supports(this.#host.layout(), 'clockProbes')) return;
+    if (this.#clock.monotonicMs() - lastMs < PROBE_INTERVAL_MS) return;
+    if (!supports(this.#host.layout(), 'clockProbes')) return;
     const sent = instantOf(this.#clock);
     this.#probes.set(peer, sent);
-    this.#host.send(peer, { type: 'clock-request', probe: onWire(sent.wallMs) });
+    this.#host.send(peer, { type: 'clock-request', probe: toWireMs(sent.wallMs) });
   }
 
   onRequest(from: NodeId, { probe }: PeerMessageOf<'clock-request'>): void {
-    this.#host.send(from, { type: 'clock-reply', probe, wallMs: onWire(this.#clock.wallMs()) });
+    this.#host.send(from, { type: 'clock-reply', probe, wallMs: toWireMs(this.#clock.wallMs()) });
   }
 
   onReply(from: NodeId, { probe, wallMs }: PeerMessageOf<'clock-reply'>): void {
     const sent = this.#probes.get(from);
-    if (sent === undefined || probe !== onWire(sent.wallMs)) return;
+    if (sent === undefined || probe !== toWireMs(sent.wallMs)) return;
     const now = instantOf(this.#clock);
     const leastMs = wallMs - now.wallMs - RESOLUTION_MS;
     const mostMs = wallMs - now.wallMs + elapsedMsAtMost(sent, now) + RESOLUTION_MS;
-    const offsetMs = leastMs > 0 ? Math.floor(leastMs) : mostMs < 0 ? Math.floor(mostMs) : 0;
+    const offsetMs = Math.floor(nearestToZero(leastMs, mostMs));
     this.#offsets.set(from, { offsetMs, measuredMs: now.monotonicMs });
-    this.#log(from, offsetMs);
+    this.#logSkewChange(from, offsetMs);
   }
 
-  #log(from: NodeId, offsetMs: number): void {
+  #logSkewChange(from: NodeId, offsetMs: number): void {
     const peer = nodeName(from);
     if (Math.abs(offsetMs) > CLOCK_OFFSET_MS_MAX && !this.#skewed.has(from)) {
       this.#skewed.add(from);
       const message = `the clock of ${peer} is ${describeClockOffset(offsetMs)} this node's; ${CLOCK_REMEDY}`;
       this.#logger.warn(message, { event: 'clock.skewed', peer, offsetMs });
-    } else if (Math.abs(offsetMs) < CLOCK_OFFSET_MS_MAX / 2 && this.#skewed.delete(from)) {
+    } else if (Math.abs(offsetMs) < CLOCK_OFFSET_MS_MAX / 2 && this.#skewed.has(from)) {
+      this.#skewed.delete(from);
       this.#logger.info(`the clock of ${peer} agrees with this node's again`, { event: 'clock.ok', peer });
     }
   }
 }
 
-function onWire(wallMs: number): number {
+function nearestToZero(least: number, most: number): number {
+  if (least > 0) return least;
+  if (most < 0) return most;
+  return 0;
+}
+
+function toWireMs(wallMs: number): number {
   return Math.max(0, Math.floor(wallMs));
 }

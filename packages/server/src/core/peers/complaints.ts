@@ -15,7 +15,7 @@ import type { PeerMessage } from '../peer-protocol.ts';
 import type { Heartbeats } from './heartbeats.ts';
 
 /** A complaint outlasts the stalls of the link that carries it. */
-const VALID_MS = 5000;
+const COMPLAINT_LIFETIME_MS = 5000;
 
 interface ComplaintsHost {
   readonly heartbeats: Pick<Heartbeats, 'healthOf'>;
@@ -49,7 +49,7 @@ export class Complaints {
     for (const peer of peers) {
       const { isErratic, isFarAway, complainedMs } = this.#host.heartbeats.healthOf(peer);
       if (isErratic && !isFarAway) this.#host.send(peer, { type: 'complaint' });
-      if (nowMs - complainedMs < VALID_MS) complaints += 1;
+      if (nowMs - complainedMs < COMPLAINT_LIFETIME_MS) complaints += 1;
     }
     this.#isShunned = 2 * complaints > peers.length + 1;
   }

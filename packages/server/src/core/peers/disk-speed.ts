@@ -38,7 +38,7 @@ export class DiskSpeed {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #host: DiskSpeedHost;
-  readonly #times = new SyncTimes();
+  readonly #syncTimes = new SyncTimes();
   #secondEndMs = 0;
   #isSlow = false;
 
@@ -59,21 +59,25 @@ export class DiskSpeed {
   /** Whether the overdue commit in flight is as long as syncs are on most nodes, so that no other leader would help. */
   get isDelayUsual(): boolean {
     const { hungCommitMs } = this.#host.loop;
-    return hungCommitMs !== undefined && hungCommitMs < 2 * Math.min(this.#syncMs, this.#peerSyncMs ?? 0);
+    if (hungCommitMs === undefined) return false;
+    const usualSyncMs = Math.min(this.#syncMs, this.#peerSyncMs ?? 0);
+    return hungCommitMs < 2 * usualSyncMs;
   }
 
   /**
    * `rounds` heartbeat rounds ended during the sync. Time without rounds was a pause of the process, not of the disk.
    */
   onSynced(ms: number, rounds: number): void {
-    this.#times.add(ms <= SLOW_MS ? ms : Math.min(ms, (rounds + 1) * this.#host.heartbeats.delayMs));
+    if (ms <= SLOW_MS) return this.#syncTimes.add(ms);
+    const unpausedMsMax = (rounds + 1) * this.#host.heartbeats.delayMs;
+    this.#syncTimes.add(Math.min(ms, unpausedMsMax));
   }
 
   onHeartbeatRound(): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#secondEndMs) return;
     this.#secondEndMs = nowMs + SECOND_MS;
-    const latestMs = this.#times.endSecond(nowMs);
+    const latestMs = this.#syncTimes.endSecond(nowMs);
     if (!this.#isSlow && latestMs <= SLOW_MS) return;
     if (!supports(this.#host.layout(), 'syncTimes')) return;
     const limitMs = Math.max(SLOW_MS, SLOW_RATIO * (this.#peerSyncMs ?? Infinity));
@@ -97,20 +101,21 @@ export class DiskSpeed {
   }
 
   get #syncMs(): number {
-    return this.#times.reachedIn(2);
+    return this.#syncTimes.reachedIn(2);
   }
 
   /** The sync time that most live peers achieve; undefined without any. */
   get #peerSyncMs(): number | undefined {
     const { heartbeats } = this.#host;
     const live = this.#host.groupPeers().filter((peer) => !heartbeats.suspects.has(peer));
-    const times = live.map((peer) => heartbeats.healthOf(peer).syncMs).sort((a, b) => a - b);
+    const times = live.map((peer) => heartbeats.healthOf(peer).syncMs);
+    times.sort((a, b) => a - b);
     return times[Math.floor(times.length / 2)];
   }
 
   /** Rule 2. A disk that has begun to hang has no figures, but has not recovered either. */
   #compareWith(limitMs: number): void {
-    if (!this.#isSlow && this.#times.reachedIn(SLOW_SECONDS) > limitMs) {
+    if (!this.#isSlow && this.#syncTimes.reachedIn(SLOW_SECONDS) > limitMs) {
       this.#isSlow = true;
       const facts = `a sync takes ${this.#syncMs} ms, against ${this.#peerSyncMs} ms on most other nodes`;
       const message = `the disk is slow: ${facts}. This node lets them lead; check the disk of the data directory`;

@@ -40,7 +40,7 @@ export class Heartbeats {
   #round = 0;
   #roundStartedMs = 0;
   #roundMs = 0;
-  #endsSoon = false;
+  #isEarlyReportScheduled = false;
   #stopped = false;
 
   constructor(clock: Clock, logger: Logger, peers: readonly NodeId[], host: HeartbeatHost, timings: Timings) {
@@ -78,7 +78,9 @@ export class Heartbeats {
   /** The peers whose records meet a condition. @internal */
   peersWith(condition: (health: PeerHealth) => boolean): Set<NodeId> {
     const peers = new Set<NodeId>();
-    for (const [peer, health] of this.#peers) if (condition(health)) peers.add(peer);
+    for (const [peer, health] of this.#peers) {
+      if (condition(health)) peers.add(peer);
+    }
     return peers;
   }
 
@@ -140,10 +142,10 @@ export class Heartbeats {
 
   /** The first round is longer, by a random part of one, so that the nodes' rounds do not all end at the same time. */
   start(random: Random): void {
-    this.#begin(1 + random.nextUint32() / 2 ** 32);
+    this.#startRound(1 + random.nextUint32() / 2 ** 32);
   }
 
-  #begin(length = 1): void {
+  #startRound(lengthFactor = 1): void {
     if (this.#stopped) return;
     this.#roundStartedMs = this.#clock.monotonicMs();
     const { round, ask } = this.#detector.startRound(this.#roundStartedMs);
@@ -152,22 +154,24 @@ export class Heartbeats {
     this.#lateReplies.timeoutMs = this.grace.timeoutMs;
     const asked = ask.map((peer) => this.healthOf(peer));
     this.#lateReplies.startRound(round, asked, this.#roundStartedMs);
-    this.#roundMs = this.#detector.delayMs * length;
-    for (const peer of ask) this.#ask(peer);
+    this.#roundMs = this.#detector.delayMs * lengthFactor;
+    for (const peer of ask) this.#probe(peer);
     // Defer once more, so that replies that arrived while this node was busy are handled before any peer is suspected.
-    this.#clock.setTimer(this.#roundMs, () => this.#clock.defer(() => this.#end()));
+    this.#clock.setTimer(this.#roundMs, () => this.#clock.defer(() => this.#endRound()));
   }
 
-  #ask(peer: NodeId): void {
+  #probe(peer: NodeId): void {
     this.#host.send(peer, { type: 'heartbeat-request', round: this.#round });
   }
 
   /** A link to the peer has opened. It is probed at once, because a majority may depend on it. */
   onLinked(peer: NodeId): void {
     const health = this.#peers.get(peer);
-    health?.backlog.clear();
-    if (health !== undefined) health.fastestReplyMs = Infinity;
-    if (!this.#stopped) this.#ask(peer);
+    if (health !== undefined) {
+      health.backlog.clear();
+      health.fastestReplyMs = Infinity;
+    }
+    if (!this.#stopped) this.#probe(peer);
   }
 
   /**
@@ -183,7 +187,8 @@ export class Heartbeats {
     health.backlog.onProgress(direction, nowMs);
     this.#lateReplies.onProgress(health, nowMs);
     health.heardMs = nowMs;
-    if (this.#detector.onProgress(peer, nowMs)) this.#onBack(peer);
+    const wasSuspected = this.#detector.onProgress(peer, nowMs);
+    if (wasSuspected) this.#onBack(peer);
   }
 
   #onBack(peer: NodeId): void {
@@ -191,7 +196,7 @@ export class Heartbeats {
     health.suspectedMs = undefined;
     health.hasEnded = false;
     this.#logger.info(`node ${nodeName(peer)} is back`, { event: 'peer.back', peer: nodeName(peer) });
-    this.#endSoon();
+    this.#scheduleEarlyReport();
   }
 
   stop(): void {
@@ -202,9 +207,10 @@ export class Heartbeats {
     if (!this.#detector.knows(from)) return;
     const health = this.healthOf(from);
     health.incarnation = Math.max(health.incarnation, message.incarnation);
-    const answer = health.reply;
-    if (message.round === 0) {
-      if (answer !== undefined && isLater(message, answer)) health.reply = withNews(answer, message);
+    const previous = health.reply;
+    const isUnsolicited = message.round === 0;
+    if (isUnsolicited) {
+      if (previous !== undefined && isLater(message, previous)) health.reply = withNews(previous, message);
       return;
     }
     const nowMs = this.#clock.monotonicMs();
@@ -212,25 +218,28 @@ export class Heartbeats {
     this.#lateReplies.onReply(health, message.round, nowMs);
     health.backlog.onReply(message.round, nowMs);
     health.heardMs = nowMs;
-    if (this.#detector.onReply(from, message.round, nowMs)) this.#onBack(from);
-    else if (answer === undefined) this.#endSoon();
+    const wasSuspected = this.#detector.onReply(from, message.round, nowMs);
+    if (wasSuspected) this.#onBack(from);
+    else if (previous === undefined) this.#scheduleEarlyReport();
     // A duplicate reply may be older than an unsolicited update that followed the first copy.
-    if (answer === undefined || isLater(message, answer)) health.reply = message;
+    if (previous === undefined || isLater(message, previous)) health.reply = message;
   }
 
   /** The peer's process has exited, so it is suspected at once, without waiting for missed heartbeats. */
   onEnded(peer: NodeId): void {
     this.#peers.get(peer)?.backlog.clear();
     if (this.#detector.knows(peer)) this.healthOf(peer).hasEnded = true;
-    if (this.#stopped || !this.#detector.onEnded(peer)) return;
+    if (this.#stopped) return;
+    const isNewSuspect = this.#detector.onEnded(peer);
+    if (!isNewSuspect) return;
     mark('ended-peer');
     this.#onSuspected(peer);
     this.#logger.warn(`node ${nodeName(peer)} is down: its address refuses connections`, {
       event: 'peer.suspected',
       peer: nodeName(peer),
     });
-    this.#tellAnswers();
-    this.#endSoon();
+    this.#reportEarly();
+    this.#scheduleEarlyReport();
   }
 
   #onSuspected(peer: NodeId): void {
@@ -242,15 +251,15 @@ export class Heartbeats {
    * Schedules an early report to the groups. An election need not wait for the end of the round, only for the other
    * nodes' reaction to the same event.
    */
-  #endSoon(): void {
-    if (this.#endsSoon) return;
-    this.#endsSoon = true;
-    this.#clock.setTimer(this.#timings.heartbeatRoundMs * SHORT_ROUND, () => this.#tellAnswers());
+  #scheduleEarlyReport(): void {
+    if (this.#isEarlyReportScheduled) return;
+    this.#isEarlyReportScheduled = true;
+    this.#clock.setTimer(this.#timings.heartbeatRoundMs * SHORT_ROUND, () => this.#reportEarly());
   }
 
   /** Reports the latest replies of the unsuspected peers, as the end of a round does. */
-  #tellAnswers(): void {
-    this.#endsSoon = false;
+  #reportEarly(): void {
+    this.#isEarlyReportScheduled = false;
     if (this.#stopped) return;
     this.#report((peer) => !this.suspects.has(peer));
   }
@@ -268,25 +277,28 @@ export class Heartbeats {
     this.#host.onHeartbeatRound(answers);
   }
 
-  #end(): void {
+  #endRound(): void {
     if (this.#stopped) return;
     // A timer this late means that this node was paused. The peers' replies have not been read yet, so nobody is
     // suspected.
-    const stoodStill = this.#clock.monotonicMs() - this.#roundStartedMs > 3 * this.#roundMs;
-    if (stoodStill) mark('stood-still');
-    else {
-      this.#detector.timeoutMs = this.grace.timeoutMs;
-      const { alive, suspected } = this.#detector.endRound();
-      for (const peer of suspected) this.#onSuspected(peer);
-      for (const peer of suspected)
-        this.#logger.warn(`node ${nodeName(peer)} is suspected: no heartbeat for ${this.#suspectedAfterMs} ms`, {
-          event: 'peer.suspected',
-          peer: nodeName(peer),
-        });
-      this.#findErratic(alive);
-      this.#report((peer) => alive.has(peer));
-    }
-    this.#begin();
+    const wasPaused = this.#clock.monotonicMs() - this.#roundStartedMs > 3 * this.#roundMs;
+    if (wasPaused) mark('stood-still');
+    else this.#judgePeers();
+    this.#startRound();
+  }
+
+  /** Finds the peers that have become suspected or erratic in this round, and reports the round to the groups. */
+  #judgePeers(): void {
+    this.#detector.timeoutMs = this.grace.timeoutMs;
+    const { alive, suspected } = this.#detector.endRound();
+    for (const peer of suspected) this.#onSuspected(peer);
+    for (const peer of suspected)
+      this.#logger.warn(`node ${nodeName(peer)} is suspected: no heartbeat for ${this.#suspectedAfterMs} ms`, {
+        event: 'peer.suspected',
+        peer: nodeName(peer),
+      });
+    this.#findErratic(alive);
+    this.#report((peer) => alive.has(peer));
   }
 
   #findErratic(alive: ReadonlySet<NodeId>): void {
@@ -325,9 +337,12 @@ export function answersByGroup(
   const byGroup = new Map<GroupId, Map<NodeId, Uint8Array>>();
   for (const [peer, answer] of answers) {
     for (const heartbeat of answer.groups) {
-      let ofGroup = byGroup.get(heartbeat.group);
-      if (ofGroup === undefined) byGroup.set(heartbeat.group, (ofGroup = new Map<NodeId, Uint8Array>()));
-      ofGroup.set(peer, heartbeat.body);
+      let byMember = byGroup.get(heartbeat.group);
+      if (byMember === undefined) {
+        byMember = new Map();
+        byGroup.set(heartbeat.group, byMember);
+      }
+      byMember.set(peer, heartbeat.body);
     }
   }
   return byGroup;

@@ -27,7 +27,7 @@ interface Round {
   readonly startMs: number;
   readonly asked: readonly PeerHealth[];
   /** The number of replies that a majority still lacks. */
-  missing: number;
+  missingReplies: number;
   /** A reply after this time is late. */
   dueMs: number;
 }
@@ -49,17 +49,18 @@ export class LateReplies {
       if (startMs >= oldestMs) break;
       this.#rounds.delete(earlier);
     }
-    this.#rounds.set(round, { startMs: nowMs, asked, missing: Math.ceil(asked.length / 2), dueMs: Infinity });
+    this.#rounds.set(round, { startMs: nowMs, asked, missingReplies: Math.ceil(asked.length / 2), dueMs: Infinity });
   }
 
   /** The caller updates `heardMs` afterwards, here and for `onProgress`. */
-  onReply(peer: PeerHealth, number: number, nowMs: number): void {
+  onReply(peer: PeerHealth, roundNumber: number, nowMs: number): void {
     if (peer.backlog.isBusy) this.#checkStall(peer, nowMs);
-    const round = this.#rounds.get(number);
+    const round = this.#rounds.get(roundNumber);
     if (round === undefined) return;
-    peer.fastestReplyMs = Math.min(peer.fastestReplyMs, nowMs - round.startMs);
-    round.missing -= 1;
-    if (round.missing === 0) round.dueMs = round.startMs + 2 * (nowMs - round.startMs) + this.timeoutMs;
+    const roundTripMs = nowMs - round.startMs;
+    peer.fastestReplyMs = Math.min(peer.fastestReplyMs, roundTripMs);
+    round.missingReplies -= 1;
+    if (round.missingReplies === 0) round.dueMs = round.startMs + 2 * roundTripMs + this.timeoutMs;
     if (!peer.backlog.isBusy) this.#countIfLate(peer, round, nowMs);
   }
 
@@ -71,18 +72,20 @@ export class LateReplies {
 
   /** Applies rules 3 and 4 to a peer. `answering` are the peers that have answered the last round. */
   compare(peer: PeerHealth, answering: readonly PeerHealth[], nowMs: number): void {
-    const count = this.#countOf(peer, nowMs);
+    const count = this.#recentLateCount(peer, nowMs);
     if (count === 0 && !peer.isErratic) return;
-    const counts = answering.map((other) => this.#countOf(other, nowMs)).sort((a, b) => a - b);
+    const counts = answering.map((other) => this.#recentLateCount(other, nowMs));
+    counts.sort((a, b) => a - b);
     const median = counts[Math.ceil(counts.length / 2) - 1] ?? Infinity;
     const standsOut = count > 2 * median;
     const hasStalledTwice = peer.lateMs[0] !== peer.lateMs.at(-1);
     if (standsOut && hasStalledTwice) peer.probation.onDoubt(nowMs);
-    peer.isErratic = peer.isErratic ? standsOut : count >= Math.max(LATE_COUNT_MIN, LATE_RATIO * median);
+    if (peer.isErratic) peer.isErratic = standsOut;
+    else peer.isErratic = count >= Math.max(LATE_COUNT_MIN, LATE_RATIO * median);
   }
 
   /** Drops the peer's old late replies, and counts the others. */
-  #countOf({ lateMs }: PeerHealth, nowMs: number): number {
+  #recentLateCount({ lateMs }: PeerHealth, nowMs: number): number {
     while ((lateMs[0] ?? Infinity) < nowMs - this.#memoryMs) lateMs.shift();
     return lateMs.length;
   }
@@ -96,9 +99,12 @@ export class LateReplies {
 
   #countIfLate(peer: PeerHealth, round: Round, nowMs: number): void {
     const { lateMs } = peer;
-    if (nowMs <= round.dueMs || round.startMs < (lateMs.at(-1) ?? -Infinity)) return;
+    if (nowMs <= round.dueMs) return;
+    const isStallCounted = round.startMs < (lateMs.at(-1) ?? -Infinity);
+    if (isStallCounted) return;
     peer.isFarAway = round.startMs + 2 * peer.fastestReplyMs > round.dueMs;
     lateMs.push(nowMs);
-    if (nowMs - round.dueMs > LONG_STALL_TIMEOUTS * this.timeoutMs) lateMs.push(nowMs);
+    const countsTwice = nowMs - round.dueMs > LONG_STALL_TIMEOUTS * this.timeoutMs;
+    if (countsTwice) lateMs.push(nowMs);
   }
 }

@@ -75,7 +75,8 @@ export class PeerLiveness {
 
   /** Whether the peer replied in the last round and is able to lead. The reply of a delayed peer may be old. */
   isAvailable(peer: NodeId): boolean {
-    return (this.#replies.get(peer)?.reaches.length ?? 0) > 0 && !this.#delayed.has(peer);
+    const reply = this.#replies.get(peer);
+    return reply !== undefined && reply.reaches.length > 0 && !this.#delayed.has(peer);
   }
 
   /** Whether a majority of the members, this node included, have answered and are not delayed. */
@@ -103,18 +104,21 @@ export class PeerLiveness {
     const { self, settings } = this.#options;
     this.#replies = replies;
     this.#delayed = this.#host.heartbeats.peersWith(({ backlog }) => backlog.isDelayed);
-    this.#reachable = canLead && replies.size > 0 ? [self, ...this.#groupPeers.filter((id) => replies.has(id))] : [];
-    this.#roundsAlone = replies.size > 0 || this.#host.layout().nodes.length === 1 ? 0 : this.#roundsAlone + 1;
+    if (canLead && replies.size > 0) this.#reachable = [self, ...this.#groupPeers.filter((id) => replies.has(id))];
+    else this.#reachable = [];
+    const isAlone = replies.size === 0 && this.#host.layout().nodes.length !== 1;
+    this.#roundsAlone = isAlone ? this.#roundsAlone + 1 : 0;
     if (this.#roundsAlone === settings.timings.aloneRoundsMax) this.#options.onAlone();
   }
 
   onRequest(from: NodeId, round: number): void {
     let groups = this.#sharedGroups.get(from);
     if (groups === undefined) {
-      groups = heartbeatsOf([...this.#host.replicas.values()].filter(({ hosts }) => hosts.includes(from)));
+      const sharedReplicas = [...this.#host.replicas.values()].filter(({ hosts }) => hosts.includes(from));
+      groups = heartbeatsOf(sharedReplicas);
       this.#sharedGroups.set(from, groups);
     }
-    this.#host.send(from, this.#heartbeat(round, groups));
+    this.#host.send(from, this.#nextHeartbeat(round, groups));
   }
 
   /** A replica was opened, assigned, stepped or closed, so the next replies may differ from the last. */
@@ -136,18 +140,22 @@ export class PeerLiveness {
     if (replica === undefined) return;
     const groups = heartbeatsOf([replica]);
     for (const member of replica.hosts) {
-      if (member !== this.#options.self) this.#host.send(member, this.#heartbeat(UNSOLICITED, groups));
+      if (member !== this.#options.self) this.#host.send(member, this.#nextHeartbeat(UNSOLICITED, groups));
     }
   }
 
   /** Keeps all nodes in a grace period. The node calls it repeatedly while it works on a large request. */
   announceLargeRequest(): void {
     const layout = this.#host.layout();
-    if (!supports(layout, 'largeTransactions') || !this.#host.heartbeats.grace.onOwnWork()) return;
-    for (const { id } of layout.nodes) if (id !== this.#options.self) this.#host.send(id, { type: 'large-request' });
+    if (!supports(layout, 'largeTransactions')) return;
+    const isAnnouncementDue = this.#host.heartbeats.grace.onOwnWork();
+    if (!isAnnouncementDue) return;
+    for (const { id } of layout.nodes) {
+      if (id !== this.#options.self) this.#host.send(id, { type: 'large-request' });
+    }
   }
 
-  #heartbeat(round: number, groups: readonly GroupHeartbeat[]): HeartbeatReply {
+  #nextHeartbeat(round: number, groups: readonly GroupHeartbeat[]): HeartbeatReply {
     this.#heartbeatNumber += 1;
     const { incarnation } = this.#options;
     const number = this.#heartbeatNumber;

@@ -39,18 +39,20 @@ export type CancelCall = (reason?: string) => void;
 
 export function callNode({ clock, dialer }: CallerPorts, address: Address, call: Call): CancelCall {
   let isOver = false;
-  /** Returns false if the call had ended already. */
-  const end = (reason = `the ${call.name} is finished`): boolean => {
-    if (isOver) return false;
+  const end: CancelCall = (reason = `the ${call.name} is finished`) => {
+    if (isOver) return;
     isOver = true;
     cancelTimer();
     connection.close(reason);
-    return true;
   };
-  const startTimer = (): CancelTimer =>
-    clock.setTimer(call.timeoutMs, () => {
-      if (end()) call.onTimeout();
-    });
+  /** Ends the call and reports its outcome, unless it has ended already. */
+  const endWith = (report: () => void): void => {
+    if (isOver) return;
+    end();
+    report();
+  };
+  const onTimeout = (): void => endWith(() => call.onTimeout());
+  const startTimer = (): CancelTimer => clock.setTimer(call.timeoutMs, onTimeout);
   const connection: Connection = dialer.dial(address, {
     onProgress: () => {
       cancelTimer();
@@ -58,14 +60,10 @@ export function callNode({ clock, dialer }: CallerPorts, address: Address, call:
     },
     onOpen: () => {
       if (call.needsTls !== true || connection.isEncrypted === true) connection.send(call.request(connection));
-      else if (end()) call.onFailure('it does not use TLS');
+      else endWith(() => call.onFailure('it does not use TLS'));
     },
-    onFrame: (frame) => {
-      if (end()) call.onReply(frame);
-    },
-    onClose: (reason, code) => {
-      if (end()) call.onFailure(reason, code);
-    },
+    onFrame: (frame) => endWith(() => call.onReply(frame)),
+    onClose: (reason, code) => endWith(() => call.onFailure(reason, code)),
   });
   let cancelTimer = startTimer();
   return end;
@@ -76,7 +74,8 @@ export type CallResult =
 
 export function decodeResult(frame: Uint8Array): CallResult {
   const replies = tryDecode(() => decodeReplies(frame));
-  return replies?.[0]?.body ?? { type: 'failed', reason: `the reply is ${replies ? 'empty' : 'malformed'}` };
+  if (replies === undefined) return { type: 'failed', reason: 'the reply is malformed' };
+  return replies[0]?.body ?? { type: 'failed', reason: 'the reply is empty' };
 }
 
 /** Makes concurrent calls that end together at `stop`. */

@@ -10,7 +10,7 @@
  * State: the peers' counts, which only grow. Changes are persisted in every heartbeat round, because all nodes may
  * crash at once.
  */
-import type { Digest, NodeId, Random } from '@kvorum/common';
+import type { Digest, NodeId, Random, Reader, Writer } from '@kvorum/common';
 import { NODES_MAX } from '@kvorum/common';
 import type { CommitCount } from '../peer-protocol.ts';
 import { randomId } from '../random-id.ts';
@@ -29,7 +29,7 @@ const LEAP_MAX = 2 ** 32;
  */
 const PROOFS_AT_ONCE = 64;
 
-const none: CommitCount = { count: 0, proof: 0 };
+const NO_COMMITS: CommitCount = { count: 0, proof: 0 };
 
 export class PeerCommits {
   readonly #records: NodeRecords;
@@ -37,7 +37,7 @@ export class PeerCommits {
   readonly #secret: string;
   readonly #counts: Map<NodeId, CommitCount>;
   /** The latest own counts, and the next ones. */
-  #own: readonly CommitCount[] = [];
+  #ownCounts: readonly CommitCount[] = [];
   #changed = false;
   /**
    * The commits that the WAL has lost. They still count, so that this node's count never falls below what peers have
@@ -54,12 +54,10 @@ export class PeerCommits {
         ? randomId(random) + randomId(random)
         : readSealed(secret, 'the secret of this node', SECRET_FORMAT, (reader) => reader.text(32));
     const counts = records.read(COUNTS_RECORD);
-    this.#counts = new Map(
-      counts &&
-        readSealed(counts, "the record of the peers' WAL write counts", COUNTS_FORMAT, (reader) =>
-          reader.list(NODES_MAX, (r) => [r.uint(), { count: r.uint(), proof: r.uint() }] as const),
-        ),
-    );
+    this.#counts =
+      counts === undefined
+        ? new Map<NodeId, CommitCount>()
+        : readSealed(counts, "the record of the peers' WAL write counts", COUNTS_FORMAT, readCounts);
   }
 
   /** The record of the secret. It must be durable before this node sends a frame. */
@@ -70,14 +68,14 @@ export class PeerCommits {
   /** The count and proof that this node reports when its WAL holds `inLog` commits. */
   own(inLog: number): CommitCount {
     const count = this.lost + inLog;
-    if (count === 0) return none;
+    if (count === 0) return NO_COMMITS;
     const first = count - (count % PROOFS_AT_ONCE);
-    if (this.#own[0]?.count !== first)
-      this.#own = Array.from({ length: PROOFS_AT_ONCE }, (_, at) => ({
-        count: first + at,
-        proof: this.#proofOf(first + at),
+    if (this.#ownCounts[0]?.count !== first)
+      this.#ownCounts = Array.from({ length: PROOFS_AT_ONCE }, (_, offset) => ({
+        count: first + offset,
+        proof: this.#proofOf(first + offset),
       }));
-    return this.#own[count - first] as CommitCount;
+    return this.#ownCounts[count - first] as CommitCount;
   }
 
   /** Whether this node issued the count, possibly from a later state of its data. */
@@ -91,28 +89,43 @@ export class PeerCommits {
 
   /** The highest count that the peer has reported; 0 before its first frame. */
   of(peer: NodeId): CommitCount {
-    return this.#counts.get(peer) ?? none;
+    return this.#counts.get(peer) ?? NO_COMMITS;
   }
 
-  note(peer: NodeId, said: CommitCount): void {
+  note(peer: NodeId, reported: CommitCount): void {
     const known = this.of(peer).count;
-    if (said.count <= known || said.count > known + LEAP_MAX) return;
-    this.#counts.set(peer, said);
+    if (reported.count <= known || reported.count > known + LEAP_MAX) return;
+    this.#counts.set(peer, reported);
     this.#changed = true;
   }
 
   /** Drops the counts of removed nodes, whose ids never return, so that the record stays within its bound. */
   retain(nodes: readonly { readonly id: NodeId }[]): void {
-    for (const peer of this.#counts.keys()) if (!nodes.some(({ id }) => id === peer)) this.#counts.delete(peer);
+    for (const peer of this.#counts.keys()) {
+      const isMember = nodes.some(({ id }) => id === peer);
+      if (!isMember) this.#counts.delete(peer);
+    }
   }
 
   /** Persists the counts if they have changed. */
   save(done: () => void = () => undefined): void {
     if (!this.#changed) return done();
     this.#changed = false;
-    const value = seal(COUNTS_FORMAT, (writer) =>
-      writer.list([...this.#counts], (w, [peer, { count, proof }]) => w.uint(peer).uint(count).uint(proof)),
-    );
+    const value = seal(COUNTS_FORMAT, (writer) => writeCounts(writer, this.#counts));
     this.#records.write([{ name: COUNTS_RECORD, value }], done);
   }
+}
+
+function writeCounts(writer: Writer, counts: ReadonlyMap<NodeId, CommitCount>): void {
+  writer.list([...counts], (item, [peer, { count, proof }]) => item.uint(peer).uint(count).uint(proof));
+}
+
+function readCounts(reader: Reader): Map<NodeId, CommitCount> {
+  const entries = reader.list(NODES_MAX, (item) => {
+    const peer = item.uint();
+    const count = item.uint();
+    const proof = item.uint();
+    return [peer, { count, proof }] as const;
+  });
+  return new Map(entries);
 }

@@ -31,7 +31,8 @@ export class Probation {
   }
 
   onOutage(nowMs: number): void {
-    this.#isOutageCounted &&= this.#isAfterOutage(nowMs);
+    const isNewOutage = !this.#isAfterOutage(nowMs);
+    if (isNewOutage) this.#isOutageCounted = false;
     this.#outageMs = nowMs;
     this.#countFailure(nowMs);
   }
@@ -52,13 +53,16 @@ export class Probation {
 
   /** This node may learn of the outage and of the new leader in either order. */
   #countFailure(nowMs: number): void {
-    if (this.#isOutageCounted || Math.abs(this.#replacedMs - this.#outageMs) >= this.#timings.leaderWarmUpMs) return;
+    if (this.#isOutageCounted) return;
+    const gapMs = Math.abs(this.#replacedMs - this.#outageMs);
+    if (gapMs >= this.#timings.leaderWarmUpMs) return;
     this.#failures = Math.min(this.#failuresAt(nowMs) + 1, FAILURES_MAX);
     this.#failedMs = nowMs;
     this.#isOutageCounted = true;
   }
 
   #failuresAt(nowMs: number): number {
-    return Math.max(0, this.#failures - Math.floor((nowMs - this.#failedMs) / this.#timings.leaderFailureMemoryMs));
+    const forgotten = Math.floor((nowMs - this.#failedMs) / this.#timings.leaderFailureMemoryMs);
+    return Math.max(0, this.#failures - forgotten);
   }
 }

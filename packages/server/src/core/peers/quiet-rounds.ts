@@ -13,22 +13,26 @@ import type { HeartbeatReplies } from './liveness.ts';
 type Replicas = ReadonlyMap<GroupId, Pick<GroupReplica, 'staysIdle'>>;
 
 export class QuietRounds {
-  #last: HeartbeatReplies | undefined;
+  #lastReplies: HeartbeatReplies | undefined;
   #repeats = 0;
 
   /** Ends a round, and returns whether it is quiet. `isSound`: the node has no trouble with its disk or its links. */
   onRound(replies: HeartbeatReplies, isSound: boolean, replicas: Replicas, nowMs: number): boolean {
     this.#repeats = isSound && this.#isRepeat(replies) ? this.#repeats + 1 : 0;
-    this.#last = isSound ? replies : undefined;
+    this.#lastReplies = isSound ? replies : undefined;
     if (this.#repeats < 2 || replicas.size === 0) return false;
-    for (const replica of replicas.values()) if (!replica.staysIdle(nowMs)) return false;
+    for (const replica of replicas.values()) {
+      if (!replica.staysIdle(nowMs)) return false;
+    }
     return true;
   }
 
   /** An unchanged list of groups is the same object: see heartbeat-protocol.ts. */
   #isRepeat(replies: HeartbeatReplies): boolean {
-    if (this.#last?.size !== replies.size) return false;
-    for (const [peer, { groups }] of replies) if (this.#last.get(peer)?.groups !== groups) return false;
+    if (this.#lastReplies?.size !== replies.size) return false;
+    for (const [peer, { groups }] of replies) {
+      if (this.#lastReplies.get(peer)?.groups !== groups) return false;
+    }
     return true;
   }
 }

@@ -86,8 +86,8 @@ export class RedisDirectory {
   readonly #port: OwnRedisPort;
   readonly #reports = new Map<NodeId, RedisReport>();
   /** The round of each peer's heartbeat request that last got a report. */
-  readonly #toldInRound = new Map<NodeId, number>();
-  #sent: RedisReport | undefined;
+  readonly #reportedInRound = new Map<NodeId, number>();
+  #ownReport: RedisReport | undefined;
   #subscribers: readonly number[] = [];
   #term = 0;
   #primary: NodeId = 0;
@@ -108,7 +108,7 @@ export class RedisDirectory {
   get primary(): RedisPortView | undefined {
     const member = this.#host.member();
     if (member === undefined || !member.isNamed || !member.fitness.reachesQuorum) return undefined;
-    const report = this.#named === member.self ? this.#sent : this.#reports.get(this.#named);
+    const report = this.#named === member.self ? this.#ownReport : this.#reports.get(this.#named);
     return report && viewOf(member, this.#named, report);
   }
 
@@ -123,7 +123,7 @@ export class RedisDirectory {
   }
 
   /** Whether this node exchanges reports. */
-  get #isShared(): boolean {
+  get #exchangesReports(): boolean {
     return this.isMember && supports(this.#host.member()?.layout, 'redisReports');
   }
 
@@ -141,22 +141,25 @@ export class RedisDirectory {
    * Sends the report ahead of the heartbeat reply, so a peer that starts or returns has it before it finds a quorum.
    */
   onHeartbeatRequest(from: NodeId, round: number): void {
-    const rounds = round - (this.#toldInRound.get(from) ?? -Infinity);
-    if (rounds > 0 && rounds < REPEAT_ROUNDS && this.#host.member()?.answers(from) === true) return;
-    if (this.#sent === undefined || !this.#isShared) return;
-    this.#toldInRound.set(from, round);
-    this.#host.send(from, { type: 'redis-report', report: this.#sent });
+    const roundsSinceReport = round - (this.#reportedInRound.get(from) ?? -Infinity);
+    const hasRecentReport = roundsSinceReport > 0 && roundsSinceReport < REPEAT_ROUNDS;
+    if (hasRecentReport && this.#host.member()?.answers(from) === true) return;
+    if (this.#ownReport === undefined || !this.#exchangesReports) return;
+    this.#reportedInRound.set(from, round);
+    this.#host.send(from, { type: 'redis-report', report: this.#ownReport });
   }
 
   /** Applies the rules, and tells the peers of any change. To be called after each heartbeat round and join request. */
   update(): void {
     const member = this.#host.member();
     if (member === undefined) return this.#port.onUpdate();
-    for (const [node, report] of this.#reports) if (isObsolete(member, node, report)) this.#reports.delete(node);
+    for (const [node, report] of this.#reports) {
+      if (isObsolete(member, node, report)) this.#reports.delete(node);
+    }
     this.#excuseIfSaturated(member);
     this.#followPeers(member);
     // The evidence of a quorum outlasts the links for a moment, in which a cut-off node would find itself the best.
-    if (hearsMajority(member)) this.#choose(member);
+    if (hearsMajority(member)) this.#choosePrimary(member);
     else this.#betterSinceMs = undefined;
     this.#broadcast(member);
     this.#port.onUpdate();
@@ -164,8 +167,9 @@ export class RedisDirectory {
   }
 
   #excuseIfSaturated({ self }: DirectoryMember): void {
-    if (this.#port.isSaturated() && [...this.#reports.values()].some(({ blamed }) => blamed.includes(self)))
-      this.#excusedUntilMs = this.#host.clock.monotonicMs() + EXCUSED_FOR_MS;
+    if (!this.#port.isSaturated()) return;
+    const isBlamed = [...this.#reports.values()].some(({ blamed }) => blamed.includes(self));
+    if (isBlamed) this.#excusedUntilMs = this.#host.clock.monotonicMs() + EXCUSED_FOR_MS;
   }
 
   get #isExcused(): boolean {
@@ -191,14 +195,17 @@ export class RedisDirectory {
     }
   }
 
-  #choose(member: DirectoryMember): void {
+  #choosePrimary(member: DirectoryMember): void {
     const nowMs = this.#host.clock.monotonicMs();
     const isLost = !this.#serves(member, this.#primary) && !this.#isVouchedFor(member);
-    const best = this.#best(member);
+    const best = this.#bestNode(member);
     const isBetter = best === member.self && this.#penaltyOf(member, best) < this.#penaltyOf(member, this.#primary);
-    this.#betterSinceMs = isBetter ? (this.#betterSinceMs ?? nowMs) : undefined;
-    if (best === member.self && (isLost || nowMs - (this.#betterSinceMs ?? nowMs) >= WORSE_FOR_MS)) {
-      this.#term = 1 + Math.max(this.#term, ...Array.from(this.#reports.values(), ({ term }) => term));
+    if (isBetter) this.#betterSinceMs ??= nowMs;
+    else this.#betterSinceMs = undefined;
+    const betterForMs = nowMs - (this.#betterSinceMs ?? nowMs);
+    if (best === member.self && (isLost || betterForMs >= WORSE_FOR_MS)) {
+      const reportedTerms = Array.from(this.#reports.values(), ({ term }) => term);
+      this.#term = 1 + Math.max(this.#term, ...reportedTerms);
       this.#primary = best;
     }
     this.#named = isLost ? best : this.#primary;
@@ -213,14 +220,14 @@ export class RedisDirectory {
   }
 
   /** The serving node with the lowest penalty, and among those the first in the layout; 0 if none serves. */
-  #best(member: DirectoryMember): NodeId {
+  #bestNode(member: DirectoryMember): NodeId {
     let best = 0;
-    let lowest = Infinity;
+    let lowestPenalty = Infinity;
     for (const { id } of member.layout.nodes) {
       const penalty = this.#serves(member, id) ? this.#penaltyOf(member, id) : Infinity;
-      if (penalty >= lowest) continue;
+      if (penalty >= lowestPenalty) continue;
       best = id;
-      lowest = penalty;
+      lowestPenalty = penalty;
     }
     return best;
   }
@@ -252,9 +259,9 @@ export class RedisDirectory {
       primary: this.#serves(member, this.#primary) ? this.#primary : 0,
       subscribers: this.#subscribers,
     };
-    if (this.#sent !== undefined && isSameReport(report, this.#sent)) return;
-    this.#sent = report;
-    if (!this.#isShared) return;
+    if (this.#ownReport !== undefined && isSameReport(report, this.#ownReport)) return;
+    this.#ownReport = report;
+    if (!this.#exchangesReports) return;
     for (const { id } of member.layout.nodes)
       if (id !== member.self) this.#host.send(id, { type: 'redis-report', report });
   }
@@ -266,13 +273,16 @@ function isSilent(member: DirectoryMember, node: NodeId): boolean {
 
 /** Whether either node has been removed, or the sender has restarted, possibly without a Redis port. */
 function isObsolete({ isNamed, layout, heartbeats }: DirectoryMember, node: NodeId, report: RedisReport): boolean {
-  return !isNamed || report.incarnation < heartbeats.incarnationOf(node) || !layout.nodes.some(({ id }) => id === node);
+  if (!isNamed) return true;
+  const hasRestarted = report.incarnation < heartbeats.incarnationOf(node);
+  return hasRestarted || !layout.nodes.some(({ id }) => id === node);
 }
 
 function hearsMajority(member: DirectoryMember): boolean {
-  return member.layout.groups.some(
-    ({ members }) => 2 * members.filter((node) => member.answers(node)).length > members.length,
-  );
+  return member.layout.groups.some(({ members }) => {
+    const answering = members.filter((node) => member.answers(node));
+    return 2 * answering.length > members.length;
+  });
 }
 
 const CHANGING_FIELDS = ['incarnation', 'canServe', 'penalty', 'term', 'primary', 'subscribers'] as const;

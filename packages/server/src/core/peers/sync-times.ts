@@ -31,7 +31,8 @@ export class SyncTimes {
   /** The highest figure that `count` of the recent seconds have reached, the current one included. */
   reachedIn(count: number): number {
     const figures = [this.#currentMs, ...this.#seconds.map(({ syncMs }) => syncMs)];
-    return figures.sort((a, b) => b - a)[count - 1] ?? 0;
+    figures.sort((a, b) => b - a);
+    return figures[count - 1] ?? 0;
   }
 
   get #currentMs(): number {

@@ -55,7 +55,7 @@ export class SyncWaves {
   readonly #waves = new Map<NodeId, Wave>();
   readonly #nearUntilMs = new Map<NodeId, number>();
   #lastNumber: number;
-  #lastNoticed: NodeId = 0;
+  #lastNoticeReceiver: NodeId = 0;
   #cancelTimer: CancelTimer | undefined;
 
   /** `firstNumber` is above the numbers of this node's earlier incarnations. */
@@ -90,7 +90,7 @@ export class SyncWaves {
     const followers = members.filter((member) => member !== self);
     if (followers.length < 2 || !followers.every((follower) => this.#isNear(follower))) return undefined;
     const slowest = followers.reduce((a, b) => (this.#isSlower(a, b) ? a : b));
-    this.#lastNoticed = slowest;
+    this.#lastNoticeReceiver = slowest;
     const announce = (groups: readonly GroupId[]): void => {
       this.#lastNumber += 1;
       this.#host.send(slowest, { type: 'sync-wave', origin: self, number: this.#lastNumber, groups });
@@ -118,9 +118,9 @@ export class SyncWaves {
     const { clock, replicas } = this.#host;
     const nowMs = clock.monotonicMs();
     const soonMs = nowMs + LOOK_AHEAD_ROUNDS * roundMs;
-    const all = [...replicas.values()];
-    if (!all.some((replica) => replica.serves && replica.tickNeed(soonMs) === 'due')) return;
-    const ticking = all.filter((replica) => replica.tickNeed(nowMs) !== 'none');
+    const hosted = [...replicas.values()];
+    if (!hosted.some((replica) => replica.serves && replica.tickNeed(soonMs) === 'due')) return;
+    const ticking = hosted.filter((replica) => replica.tickNeed(nowMs) !== 'none');
     if (ticking.length < 2) return;
     for (const replica of ticking) replica.proposeNow();
     this.start(ticking.map(({ group }) => group));
@@ -134,16 +134,18 @@ export class SyncWaves {
   #isSlower(a: NodeId, b: NodeId): boolean {
     let lead = 0;
     for (const { log } of this.#host.replicas.values()) {
-      const ofA = log?.acceptedIndexOf?.(a);
-      const ofB = log?.acceptedIndexOf?.(b);
-      if (ofA !== undefined && ofB !== undefined) lead += ofA - ofB;
+      const acceptedByA = log?.acceptedIndexOf?.(a);
+      const acceptedByB = log?.acceptedIndexOf?.(b);
+      if (acceptedByA !== undefined && acceptedByB !== undefined) lead += acceptedByA - acceptedByB;
     }
-    return lead === 0 ? a === this.#lastNoticed : lead < 0;
+    return lead === 0 ? a === this.#lastNoticeReceiver : lead < 0;
   }
 
   #isNear(node: NodeId): boolean {
     const { self, clock } = this.#host;
-    return node === self || (this.#host.servesWell(node) && clock.monotonicMs() < (this.#nearUntilMs.get(node) ?? 0));
+    if (node === self) return true;
+    const nearUntilMs = this.#nearUntilMs.get(node) ?? 0;
+    return this.#host.servesWell(node) && clock.monotonicMs() < nearUntilMs;
   }
 
   /** The leader that this node's replica sees; otherwise the preferred one. */
@@ -161,7 +163,9 @@ export class SyncWaves {
       replica.proposeNow();
       for (const node of replica.hosts) receivers.add(node);
     }
-    for (const node of receivers) if (node !== self) this.#host.send(node, announcement);
+    for (const node of receivers) {
+      if (node !== self) this.#host.send(node, announcement);
+    }
   }
 
   /** Rule 3. */
@@ -175,9 +179,11 @@ export class SyncWaves {
       this.#waves.set(origin, wave);
     }
     if (wave.number === number && !isNotice) wave.awaited.delete(from);
-    if ([...this.#waves.values()].every(({ awaited }) => awaited.size === 0)) return this.#release();
+    const hasHeardAll = [...this.#waves.values()].every(({ awaited }) => awaited.size === 0);
+    if (hasHeardAll) return this.#release();
     loop.holdCommits(true);
-    this.#cancelTimer ??= clock.setTimer(isNotice ? 2 * HOLD_MS_MAX : HOLD_MS_MAX, () => this.#release());
+    const holdMs = isNotice ? 2 * HOLD_MS_MAX : HOLD_MS_MAX;
+    this.#cancelTimer ??= clock.setTimer(holdMs, () => this.#release());
   }
 
   /**
