@@ -23,7 +23,7 @@ export interface Dialect {
   supports(request: RequestBody): boolean;
   /** Adds to a received request what its version implies. */
   upgradeRequest(request: RequestBody): RequestBody;
-  /** Rewrites the single reply to a request, where the change depends on what the client asked. */
+  /** Rewrites the single reply to a request, where the change depends on what the client asked. @internal */
   translateReply?(asked: RequestBody, reply: ReplyBody): ReplyBody;
   /** Removes from a reply what a client of this version cannot decode. */
   downgradeReply(reply: ReplyBody): ReplyBody;

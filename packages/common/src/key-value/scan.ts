@@ -51,6 +51,8 @@ export interface Page {
   readonly next: Uint8Array | undefined;
   /**
    * Only for `ttl-count`, outside a snapshot: the number of keys with a TTL or lease, and their mean remaining time.
+   *
+   * @internal
    */
   readonly ttls?: { readonly count: number; readonly meanMs: number };
 }
