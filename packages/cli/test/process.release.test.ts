@@ -133,7 +133,9 @@ test('the version is that of the package', () => {
 test('--help lists exit statuses 4 and 5, and mentions no credentials or "client" subcommand', () => {
   const { out } = parseFlags(['--help']);
   expect(out).not.toMatch(/credential/i);
-  expect(out.replaceAll(/\s+/g, ' ')).toContain('4 the outcome of a write is unknown; 5 access denied. A script');
+  expect(out.replaceAll(/\s+/g, ' ')).toContain(
+    '4 a write is partly done or its outcome is unknown; 5 access denied. After 1, 2 or 5 the command wrote nothing. A script',
+  );
   expect(out).not.toMatch(/^ {2}client/m);
 });
 
