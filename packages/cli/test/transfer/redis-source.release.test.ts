@@ -12,13 +12,13 @@ it.each(['db0:subexpiry=1', 'db0:keys_with_volatile_items=1', ''])(
       Promise.resolve(
         { info, scan: ['0', []], hpttl: words.slice(3).map((field) => (field === 'f1500' ? 9 : -1)) }[command],
       );
-    const source = new Source({ in: () => call } as unknown as Connection, vi.fn());
+    const source = new Source({ in: () => call } as unknown as Connection, true, vi.fn());
     await source.list(new FileSorter(), undefined);
     const hasTtls = (length: number) => {
       const read = () => [Array.from({ length }, (_, at) => [`f${at}`, ''])];
       return source.hasFieldTtls({ database: 0, name: 'h', entry: ['0 h', ''] }, {
         type: 'hash',
-        read,
+        trees: [read],
       } as unknown as Content);
     };
     expect([await hasTtls(1500), await hasTtls(1501)]).toEqual([false, true]);
