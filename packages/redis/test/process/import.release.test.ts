@@ -43,5 +43,10 @@ it.skipIf(!hasRedisServer())('copies the streams of a source that refuses XINFO'
   await source.redis.pipeline(lines.map((line) => line.split(' ')));
   expect((await source.importInto(cluster.client).done).err).toContain('refuses XINFO: "empty", "x"');
   await source.redis.call('acl', 'setuser', 'default', '+xinfo');
+  // The copy of "empty" lacks the group that the source now shows, and differs in nothing else.
+  const withGroup = await source.importInto(cluster.client).done;
+  expect(withGroup.out).toBe('0 keys imported from redis, 1 unchanged, 1 skipped\n');
+  expect(withGroup.err).toContain('"empty"');
+  await source.redis.call('xgroup', 'destroy', 'empty', 'g');
   expect((await source.importInto(cluster.client).done).out).toBe('OK 0 keys imported from redis, 2 unchanged\n');
 });
