@@ -1,7 +1,7 @@
 /** The commands on TTLs, and the four ways to give one. */
 import type { Draft } from '../data/draft.ts';
 import { isInt64, parseInt64 } from '../data/numbers.ts';
-import { fail } from '../resp/reply.ts';
+import { echoed, fail } from '../resp/reply.ts';
 import type { Command, Commands } from './command.ts';
 import { reading, writing } from './command.ts';
 
@@ -59,7 +59,9 @@ const conditions = new Map<string, (next: number, current: number) => boolean>([
 
 function expire(name: string, unit: TimeUnit): Command['run'] {
   return (draft, [key, time, ...words]) => {
-    const tests = words.map((word) => conditions.get(word.toLowerCase()) ?? fail(`ERR Unsupported option ${word}`));
+    const tests = words.map(
+      (word) => conditions.get(word.toLowerCase()) ?? fail(`ERR Unsupported option ${echoed(word)}`),
+    );
     const given = new Set(words.map((word) => word.toLowerCase()));
     if (given.has('nx') && given.size > 1) fail('ERR NX and XX, GT or LT options at the same time are not compatible');
     if (given.has('gt') && given.has('lt')) fail('ERR GT and LT options at the same time are not compatible');

@@ -7,7 +7,7 @@ import { parseInt64, parseInteger } from '../data/numbers.ts';
 import { Portion } from '../data/portion.ts';
 import { ZERO_ID } from '../data/stream.ts';
 import type { Reply } from '../resp/reply.ts';
-import { fail, syntaxError } from '../resp/reply.ts';
+import { echoed, fail, syntaxError } from '../resp/reply.ts';
 import type { Arguments, Commands } from './command.ts';
 import { writing } from './command.ts';
 import { encodeId, formatStoredId, parseBound, parseId, readId } from './stream-ids.ts';
@@ -80,7 +80,7 @@ function parseClaimOptions(words: readonly string[], nowMs: number): ClaimOption
   const rest = words.values();
   for (const word of rest) {
     const option = word.toUpperCase();
-    const unrecognized = (): never => fail(`ERR Unrecognized XCLAIM option '${word}'`);
+    const unrecognized = (): never => fail(`ERR Unrecognized XCLAIM option '${echoed(word)}'`);
     const value = (): string => rest.next().value ?? unrecognized();
     const integer = (): bigint => parseInt64(value(), `ERR Invalid ${option} option argument for XCLAIM`);
     if (option === 'FORCE') options.isForced = true;

@@ -1,5 +1,5 @@
 /** Builds a data command from subcommands whose first argument is a key. Stateless. */
-import { arityError, fail, status } from '../resp/reply.ts';
+import { arityError, echoed, fail, status } from '../resp/reply.ts';
 import type { Arguments, Command } from './command.ts';
 import { hasArity } from './command.ts';
 
@@ -34,5 +34,5 @@ export function subcommandSyntaxError(name: string, args: Arguments): never {
 }
 
 function failWithHint(problem: string, name: string, [subcommand]: Arguments): never {
-  return fail(`ERR ${problem} '${subcommand.slice(0, 128)}'. Try ${name.toUpperCase()} HELP.`);
+  return fail(`ERR ${problem} '${echoed(subcommand.slice(0, 128))}'. Try ${name.toUpperCase()} HELP.`);
 }

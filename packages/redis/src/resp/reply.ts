@@ -36,6 +36,11 @@ export function fail(text: string): never {
   throw new ReplyError(text);
 }
 
+/** Returns a bad option or subcommand as Redis repeats it in an error: up to its first NUL byte. */
+export function echoed(word: string): string {
+  return word.split('\0', 1)[0] as string;
+}
+
 export const syntaxError = (): never => fail('ERR syntax error');
 export const arityError = (name: string): never => fail(`ERR wrong number of arguments for '${name}' command`);
 

@@ -5,7 +5,7 @@ import { checkPattern, Glob } from '../data/glob.ts';
 import { DATABASES } from '../data/names.ts';
 import { inPairs } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
-import { fail, map, OK, syntaxError } from '../resp/reply.ts';
+import { echoed, fail, map, OK, syntaxError } from '../resp/reply.ts';
 import { readEventFlags, writeEventFlags } from '../services/event-setting.ts';
 import { withSubcommands } from './session-command.ts';
 import type { SessionContext } from './session-context.ts';
@@ -88,5 +88,5 @@ function parseFlags(text: string): string {
 }
 
 function refuse(name: string, cause: string): never {
-  return fail(`ERR CONFIG SET failed (possibly related to argument '${name.slice(0, 128)}') - ${cause}`);
+  return fail(`ERR CONFIG SET failed (possibly related to argument '${echoed(name.slice(0, 128))}') - ${cause}`);
 }

@@ -2,7 +2,7 @@
 import { clientsOf } from '@kvorum/client/internal';
 import { parseInteger } from '../data/numbers.ts';
 import type { Reply } from '../resp/reply.ts';
-import { fail, map, OK, status, syntaxError } from '../resp/reply.ts';
+import { echoed, fail, map, OK, status, syntaxError } from '../resp/reply.ts';
 import { REDIS_VERSION } from './info.ts';
 import { clientInfo } from './server-commands.ts';
 import type { SessionCommands } from './session-command.ts';
@@ -80,7 +80,7 @@ function hello(session: SessionContext, [version = String(session.protocol), ...
     const option = words[at] as string;
     if (option.toLowerCase() === 'auth' && at + 2 < words.length) password = words[(at += 2)];
     else if (option.toLowerCase() === 'setname' && at + 1 < words.length) name = words[(at += 1)];
-    else fail(`ERR Syntax error in HELLO option '${option.slice(0, 128)}'`);
+    else fail(`ERR Syntax error in HELLO option '${echoed(option.slice(0, 128))}'`);
   }
   if (password !== undefined) session.logIn(password);
   if (!session.isAuthenticated) fail(HELLO_NEEDS_AUTH);

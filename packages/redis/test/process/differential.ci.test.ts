@@ -424,6 +424,8 @@ describe.runIf(canCompare)('the gateway replies as redis-server does', () => {
           'get a',
           'reset x',
           'hello 2 x',
+          'hello 2 x\0y',
+          'expire k 1 x\0y',
         ],
         ...[
           'auth a',
