@@ -8,7 +8,7 @@ import { benchmark, outputFile } from './lib/flags.js';
 import { writeRatioChart } from './lib/ratio-chart.js';
 
 const docs = path.join(import.meta.dirname, '../docs');
-const flags = benchmark('chart', 'Draws the comparison with etcd and the growth with nodes, from docs/benchmarks.md.')
+const flags = benchmark('chart', 'Draws the comparison with etcd, from docs/benchmarks.md.')
   .option('--out <file>', 'instead of docs/figures/performance.svg', outputFile)
   .parse()
   .opts();
@@ -33,24 +33,24 @@ writeRatioChart(flags.out ?? path.join(docs, 'figures/performance.svg'), {
     ...coordination.filter(isLatency).map((row) => [row.label.replace(' ms', ''), latencyRatio(row)]),
     ...http.map((row) => [`HTTP ${row.label}, p99`, row.figures('etcd p99')[0] / row.figures('Kvorum p99')[0]]),
   ],
-  'Projected capacity: 12 nodes ÷ 3 nodes': rowsOf('More nodes').map((row) => [
-    row.label,
-    row.figures('Capacity of 12 ÷ 3')[0],
-  ]),
+  'CPU time at light load: etcd ÷ Kvorum': rowsOf('Light load')
+    .filter((row) => row.has('etcd CPU'))
+    .map((row) => [row.label, row.figures('etcd CPU')[0] / row.figures('Later')[0]]),
 });
 
 /**
- * Returns the rows of a section's first table. `figures` gives a row's numbers in the columns whose titles begin with
- * `title`.
+ * Returns the rows of a section's last table. `figures` gives a row's numbers in the columns whose titles begin with
+ * `title`, and `has` says whether one of those cells is filled.
  */
 function rowsOf(heading) {
   const section = sections.find((text) => text.split(/\r?\n/, 1)[0] === heading);
-  const table = section?.match(/^(?:\|.*\r?\n)+/m)?.[0];
+  const table = section?.match(/^(?:\|.*\r?\n)+/gm)?.at(-1);
   if (table === undefined) throw new Error(`docs/benchmarks.md needs a table under "${heading}"`);
   const cellsOf = (line) => line.split(/\s*\|\s*/).slice(1, -1);
   const [head, , ...rows] = table.trim().split('\n').map(cellsOf);
   return rows.map((cells) => ({
     label: cells[0],
+    has: (title) => cells.some((cell, column) => cell !== '' && head[column].startsWith(title)),
     figures(title) {
       const chosen = cells.filter((_, column) => head[column].startsWith(title));
       const figures = chosen.map((cell) => Number.parseFloat(cell.replaceAll(',', '')));
