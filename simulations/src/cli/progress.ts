@@ -23,7 +23,9 @@ export interface Figures {
 
 export function progressText(figures: Figures, elapsedMs: number, now: Date): string {
   const { label, done, total, operations, faults, failures, doneBefore } = figures;
-  const leftMs = done === doneBefore ? undefined : ((total - done) * elapsedMs) / (done - doneBefore);
+  // A coverage stage runs further seeds than planned until it has reached everything, so its end is unknown.
+  const canEstimate = done > doneBefore && done <= total;
+  const leftMs = canEstimate ? ((total - done) * elapsedMs) / (done - doneBefore) : undefined;
   return [
     `${label}: ${count(done)} of ${several(total, 'seed')}`,
     ...(failures > 0 ? [`${count(failures)} failed`] : []),

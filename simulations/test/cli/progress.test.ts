@@ -23,6 +23,10 @@ describe('progress', () => {
     );
   });
 
+  it('estimates no end once more seeds have run than were planned', () => {
+    expect(progressText({ ...figures, total: 50 }, 57_000, now)).toMatch(/60x real time$/);
+  });
+
   it('shows the number of failures', () => {
     expect(progressText({ ...figures, failures: 2 }, 57_000, now)).toContain('57 of 500 seeds, 2 failed, ');
   });
