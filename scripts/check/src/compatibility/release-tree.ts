@@ -20,6 +20,8 @@ export interface ReleaseTree {
 }
 
 const BUILD = ['bin', 'bundle', 'dist', 'node_modules', 'package.json'];
+/** An installation from git uses these, so they belong to the build too. */
+const ROOT_MANIFESTS = ['package.json', 'package-lock.json'];
 
 export function writeReleaseTree(commit: string, root: string): ReleaseTree {
   const archive = path.join(root, 'source.tar');
@@ -34,7 +36,7 @@ export function writeReleaseTree(commit: string, root: string): ReleaseTree {
   const packages = readdirSync(path.join(root, 'packages')).map((name) => path.join('packages', name));
   const entryPoints = packages.flatMap((folder) => entryPointsOf(root, folder));
   const built = packages.flatMap((folder) => BUILD.map((name) => path.join(folder, name)));
-  for (const file of [...entryPoints, ...built]) {
+  for (const file of [...entryPoints, ...built, ...ROOT_MANIFESTS]) {
     rmSync(path.join(root, file), { recursive: true, force: true });
     if (existsSync(file)) symlinkSync(path.resolve(file), path.join(root, file));
   }
