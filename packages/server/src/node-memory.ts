@@ -76,7 +76,6 @@ export function watchMemory(
   };
   new PerformanceObserver(check).observe({ entryTypes: ['gc'] });
   metrics.gauge('memory_budget_bytes').set(budget.bytes);
-  logger.info(`has a memory budget of ${showSize(budget.bytes)}`);
   if (budget.warning !== undefined) logger.warn(budget.warning);
   let uncheckedBytes = 0;
   return {

@@ -13,7 +13,7 @@ import {
   settingsWith,
   useNativeCrc32,
 } from '@kvorum/common';
-import { timingsFor } from '@kvorum/common/internal';
+import { showSize, timingsFor } from '@kvorum/common/internal';
 import { ClientRegistry } from './adapters/clients/client-registry.ts';
 import { claimDirectory } from './adapters/storage/data-directory.ts';
 import { watchDirectory } from './adapters/storage/directory-watch.ts';
@@ -203,7 +203,9 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   const redis = await startRedis(flags, budget, registry, guard);
   const web = await startWeb(flags, security, processMetrics, budget, registry, guard);
   const address = advertisedAddress(flags, web.address);
+  // Programs that pass `-p 0` read the port from the first line of the log.
   logListening(flags, web, redis, directory.path);
+  logger.info(`has a memory budget of ${showSize(flags.memory.bytes)}`);
 
   const seedName = openSeedName(flags, address, storages.records, security);
   const transport = new WsPeerTransport(logger, address, metrics, settings, security?.tls);
