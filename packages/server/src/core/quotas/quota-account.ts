@@ -10,6 +10,8 @@
  * 4. Growth is refused only by a recent exact survey. Otherwise it waits for the next survey.
  * 5. A survey that lacks a group is discarded for a while. After that, a group that does not answer counts as its even
  *    share of the limit, or as its last figure if that is more. Growth that needs this share is `blocked`.
+ * 6. If all groups answered a survey but one was still counting, the survey admits only the writes that arrived before
+ *    it. The count may have ended since, and whoever set the quota then relies on it.
  *
  * State: the last survey, the last figure of each group, and the growth that was admitted since.
  */
@@ -73,6 +75,8 @@ export class QuotaAccount {
   /** What the last survey has found: `pending` in exact answers, `unflushed` in the others, and `assumed` by rule 5. */
   #found = { stored: noUse(), pending: noUse(), unflushed: noUse(), assumed: noUse() };
   #incompleteSinceMs: number | undefined;
+  /** Whether rule 6 applies to the last survey. */
+  #wasCounting = false;
 
   constructor(quota: Quota) {
     this.prefix = quota.prefix;
@@ -108,6 +112,7 @@ export class QuotaAccount {
         verdict = 'wait';
       // An earlier survey may have missed the parts of the last large transaction.
       else if (verdict === 'admit' && prepared !== undefined && !isLater) verdict = 'wait';
+      else if (verdict === 'admit' && this.#wasCounting && !isLater) verdict = 'wait';
     }
     return verdict;
   }
@@ -149,7 +154,10 @@ export class QuotaAccount {
     }
     this.#incompleteSinceMs = isComplete ? undefined : (this.#incompleteSinceMs ?? survey.startMs);
     if (nowMs - (this.#incompleteSinceMs ?? -Infinity) < DISCARDS_FOR_MS) return;
-    [this.#survey, this.#found, this.#surveyEndMs] = [survey, found, nowMs];
+    this.#survey = survey;
+    this.#found = found;
+    this.#surveyEndMs = nowMs;
+    this.#wasCounting = !isComplete && survey.answers.size === survey.partitions;
     for (const ledger of [this.#all, ...this.#ledgers.values()]) ledger.spent = addUse(noUse(), ledger.spentNext);
   }
 
