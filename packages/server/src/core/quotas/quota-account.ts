@@ -10,8 +10,6 @@
  * 4. Growth is refused only by a recent exact survey. Otherwise it waits for the next survey.
  * 5. A survey that lacks a group is discarded for a while. After that, a group that does not answer counts as its even
  *    share of the limit, or as its last figure if that is more. Growth that needs this share is `blocked`.
- * 6. If all groups answered a survey but one was still counting, the survey admits only the writes that arrived before
- *    it. The count may have ended since, and whoever set the quota then relies on it.
  *
  * State: the last survey, the last figure of each group, and the growth that was admitted since.
  */
@@ -75,7 +73,7 @@ export class QuotaAccount {
   /** What the last survey has found: `pending` in exact answers, `unflushed` in the others, and `assumed` by rule 5. */
   #found = { stored: noUse(), pending: noUse(), unflushed: noUse(), assumed: noUse() };
   #incompleteSinceMs: number | undefined;
-  /** Whether rule 6 applies to the last survey. */
+  /** Whether all groups answered the last survey, but one had not finished its first count. */
   #wasCounting = false;
 
   constructor(quota: Quota) {
@@ -112,9 +110,13 @@ export class QuotaAccount {
         verdict = 'wait';
       // An earlier survey may have missed the parts of the last large transaction.
       else if (verdict === 'admit' && prepared !== undefined && !isLater) verdict = 'wait';
-      else if (verdict === 'admit' && this.#wasCounting && !isLater) verdict = 'wait';
     }
     return verdict;
+  }
+
+  /** Whether the first count may have ended between the last survey and a write's arrival. */
+  mayHaveMissedCount(arrivedMs: number): boolean {
+    return this.#wasCounting && this.#survey !== undefined && this.#survey.startMs < arrivedMs;
   }
 
   /**

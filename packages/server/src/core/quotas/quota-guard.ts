@@ -10,6 +10,8 @@
  * 4. An admin's restore is exempt. So is a write that expects a past version, because its sender must learn of the
  *    mismatch.
  * 5. A write that moves attachments under a quota waits until they are counted. Its retry continues that count.
+ * 6. While a new quota is being counted, a write that fits still waits for a survey that begins after it. The count may
+ *    have ended, and whoever set the quota then relies on it. If that survey is slow, the write is admitted without it.
  *
  * State: the writes that wait, the keys of rule 3, and the counts of rule 5.
  */
@@ -48,6 +50,8 @@ interface Judgement {
 
 /** The most heartbeat rounds that a write waits: fewer than a node waits for a request that it has forwarded. */
 const WAIT_ROUNDS_MAX = 8;
+/** The most heartbeat rounds that a write waits under rule 6. */
+const FIRST_COUNT_WAIT_ROUNDS_MAX = 5;
 /** The heartbeat rounds for which an unused count of rule 5 is kept: longer than a client pauses before a retry. */
 const MOVE_IDLE_ROUNDS_MAX = 50;
 const UNCOUNTED = refusal(
@@ -189,7 +193,7 @@ export class QuotaGuard {
     });
   }
 
-  #judgeBy({ replica, tables, request, arrivedMs }: Write, isExact: boolean): Judgement {
+  #judgeBy({ replica, tables, request, arrivedMs, roundsLeft }: Write, isExact: boolean): Judgement {
     const growth = new Growth(this.#surveyor.accounts, () => tables.keys.without(undefined), this.#moves);
     let isOffset = false;
     let isCold = false;
@@ -215,6 +219,7 @@ export class QuotaGuard {
     }
     if (isCold) throw COLD;
     if (isOffset as boolean) return { verdict: 'wait-for-write', growth };
+    const mayWaitForCount = WAIT_ROUNDS_MAX - roundsLeft < FIRST_COUNT_WAIT_ROUNDS_MAX;
     let verdict: Verdict = 'admit';
     for (const [account, use] of growth.byQuota) {
       const arePending = intentUses !== undefined && soleCommand(request)?.type !== 'decide-parts';
@@ -222,6 +227,8 @@ export class QuotaGuard {
       const own = account.judge(request.group, replica.term.number, use, arrivedMs, prepared);
       if (typeof own === 'object' || own === 'blocked') return { verdict: own, growth };
       if (verdict === 'admit' || own === 'wait-for-exact') verdict = own;
+      const grows = use.keys > 0 || use.bytes > 0;
+      if (verdict === 'admit' && grows && mayWaitForCount && account.mayHaveMissedCount(arrivedMs)) verdict = 'wait';
     }
     return { verdict: growth.isPartial ? 'wait-for-count' : verdict, growth };
   }
