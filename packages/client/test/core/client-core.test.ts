@@ -499,6 +499,18 @@ describe('a read at a weaker level', () => {
     expect(Math.max(...took.map(({ ms }) => ms))).toBeLessThan(100);
   });
 
+  it('keeps its floor when the member that it reads from becomes unavailable', () => {
+    let requests = 0;
+    const { asked, get } = reading((node) => {
+      requests += 1;
+      if (requests === 2) return { type: 'refused', code: 'unavailable', message: '', leader: 0, epoch: 0 };
+      return { type: 'value', found: undefined, served: { node, ballot: 1, revision: 40 } };
+    });
+    get(session);
+    get(session);
+    expect(asked.map(({ request }) => 'floor' in request && request.floor)).toEqual([0, 40, 40]);
+  });
+
   it('has the revision of an earlier failed command as its floor', () => {
     const { asked, get, add } = reading((node, request) => {
       const by = { node, ballot: 1, revision: 40 };

@@ -91,6 +91,17 @@ it('returns only states that existed, whatever is written and deleted meanwhile'
   fc.assert(property, { seed: 1, numRuns: 3000 });
 });
 
+it('returns the new versions of two keys if both change between the first read of one and of the other', () => {
+  const keys = ['a1', 'b1'];
+  let reads = 0;
+  const store = new Store((self) => {
+    reads += 1;
+    if (reads === 2) for (const key of keys) self.write(key);
+  });
+  for (const key of keys) store.write(key);
+  expect(versionsRead(store, keys)).toEqual([2, 2]);
+});
+
 it('does not report two keys as absent if they were never absent at the same time', () => {
   let reads = 0;
   const store = new Store((self) => {

@@ -94,6 +94,10 @@ export const historyBugs = [
     name: 'sweep-keeps-previous-values',
     wrong: 'The sweep erases a change, but not the previous value that it has deferred.',
     bound: 'purged value',
+    test: {
+      file: 'packages/server/test/core/state/coordination/history.test.ts',
+      title: 'flushes in one write, without the previous value, if that value was purged before the flush',
+    },
     edits: [{ at: 'sweepSegments', find: 'change.ordinal >= 0', replace: 'false' }],
   },
   {

@@ -43,6 +43,10 @@ export const levelBugs = [
     ...levels,
     name: 'floor-forgotten-with-its-member',
     wrong: 'Who changes the member that it reads from forgets what it has seen.',
+    test: {
+      file: 'packages/client/test/core/client-core.test.ts',
+      title: 'keeps its floor when the member that it reads from becomes unavailable',
+    },
     edits: [
       {
         at: 'GroupChannel.lost',
@@ -229,6 +233,10 @@ export const levelBugs = [
     scenario: 'one-leader-unheard',
     name: 'idle-group-stays-behind',
     wrong: 'A group that has not come as far as a sequential read must see answers it from where it is.',
+    test: {
+      file: 'packages/server/test/core/requests/router.test.ts',
+      title: 'asks the leader only if the client has seen a higher revision than this member has applied',
+    },
     edits: [
       {
         at: 'FollowerReads.#serveFresh',

@@ -21,6 +21,10 @@ export const protocolBugs = [
     area: 'protocol',
     wrong: 'A follower answers that it accepted entries before they are on disk.',
     scenario: 'restart-of-all',
+    test: {
+      file: 'packages/consensus/test/accept.test.ts',
+      title: 'a follower answers only after its write',
+    },
     edits: [
       {
         at: 'Follower.#answerAccepted',
@@ -172,6 +176,10 @@ export const protocolBugs = [
     area: 'protocol',
     wrong: 'A follower takes an accept although entries before it are missing.',
     scenario: 'loss-and-duplication',
+    test: {
+      file: 'packages/consensus/test/accept.test.ts',
+      title: 'a follower that sees a gap asks to be prepared again and accepts nothing meanwhile',
+    },
     edits: [
       {
         at: 'Follower.onAccept',
@@ -313,6 +321,10 @@ export const protocolBugs = [
     area: 'protocol',
     wrong: 'A lost prepare or promise is not noticed: the prepare is sent once.',
     scenario: 'chaos-3',
+    test: {
+      file: 'packages/consensus/test/accept.test.ts',
+      title: 'prepare and promise are repeated in each round',
+    },
     edits: [
       {
         at: 'Leader.onHeartbeatRound',
@@ -328,6 +340,10 @@ export const protocolBugs = [
     wrong:
       'A lost accept, or its answer, is not noticed by the leader: it waits for a follower that has nothing to say.',
     scenario: 'chaos-limits',
+    test: {
+      file: 'packages/consensus/test/accept.test.ts',
+      title: 'an entry is decided within four rounds if its accept or acknowledgement is lost',
+    },
     edits: [
       {
         at: 'Leader.onHeartbeatRound',

@@ -21,6 +21,10 @@ export const sessionBugs = [
     area: 'session',
     wrong: 'The reply at the floor is forgotten although its client still waits for it.',
     scenario: 'chaos-3',
+    test: {
+      file: 'packages/server/test/core/state/sessions.ci.test.ts',
+      title: 'a session answers stale to a sequence number below its floor, also after a reload',
+    },
     edits: [
       { at: 'Sessions.#forgetBelow', find: 'replies.forgetBelow(floor)', replace: 'replies.forgetBelow(floor + 1)' },
     ],
@@ -139,6 +143,10 @@ export const sessionBugs = [
     area: 'session',
     wrong: "A former leader's waiting clients are answered with what the next leader decided at their positions.",
     scenario: 'power-3',
+    test: {
+      file: 'packages/server/test/core/replication/log-replica.test.ts',
+      title: 'in flight fail with outcome-unknown after a stepped-down event',
+    },
     edits: [
       {
         at: 'LogReplica.#onEvent',

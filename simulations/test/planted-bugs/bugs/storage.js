@@ -68,6 +68,10 @@ export const storageBugs = [
     area: 'storage',
     wrong: 'At the end of a commit the messages that wait for the next one leave, too.',
     scenario: 'power-3',
+    test: {
+      file: 'packages/server/test/core/node-loop.test.ts',
+      title: 'waits for its own commit, not for the one that is under way',
+    },
     edits: [
       {
         at: 'NodeLoop.#committed',
@@ -157,6 +161,10 @@ export const storageBugs = [
     area: 'storage',
     wrong: 'The log is trimmed behind what is applied, not behind what is durably applied.',
     scenario: 'power-3',
+    test: {
+      file: 'packages/server/test/core/replication/log-replica.test.ts',
+      title: 'compacts durably applied entries, except for the retained tail and those that a transfer needs',
+    },
     edits: [
       {
         at: 'LogReplica.#compact',
@@ -171,6 +179,10 @@ export const storageBugs = [
     area: 'storage',
     wrong: 'At the end of a flush everything applied by then counts as durable, not what the flush began with.',
     scenario: 'power-3',
+    test: {
+      file: 'packages/server/test/core/state/group-state.test.ts',
+      title: 'a flush writes a prefix of what was applied, with its index, and only then counts as durable',
+    },
     edits: [
       {
         at: 'GroupState.startFlush',
@@ -314,6 +326,10 @@ export const storageBugs = [
     area: 'storage',
     wrong: 'A repeated request for a part of a snapshot is answered with the next part under the same number.',
     scenario: 'power-3',
+    test: {
+      file: 'packages/server/test/core/replication/snapshots.test.ts',
+      title: 'a lost or repeated part (snapshot-part) is asked for again',
+    },
     edits: [
       {
         at: 'SnapshotSender.#sendParts',

@@ -341,6 +341,12 @@ export const transactionBugs = [
     'steadyBetween',
     'a.found?.version === b.found?.version',
     'true',
+    {
+      test: {
+        file: 'packages/client/test/core/snapshot-read.test.ts',
+        title: 'returns the new versions of two keys if both change between the first read of one and of the other',
+      },
+    },
   ),
   mutant(
     'absent-twice-counts-as-steady',
