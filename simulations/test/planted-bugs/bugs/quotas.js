@@ -13,6 +13,10 @@ export const quotaBugs = [
     ...common,
     name: 'quota-survey-omits-unflushed',
     wrong: 'A quick survey counts only the stored keys.',
+    test: {
+      file: 'packages/server/test/core/state/coordination/usage.test.ts',
+      title: 'a quick survey reports a key as pending if it is not flushed yet',
+    },
     edits: [{ at: 'UsageTable.report', find: ': bound', replace: ': noUse()' }],
   },
   {

@@ -61,3 +61,13 @@ it('quota usage matches a model after each flush, and is never underestimated be
   });
   fc.assert(property, { seed: 1, numRuns: runsOf(300) });
 });
+
+it('a quick survey reports a key as pending if it is not flushed yet', () => {
+  const rig = new Rig();
+  rig.header = VERSION_5;
+  rig.tick(1);
+  for (const tally of rig.state.coordination.usage.track(['a/'])) tally.isCounted = true;
+  rig.run({ type: 'put', key: raw('a/key'), value: raw('value') });
+  const { uses } = rig.state.query({ type: 'quota-use', key: NO_KEY, epoch: 0, isExact: false });
+  expect(uses).toMatchObject([{ stored: { keys: 0 }, pending: { keys: 1 } }]);
+});
