@@ -11,7 +11,8 @@
  *    mismatch.
  * 5. A write that moves attachments under a quota waits until they are counted. Its retry continues that count.
  * 6. While a new quota is being counted, a write that fits still waits for a survey that begins after it. The count may
- *    have ended, and whoever set the quota then relies on it. If that survey is slow, the write is admitted without it.
+ *    have ended since the last survey, and the full count must apply once `setQuota()` has returned. If the new survey
+ *    is slow, the write is admitted by the last one.
  *
  * State: the writes that wait, the keys of rule 3, and the counts of rule 5.
  */
