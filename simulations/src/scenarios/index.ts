@@ -4,6 +4,7 @@ import { busyMachine, distantNodes, formation, littleUnflushed, manyNodes, stead
 import { chaos, chaosLearners } from './chaos.ts';
 import { chaosCoordination, chaosTransactions } from './chaos-coordination.ts';
 import { chaosElastic, chaosQuotas } from './chaos-elastic.ts';
+import { coincidences } from './coincidences.ts';
 import { contention } from './contention.ts';
 import { largeTransactions } from './large-transactions.ts';
 import {
@@ -21,9 +22,11 @@ import {
   stalledDisk,
 } from './crashes.ts';
 import { elasticity } from './elasticity.ts';
+import { fullQuotas } from './full-quotas.ts';
 import { flappingNode, halfDeadNode, lossyClientLinks, slowDiskLeader } from './half-dead.ts';
 import { hostLoss } from './host-loss.ts';
 import { identity } from './identity.ts';
+import { idleExpiry } from './idle-expiry.ts';
 import { leadersComeHome, shutdown, standstills } from './leaders.ts';
 import { readLevels } from './levels.ts';
 import { limits } from './limits.ts';
@@ -40,7 +43,7 @@ import { seeds } from './seeds.ts';
 import { fullBacklog, overload, singleFaults, slowReader } from './single-faults.ts';
 import { lowBandwidth } from './low-bandwidth.ts';
 import { massExpiry } from './mass-expiry.ts';
-import { laggingBarriers, slowBarriers } from './slow-barriers.ts';
+import { laggingBarriers, slowBarriers, slowRounds } from './slow-barriers.ts';
 import { slowFollower } from './slow-follower.ts';
 import { slowReads } from './slow-reads.ts';
 import { interruptedTransfer } from './transfers.ts';
@@ -90,6 +93,7 @@ export const scenarios: readonly Scenario[] = [
   ...identity,
   ...aimed,
   ...power,
+  ...coincidences,
   ...chaos,
   chaosLearners,
   chaosElastic,
@@ -100,7 +104,10 @@ export const scenarios: readonly Scenario[] = [
   largeTransactions,
   slowBarriers,
   laggingBarriers,
+  slowRounds,
   massExpiry,
+  idleExpiry,
+  fullQuotas,
   ...elasticity,
   hostLoss,
   removedLeader,

@@ -9,7 +9,7 @@ import { checkLevels } from '../checkers/index.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import type { LevelLoadOptions } from '../workload/level-load.ts';
 import { LevelLoad } from '../workload/level-load.ts';
-import { HALF_OPEN_US } from '../world/network.ts';
+import { calmNetwork, HALF_OPEN_US } from '../world/network.ts';
 import { randomLoad, shrunkLimits, strikeAtRandom, strikes } from './chaos.ts';
 
 const IDLE_MS_MAX = 5000;
@@ -90,6 +90,11 @@ function cutOneLink({ world, nemesis, random }: Run): void {
 function cutOneLinkAndJump(run: Run): void {
   cutOneLink(run);
   run.nemesis.jumpClock(run.random.pick(run.world.processes), run.random.int(1, 20) * run.random.pick([-1000, 1000]));
+}
+
+function cutOneLinkAndResetClients(run: Run): void {
+  cutOneLink(run);
+  run.nemesis.noise({ ...calmNetwork, clientReset: 0.02 });
 }
 
 export function judgeLevels(run: Run, load: LevelLoad): LevelFigures {
@@ -225,6 +230,15 @@ const ofLevels: readonly Scenario[] = [
       levels: [random.pick(['sequential', 'causal'])],
     }),
     cutOneLinkAndJump,
+  ),
+  oldNews(
+    {
+      name: 'changing-readers',
+      summary: 'broken connections move clients to a replica that lags; no session reads an older value than before',
+      partitions: 1,
+    },
+    () => ({ clients: 8, writers: 2, keys: 2, pauseMsMax: 40, levels: ['session'] }),
+    cutOneLinkAndResetClients,
   ),
   oldNews(
     {

@@ -1,5 +1,5 @@
 /**
- * Cluster snapshots whose barriers reach the leaders at different times, while clients write to one group after
+ * Snapshots whose barriers or reads reach the leaders at different times, while clients write to one group after
  * another.
  */
 import { defaultClientTimings } from '@kvorum/client/core';
@@ -9,7 +9,7 @@ import { LogRecorder } from '../run/log-recorder.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import type { Application } from '../workload/coordination/application.ts';
 import { Applications } from '../workload/coordination/applications.ts';
-import { scanSnapshot } from '../workload/coordination/read-together.ts';
+import { inRounds, scanSnapshot } from '../workload/coordination/read-together.ts';
 import { TransactionLoad } from '../workload/coordination/transaction-load.ts';
 import type { ReadFault } from '../world/slow-reads.ts';
 
@@ -46,6 +46,17 @@ export const laggingBarriers: Scenario = {
     const write: Step = (load, app, done) => load.put(app, app.host.random.pick(TAGGED_KEYS), done);
     const observe: Step = (load, app, done) => load.readEventually(app, app.host.random.pick(TAGGED_KEYS), done);
     runBarriers(run, [writeCold, writeCold, write, write, observe, observe, scanOf(TAGGED_KEYS)], COLD);
+  },
+};
+
+export const slowRounds: Scenario = {
+  ...slowBarriers,
+  name: 'slow-rounds',
+  summary: 'keys change between the rounds of a snapshot read over slow links; every result is from one moment',
+  run(run) {
+    const write: Step = (load, app, done) => load.put(app, app.host.random.pick(KEYS), done);
+    const read: Step = (load, app, done) => load.read(app, KEYS, inRounds, done);
+    runBarriers(run, [write, write, write, write, read, scanOf(KEYS)]);
   },
 };
 

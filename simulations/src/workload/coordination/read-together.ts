@@ -40,7 +40,7 @@ const inTransaction: Way = (app, readKeys, done) => {
 };
 
 /** As `getMany` with `snapshot: true`. */
-const inRounds: Way = (app, keys, done) => {
+export const inRounds: Way = (app, keys, done) => {
   function* steps(): Steps<TransactionRead[]> {
     const reads = yield* readSnapshot(readHost(app.core), keys.map(encodeUtf8));
     return reads.map(({ key, found }) => readOf(key, found));

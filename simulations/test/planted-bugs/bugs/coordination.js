@@ -68,6 +68,7 @@ export const coordinationBugs = [
     breaks: 'liveness',
     wrong: 'The leader of an idle group ticks only at its interval, even if a deadline has passed.',
     bound: 'late expiry',
+    scenario: 'idle-expiry',
     test: {
       file: 'packages/server/test/core/replication/ticks.ci.test.ts',
       title: 'expires on time even if heartbeat rounds are long',

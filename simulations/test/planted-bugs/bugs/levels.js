@@ -43,6 +43,7 @@ export const levelBugs = [
     ...levels,
     name: 'floor-forgotten-with-its-member',
     wrong: 'Who changes the member that it reads from forgets what it has seen.',
+    scenario: 'changing-readers',
     test: {
       file: 'packages/client/test/core/client-core.test.ts',
       title: 'keeps its floor when the member that it reads from becomes unavailable',

@@ -175,7 +175,7 @@ export const protocolBugs = [
     breaks: 'safety',
     area: 'protocol',
     wrong: 'A follower takes an accept although entries before it are missing.',
-    scenario: 'loss-and-duplication',
+    scenario: 'random-schedules',
     test: {
       file: 'packages/consensus/test/accept.test.ts',
       title: 'a follower that sees a gap asks to be prepared again and accepts nothing meanwhile',
@@ -320,7 +320,7 @@ export const protocolBugs = [
     breaks: 'liveness',
     area: 'protocol',
     wrong: 'A lost prepare or promise is not noticed: the prepare is sent once.',
-    scenario: 'chaos-3',
+    scenario: 'random-schedules',
     test: {
       file: 'packages/consensus/test/accept.test.ts',
       title: 'prepare and promise are repeated in each round',
@@ -339,7 +339,7 @@ export const protocolBugs = [
     area: 'protocol',
     wrong:
       'A lost accept, or its answer, is not noticed by the leader: it waits for a follower that has nothing to say.',
-    scenario: 'chaos-limits',
+    scenario: 'lost-accepts',
     test: {
       file: 'packages/consensus/test/accept.test.ts',
       title: 'an entry is decided within four rounds if its accept or acknowledgement is lost',

@@ -13,6 +13,7 @@ export const quotaBugs = [
     ...common,
     name: 'quota-survey-omits-unflushed',
     wrong: 'A quick survey counts only the stored keys.',
+    scenario: 'full-quotas',
     test: {
       file: 'packages/server/test/core/state/coordination/usage.test.ts',
       title: 'a quick survey reports a key as pending if it is not flushed yet',

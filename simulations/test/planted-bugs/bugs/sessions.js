@@ -20,7 +20,7 @@ export const sessionBugs = [
     breaks: 'safety',
     area: 'session',
     wrong: 'The reply at the floor is forgotten although its client still waits for it.',
-    scenario: 'chaos-3',
+    scenario: 'many-callers',
     test: {
       file: 'packages/server/test/core/state/sessions.ci.test.ts',
       title: 'a session answers stale to a sequence number below its floor, also after a reload',
@@ -142,7 +142,7 @@ export const sessionBugs = [
     breaks: 'safety',
     area: 'session',
     wrong: "A former leader's waiting clients are answered with what the next leader decided at their positions.",
-    scenario: 'power-3',
+    scenario: 'overwritten-proposals',
     test: {
       file: 'packages/server/test/core/replication/log-replica.test.ts',
       title: 'in flight fail with outcome-unknown after a stepped-down event',

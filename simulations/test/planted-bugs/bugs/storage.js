@@ -67,7 +67,7 @@ export const storageBugs = [
     breaks: 'safety',
     area: 'storage',
     wrong: 'At the end of a commit the messages that wait for the next one leave, too.',
-    scenario: 'power-3',
+    scenario: 'queued-commits',
     test: {
       file: 'packages/server/test/core/node-loop.test.ts',
       title: 'waits for its own commit, not for the one that is under way',
@@ -160,7 +160,7 @@ export const storageBugs = [
     breaks: 'safety',
     area: 'storage',
     wrong: 'The log is trimmed behind what is applied, not behind what is durably applied.',
-    scenario: 'power-3',
+    scenario: 'compacted-log',
     test: {
       file: 'packages/server/test/core/replication/log-replica.test.ts',
       title: 'compacts durably applied entries, except for the retained tail and those that a transfer needs',
@@ -325,7 +325,7 @@ export const storageBugs = [
     breaks: 'safety',
     area: 'storage',
     wrong: 'A repeated request for a part of a snapshot is answered with the next part under the same number.',
-    scenario: 'power-3',
+    scenario: 'repeated-parts',
     test: {
       file: 'packages/server/test/core/replication/snapshots.test.ts',
       title: 'a lost or repeated part (snapshot-part) is asked for again',

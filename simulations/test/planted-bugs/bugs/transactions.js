@@ -342,6 +342,7 @@ export const transactionBugs = [
     'a.found?.version === b.found?.version',
     'true',
     {
+      scenario: 'slow-rounds',
       test: {
         file: 'packages/client/test/core/snapshot-read.test.ts',
         title: 'returns the new versions of two keys if both change between the first read of one and of the other',
