@@ -97,8 +97,10 @@ export function transactionComplaints(history: readonly Transaction[], models: M
 
 /** Whether a voter reports an intent or a commit record. A learner may just have installed an older state. */
 export function hasOpenTransactions(world: World): boolean {
-  const groups = world.up.flatMap((process) => world.node(process)?.report().groups ?? []);
-  return groups.some((group) => group['voting'] !== false && ('intents' in group || 'commitRecords' in group));
+  return world.up.some((process) => {
+    const groups = world.node(process)?.report().groups ?? [];
+    return groups.some((group) => group['voting'] !== false && ('intents' in group || 'commitRecords' in group));
+  });
 }
 
 function complaintsOf(watcher: WatchLoad, models: Models): string[] {
