@@ -46,7 +46,7 @@ const queuedCommits = repeating(
 const compactedLog = repeating(
   {
     name: 'compacted-log',
-    summary: 'a node loses power soon after it has compacted its log; the rest of the log still follows its state',
+    summary: 'a node loses power soon after it has compacted its log; it restarts with no gap between state and log',
     limits: (random) => ({ retainedEntriesMax: 0, flushBytes: random.int(1000, 8000) }),
   },
   ({ nemesis, world, random }) => {
@@ -70,7 +70,9 @@ const repeatedParts = repeating(
     }),
   },
   (run, leader) => {
-    const { away } = leaveBehind(run, leader, MOMENT_MS_MAX);
+    const { away, needsSnapshot } = leaveBehind(run, leader, MOMENT_MS_MAX);
+    if (needsSnapshot) run.count('snapshots needed');
+    run.expect('snapshots needed' in run.counts, 'no follower has needed a snapshot');
     run.nemesis.noise({ ...calmNetwork, loss: 0.15 });
     run.world.start(away);
     run.world.runFor(1000);
@@ -101,7 +103,7 @@ const overwrittenProposals = repeating(
   (run, leader) => {
     const { nemesis, world, random } = run;
     // Half of the clients wait for the old leader, and the others fill its successor's log.
-    const waiting = run.load.processes.slice(load.clients / 2);
+    const waiting = run.load.processes.slice(run.load.processes.length / 2);
     nemesis.cutClients(run.load.processes, (client, process) => waiting.includes(client) === (process === leader));
     world.runFor(random.int(300, 600));
     nemesis.isolate(leader);

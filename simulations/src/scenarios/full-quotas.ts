@@ -1,4 +1,4 @@
-/** A scenario in which no fault slows the writers down, so that they fill a quota before their keys are flushed. */
+/** A scenario in which writers fill a quota before any of their keys is flushed. */
 import type { Scenario } from '../run/run.ts';
 import { QuotaLoad } from './quota-load.ts';
 
@@ -8,7 +8,7 @@ export const fullQuotas: Scenario = {
   nodes: 3,
   partitions: 3,
   seconds: 2,
-  // Other scenarios flush after a few dozen keys.
+  // The simulator's usual limit would cause a flush after a few dozen keys.
   limits: () => ({ flushBytes: 2 ** 20 }),
   unsuited: ({ traits }) => (traits.order === 'log' ? undefined : 'it has no log'),
   run(run) {

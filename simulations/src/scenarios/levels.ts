@@ -92,9 +92,12 @@ function cutOneLinkAndJump(run: Run): void {
   run.nemesis.jumpClock(run.random.pick(run.world.processes), run.random.int(1, 20) * run.random.pick([-1000, 1000]));
 }
 
-function cutOneLinkAndResetClients(run: Run): void {
-  cutOneLink(run);
-  run.nemesis.noise({ ...calmNetwork, clientReset: 0.02 });
+function cutFollowerAndResetClients(run: Run): void {
+  const { world, nemesis, random } = run;
+  world.network.healAll();
+  const leader = run.leaderOf(1);
+  nemesis.cut(leader, random.pick(world.processes.filter((process) => process !== leader)));
+  nemesis.noise({ ...calmNetwork, clientReset: 0.02 });
 }
 
 export function judgeLevels(run: Run, load: LevelLoad): LevelFigures {
@@ -237,8 +240,8 @@ const ofLevels: readonly Scenario[] = [
       summary: 'broken connections move clients to a replica that lags; no session reads an older value than before',
       partitions: 1,
     },
-    () => ({ clients: 8, writers: 2, keys: 2, pauseMsMax: 40, levels: ['session'] }),
-    cutOneLinkAndResetClients,
+    () => ({ clients: 8, writers: 2, callsPerClient: 40, keys: 2, pauseMsMax: 40, levels: ['session'] }),
+    cutFollowerAndResetClients,
   ),
   oldNews(
     {

@@ -1,7 +1,4 @@
-/**
- * Snapshots whose barriers or reads reach the leaders at different times, while clients write to one group after
- * another.
- */
+/** Snapshots whose barriers or reads reach the leaders at different times, while clients write to all groups. */
 import { defaultClientTimings } from '@kvorum/client/core';
 import { METADATA_PROTOCOL } from '@kvorum/common';
 import { modelsOf, transactionComplaints } from '../run/judge-coordination.ts';
@@ -57,6 +54,7 @@ export const slowRounds: Scenario = {
     const write: Step = (load, app, done) => load.put(app, app.host.random.pick(KEYS), done);
     const read: Step = (load, app, done) => load.read(app, KEYS, inRounds, done);
     runBarriers(run, [write, write, write, write, read, scanOf(KEYS)]);
+    run.expect('snapshots of keys read' in run.counts, 'no snapshot was read in rounds');
   },
 };
 
