@@ -11,6 +11,7 @@ import { ballastPath, START_BYTES } from '../../src/adapters/storage/ballast.ts'
 import { asNoRoom } from '../../src/adapters/storage/disk-room.ts';
 import { DiskWatch } from '../../src/adapters/storage/disk-watch.ts';
 import { ERASED_LOG } from '../../src/adapters/storage/erasure.ts';
+import { pooledCalls } from '../../src/adapters/storage/file-calls.ts';
 import { checkDataFormat } from '../../src/adapters/storage/format-file.ts';
 import { inspect } from '../../src/adapters/storage/inspection.ts';
 import type { Storages } from '../../src/adapters/storage/storages.ts';
@@ -95,6 +96,17 @@ it('keeps the data of a node that stops before the erasure', async () => {
   const reopened = await open();
   expect(groupsIn(reopened)).toEqual([1]);
   await reopened.close();
+});
+
+it('closes every file of a node that stops before the erasure', async () => {
+  const opens = vi.spyOn(pooledCalls, 'open');
+  onTestFinished(() => opens.mockRestore());
+  const { storages } = await setUp();
+  storages.rebuild.abandonWrites();
+  await storages.close();
+  const opened = opens.mock.settledResults.filter(({ type }) => type === 'fulfilled');
+  // A closed handle has the descriptor -1.
+  expect(new Set(opened.map(({ value }) => value.fd))).toEqual(new Set([-1]));
 });
 
 it.for([[], ['log'], ['log', 'state']])('a restart completes an erasure that had emptied %j', async (emptied) => {

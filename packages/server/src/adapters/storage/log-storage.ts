@@ -190,9 +190,8 @@ export class LogStorage implements ReplicatedLogStorage {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#work;
-    if (this.#isAbandoned) return;
     this.#cancelPositionSave?.();
-    this.#saveWalPosition();
+    if (!this.#isAbandoned) this.#saveWalPosition();
     await this.#log.close();
   }
 
