@@ -1,7 +1,7 @@
 /**
  * More nodes than replicas: partitions are spread, any node may die, and any single one will do for a client.
  */
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { sharedBench } from '@kvorum/test-support/servers/bench';
 import { Cluster, expectServing } from '@kvorum/test-support/servers/cluster';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
@@ -37,9 +37,13 @@ describe('six servers, three replicas', () => {
       const expected = groups.filter((group) => group.members.includes(node)).map((group) => group.id);
       expect(own.map((group) => group.group)).toEqual(expected);
     }
-    const leaders = statuses.map((status) => status.groups.filter((group) => group.leading).length);
+    // A group has no leader for a moment while its leadership is transferred.
+    const leaders = await vi.waitFor(async () => {
+      const counts = (await cluster.statuses()).map((status) => status.groups.filter((group) => group.leading).length);
+      expect(counts.reduce((sum, led) => sum + led, 0)).toBe(13);
+      return counts;
+    }, WAIT_MS_MAX);
     print(`groups led by each of six nodes: ${leaders.join(', ')}`);
-    expect(leaders.reduce((sum, led) => sum + led, 0)).toBe(13);
     expect(leaders.filter((led) => led > 0).length).toBeGreaterThanOrEqual(4);
   });
 
