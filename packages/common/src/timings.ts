@@ -79,7 +79,7 @@ export const defaultTimings = {
   forwardRoundsMax: 10,
   /** How long a local read waits for its member to apply the revision that it needs. */
   localReadRoundsMax: 2,
-  /** A duplicate of a forwarded request is recognised for at least this many rounds. */
+  /** A duplicate of a forwarded request, or a late reply to one, is recognised for at least this many rounds. */
   forwardMemoryRounds: 100,
   /** A chunk of a replica snapshot is requested again after this many rounds. */
   snapshotRepeatRounds: 5,

@@ -4,6 +4,8 @@ import type { ReadBudget } from './read-budget.ts';
 /** Receives the single reply to a request. */
 export interface Waiter {
   reply(reply: GroupReply): void;
+  /** Receives the real reply to a forwarded write that has already been answered with `outcome-unknown`. @internal */
+  readonly onLateReply?: (reply: GroupReply) => void;
   /** Whether nobody waits for the reply any more. */
   readonly isAbandoned?: () => boolean;
   /** Bounds the replies of reads. */

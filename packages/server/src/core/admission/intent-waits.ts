@@ -47,7 +47,7 @@ type Submit = (request: GroupRequest, waiter: Waiter) => void;
 
 /**
  * The most heartbeat rounds that a request waits: below `forwardRoundsMax`, so that a forwarded request is answered in
- * time.
+ * time, unless this node's rounds are much longer than the sender's.
  */
 const WAIT_ROUNDS_MAX = 5;
 /** An intent or commit record is stale once it has lasted this many whole heartbeat rounds. */

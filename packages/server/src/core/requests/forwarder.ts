@@ -2,10 +2,10 @@
  * Both ends of forwarding a request between nodes. The sender tracks each request until its reply arrives or it times
  * out. The receiver drops duplicates of writes.
  *
- * State: the requests in flight to peers, and the ids of recently received writes. Invariants: each forwarded request
- * is answered once; a write whose reply is lost is answered with `outcome-unknown`; a request makes at most
- * `forwardHopsMax` hops; only the incarnation that a request was addressed to accepts it, so a restart cannot let a
- * duplicate through.
+ * State: the requests in flight to peers, those whose late reply is wanted, and the ids of recently received writes.
+ * Invariants: each forwarded request is answered once; a write whose reply is lost is answered with `outcome-unknown`,
+ * and only such a write gets a late reply; a request makes at most `forwardHopsMax` hops; only the incarnation that a
+ * request was addressed to accepts it, so a restart cannot let a duplicate through.
  */
 import type { GroupId, GroupReply, GroupRequest, NodeId } from '@kvorum/common';
 import { isRead, nodeName } from '@kvorum/common';
@@ -27,12 +27,21 @@ interface InFlight {
   roundsLeft: number;
 }
 
+/** A write that has been answered with `outcome-unknown`, and that its target may still execute. */
+interface Overdue {
+  readonly onLateReply: Waiter['reply'];
+  readonly to: NodeId;
+  /** The heartbeat round in which the write is forgotten. */
+  readonly lastRound: number;
+}
+
 /** Each incarnation has its own range of ids, so that a late reply never matches a request sent after a restart. */
 const FORWARDS_PER_INCARNATION = 2 ** 28;
 
 export class Forwarder {
   readonly #host: RouterHost;
   readonly #inFlight = new Map<number, InFlight>();
+  readonly #overdue = new Map<number, Overdue>();
   #lastId: number;
   /** The sender and id of each write received in the current and the previous period of `forwardMemoryRounds`. */
   #received = new Set<string>();
@@ -78,8 +87,10 @@ export class Forwarder {
    * served.
    */
   accept(from: NodeId, message: Extract<PeerMessage, { type: 'forward' }>): Waiter | undefined {
+    // The closure may outlive the request, so it must not retain the message.
+    const { id } = message;
     const reply = (answer: GroupReply): void => {
-      this.#host.send(from, { type: 'forwarded', id: message.id, reply: answer });
+      this.#host.send(from, { type: 'forwarded', id, reply: answer });
     };
     if (message.incarnation !== this.#host.incarnation) {
       mark('forwarded-to-earlier-incarnation');
@@ -103,14 +114,34 @@ export class Forwarder {
     // Writes wait for a survey of the quotas, so the replies to clients must not crowd it out.
     if (request.type === 'read' && request.query.type === 'quota-use' && reader === undefined) return { reply };
     const budget = this.#host.readBudgetOf(from);
+    // If a node's own command times out at the next hop, that node may want the late reply.
+    if (request.type === 'execute' && request.session === 0) return { reply, budget, onLateReply: reply };
     return { reply, budget: reader === undefined ? budget : extended(budget, { reader }) };
   }
 
   onReply(from: NodeId, message: Extract<PeerMessage, { type: 'forwarded' }>): void {
-    const request = this.#inFlight.get(message.id);
-    if (request === undefined || request.to !== from) return;
-    this.#inFlight.delete(message.id);
-    request.waiter.reply(message.reply);
+    const { id, reply } = message;
+    const request = this.#inFlight.get(id);
+    if (request === undefined) return this.#onLateReply(from, id, reply);
+    if (request.to !== from) return;
+    this.#inFlight.delete(id);
+    if (isUnknown(reply)) this.#awaitLateReply(id, request);
+    request.waiter.reply(reply);
+  }
+
+  #awaitLateReply(id: number, { waiter: { onLateReply }, to }: InFlight): void {
+    if (onLateReply === undefined) return;
+    const lastRound = this.#rounds + this.#host.settings.timings.forwardMemoryRounds;
+    this.#overdue.set(id, { onLateReply, to, lastRound });
+  }
+
+  #onLateReply(from: NodeId, id: number, reply: GroupReply): void {
+    const overdue = this.#overdue.get(id);
+    if (overdue?.to !== from) return;
+    // The next hop has timed out too, and passes on the real reply when it comes.
+    if (isUnknown(reply)) return;
+    this.#overdue.delete(id);
+    overdue.onLateReply(reply);
   }
 
   /** Fails the requests that have timed out, or whose target is suspected or has restarted. */
@@ -120,6 +151,9 @@ export class Forwarder {
       this.#receivedBefore = this.#received;
       this.#received = new Set();
     }
+    for (const [id, { lastRound }] of this.#overdue) {
+      if (this.#rounds >= lastRound) this.#overdue.delete(id);
+    }
     for (const [id, request] of this.#inFlight) {
       if (this.#host.isDelayed(request.to)) this.#host.onDelayed();
       else request.roundsLeft -= 1;
@@ -127,6 +161,8 @@ export class Forwarder {
       if (request.roundsLeft > 0 && this.#host.isAlive(request.to) && !restarted) continue;
       mark('forward-given-up');
       this.#inFlight.delete(id);
+      // A suspected node gets no retries, so none can queue there behind this request.
+      if (request.roundsLeft === 0) this.#awaitLateReply(id, request);
       const message = `${nodeName(request.to)} did not answer a forwarded request`;
       request.waiter.reply(noAnswer(request.isRead, message));
     }
@@ -149,4 +185,8 @@ export class Forwarder {
   #members(group: GroupId): readonly NodeId[] {
     return this.#host.layout().groups[group]?.members ?? [];
   }
+}
+
+function isUnknown(reply: GroupReply): boolean {
+  return reply.type === 'refused' && reply.code === 'outcome-unknown';
 }

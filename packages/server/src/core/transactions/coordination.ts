@@ -229,6 +229,7 @@ export class Coordination {
         this.#votes.set(group, vote);
         done();
       },
+      onLateReply: lateVoteHandler(this.#dependencies.finisher, group),
     });
   }
 
@@ -379,4 +380,15 @@ export function voteIn(result: CommandOutcome, { group }: Pick<Share, 'group'>):
   if (result.type === 'refused' && ['conflict', 'busy', 'too-large'].includes(result.code)) return result;
   const reason = result.type === 'refused' ? result.message : 'its reply is malformed';
   return { code: 'unavailable', message: `group ${group} did not vote on the transaction: ${reason}` };
+}
+
+/**
+ * Returns the function that drops the intent of a prepare that has timed out. The prepare of the retry queues behind
+ * that intent. If it had to wait for a `resolve`, it could time out too, and so on without end.
+ */
+export function lateVoteHandler(finisher: Finisher, group: GroupId): Waiter['reply'] {
+  return (reply) => {
+    const vote = voteIn(soleOutcome(reply), { group });
+    if ('intent' in vote) finisher.abort(vote.intent);
+  };
 }

@@ -16,7 +16,7 @@ import { nodeRequest, soleCommand, soleOutcome } from '../sole-command.ts';
 import { notLeader, refusal } from '../replies.ts';
 import { NO_OWNER, PageOwners } from '../state/usage/page-owners.ts';
 import type { CoordinationDependencies } from './coordination.ts';
-import { onBehalfOf, voteIn } from './coordination.ts';
+import { lateVoteHandler, onBehalfOf, voteIn } from './coordination.ts';
 import type { Fate } from './finisher.ts';
 import type { DecideRequest } from './intent-uses.ts';
 import { askIntentUses } from './intent-uses.ts';
@@ -144,7 +144,8 @@ export class LargeCoordination {
         else this.#fail({ code: 'unavailable', message: `group ${group} did not drop a part of the transaction` });
       });
     };
-    host.sendToLeader(onBehalfOf(request, nodeRequest(group, command, request.after)), { reply });
+    const onLateReply = lateVoteHandler(finisher, group);
+    host.sendToLeader(onBehalfOf(request, nodeRequest(group, command, request.after)), { reply, onLateReply });
   }
 
   #limitExceededBy(group: GroupId, bytes: number): string | undefined {

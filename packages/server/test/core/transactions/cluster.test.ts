@@ -1,13 +1,13 @@
 /** Transactions across partitions on whole nodes, with the real router, validation, disk guard and wire formats. */
 import type { Command, CommandOutcome, GroupId, GroupReply, GroupRequest, NodeId } from '@kvorum/common';
-import { encodeCommands, encodeGets, groupOfKey, withIdempotency } from '@kvorum/common';
+import { encodeCommands, encodeGets, groupOfKey, settingsWith, withIdempotency } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { putWith, step, ttl } from '@kvorum/test-support/core/rig';
 import { ANONYMOUS, Caller, get, toGroup } from '@kvorum/test-support/core/secured-cluster';
 import { b, put, text } from '@kvorum/test-support/core/values';
 import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
-import { soleOutcome } from '../../../src/core/sole-command.ts';
+import { nodeRequest, soleOutcome } from '../../../src/core/sole-command.ts';
 import { absent, commit, decide, distributed, forget, gist, once, prepare, resolve, tagsOf } from './commands.ts';
 
 const TAGS = tagsOf(3);
@@ -161,6 +161,28 @@ describe('without a quorum', () => {
     expect([client.get(keyIn(lost)), client.get(locked)]).toEqual([undefined, undefined]);
   });
 });
+
+it.each([600, 1000])(
+  "a retried transaction commits once an orphan intent is resolved, although the participant's rounds last %i ms",
+  (heartbeatRoundMs) => {
+    const cluster = MemoryCluster.form(3, { replication: 1 });
+    const client = new Client(cluster);
+    const participant = client.leaderOf(2);
+    expect(participant).not.toBe(client.leaderOf(1));
+    cluster.kill(participant);
+    const settings = settingsWith({ timings: { heartbeatRoundMs, electionTimeoutMs: heartbeatRoundMs } });
+    const { node } = cluster.start(participant, { settings });
+    cluster.run(5 * heartbeatRoundMs);
+    const orphan = prepare([step.put(keyIn(2), 'orphan')]);
+    (node.group(2) as GroupReplica).submit(nodeRequest(2, orphan), { reply: () => undefined });
+
+    // An attempt times out after a second, and its prepare stays in the participant's queue.
+    const outcomes = Array.from({ length: 5 }, () => client.write(increment(keyIn(1), keyIn(2))));
+    expect(outcomes.join(' ')).toMatch(/^(?:unavailable )+(?:committed ?)+$/);
+    const commits = `${outcomes.filter((outcome) => outcome === 'committed').length}`;
+    expect([client.get(keyIn(1)), client.get(keyIn(2))]).toEqual([commits, commits]);
+  },
+);
 
 it.each([1, 2])('a full disk in group %i refuses a transaction that adds data there, and no other', (full) => {
   const cluster = new MemoryCluster({ clusterSize: 3, replication: 1 });

@@ -123,6 +123,18 @@ describe('a part', () => {
     expect([rejected.state, groups.intents]).toEqual(['unavailable', [0, 0, 0]]);
   });
 
+  it('that is prepared after its timeout is dropped at once, and the next attempt keeps its own parts', () => {
+    const groups = new Groups().open();
+    groups.hold('prepare 2');
+    groups.ask(part(1, B, 'late'));
+    const late = groups.last('prepare 2');
+    late.refuse('outcome-unknown');
+    groups.open(`${B}2`);
+    late.deliverLate();
+    expect(groups.intents).toEqual([0, 1, 0]);
+    expect([groups.ask(end(1)), groups.values(B, `${B}2`)]).toEqual(['committed', [undefined, 'v']]);
+  });
+
   it.each([
     ['exceeds the memory', part(2, B, 'v'.repeat(65_400)), 'too-large'],
     ['is out of order', part(3, B), 'ended'],

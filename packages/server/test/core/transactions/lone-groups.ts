@@ -58,6 +58,8 @@ export interface Sent {
   readonly command: Command;
   /** Executes it, each time anew. The reply goes to the coordinator, unless there is another waiter. */
   deliver(waiter?: Waiter): void;
+  /** Executes it after the coordinator has been told that its outcome is unknown. */
+  deliverLate(): void;
   answer(reply: GroupReply): void;
   refuse(code: Refused['code']): void;
 }
@@ -236,7 +238,9 @@ export class LoneGroups {
       execute(to);
       this.settle();
     };
-    this.sent.push({ name, command, deliver, answer, refuse: (code) => answer(refusal(code, 'refused by the test')) });
+    const refuse: Sent['refuse'] = (code) => answer(refusal(code, 'refused by the test'));
+    const deliverLate = (): void => deliver({ reply: (reply) => waiter.onLateReply?.(reply) });
+    this.sent.push({ name, command, deliver, deliverLate, answer, refuse });
     if (this.#toHold.includes(name)) this.#toHold.splice(this.#toHold.indexOf(name), 1);
     else execute(waiter);
   }
