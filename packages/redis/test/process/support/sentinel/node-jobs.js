@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Queue, Worker } from 'bullmq';
-import { createSentinel } from 'redis';
+import { createSentinel, ErrorReply } from 'redis';
 
 const { PORTS, CA_FILE, TOKEN: password } = process.env;
 const sentinels = PORTS.split(',').map((port) => ({ host: '127.0.0.1', port: Number(port) }));
@@ -29,6 +29,18 @@ function startBullMq() {
   return (number) => queue.add('job', { number });
 }
 
+/** node-redis restores confirmed subscriptions after a failover, but rejects a SUBSCRIBE that was in flight. */
+async function subscribe(redis, channel, listener) {
+  for (;;) {
+    try {
+      return await redis.subscribe(channel, listener);
+    } catch (error) {
+      if (error instanceof ErrorReply) throw error;
+      report(error);
+    }
+  }
+}
+
 async function startNodeRedis() {
   const socket = { connectTimeout: 2000, ...(tls && { tls: true, ...tls }) };
   const redis = createSentinel({
@@ -39,7 +51,7 @@ async function startNodeRedis() {
     sentinelClientOptions: { password, pingInterval: 1000, socket: { ...socket, socketTimeout: 3000 } },
   });
   await redis.on('error', report).connect();
-  await redis.subscribe('app:news', (number) => console.log(`ran ${number}`));
+  await subscribe(redis, 'app:news', (number) => console.log(`ran ${number}`));
   return (number) => redis.publish('app:news', String(number));
 }
 

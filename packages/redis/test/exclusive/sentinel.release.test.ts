@@ -1,6 +1,9 @@
 /**
  * Real clients that fail over between real servers, with the settings of docs/guide/redis-failover.md. The programs
  * take PORTS, and on a secured cluster CA_FILE and TOKEN. They print `added N` and `ran N` for each job.
+ *
+ * The file runs alone because each program has a session of its own, and Linux shares the processors out by session.
+ * Beside other tests, the servers would starve while the programs start, and the primary would move without a fault.
  */
 import { Redis } from 'ioredis';
 import { expect, it } from 'vitest';
@@ -13,8 +16,8 @@ import { behindLinks, Links } from '@kvorum/test-support/servers/links';
 import { HOST, isLinux } from '@kvorum/test-support/servers/platform';
 import { print } from '@kvorum/test-support/servers/print';
 import { redisConfig, startProxy } from '@kvorum/test-support/servers/proxies';
-import { isEnabled, PYTHON } from './support/installed-clients.ts';
-import { startApp } from './support/queue-app.ts';
+import { isEnabled, PYTHON } from '../process/support/installed-clients.ts';
+import { startApp } from '../process/support/queue-app.ts';
 
 const APPS = {
   BullMQ: [[process.execPath, 'node-jobs.js', 'bullmq']],
