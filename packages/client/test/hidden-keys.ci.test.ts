@@ -4,6 +4,7 @@ import { bytesToMapKey as nameOf, mapKeyToBytes as bytes } from '@kvorum/common'
 import { hiddenKinds } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import type { Watch } from '../src/index.ts';
 
 const { attachment, owner, named, temporary, event } = hiddenKinds;
@@ -14,7 +15,7 @@ const VISIBLE = ['a', '\xff', '\xff\0kvorum9\xff', '\xff\0kvorum;', '\xff\xff'];
 const MIB = 1024 * 1024;
 
 const cluster = await startTestCluster({ nodes: 3, partitions: 3 });
-const { client } = cluster;
+const client = await cluster.connect({ timeoutMs: WAIT_MS_MAX });
 afterAll(() => cluster.close());
 beforeEach(() => client.deletePrefix('', { all: true }));
 

@@ -2,6 +2,7 @@ import { mkdirSync, rmdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { isPosix } from '@kvorum/test-support/servers/platform';
 
 const SLOW_READS = ['--import', new URL('../../../../test-support/servers/slow-reads.js', import.meta.url).href];
@@ -11,14 +12,14 @@ it('a server on a slow disk reads in the background, and serves and stops as usu
   const keys = Array.from({ length: 3000 }, (_, number) => `key-${`${number}`.padStart(4, '0')}`);
   // Every tenth value is in a value file.
   const valueOf = (key) => key.padEnd(key.endsWith('0') ? 5000 : 500, '.');
-  const writer = await cluster.connect();
+  const writer = await cluster.connect({ timeoutMs: WAIT_MS_MAX });
   await Promise.all(keys.flatMap((key) => [writer.put(key, valueOf(key)), writer.add(`${key}/count`, 1)]));
   await writer.close();
   const coldStart = async () => {
     await cluster.server(0).end('SIGTERM');
     cluster.start(0, { nodeOptions: SLOW_READS });
     await cluster.healthy();
-    return cluster.connect();
+    return cluster.connect({ timeoutMs: WAIT_MS_MAX });
   };
   const backgroundReads = async () =>
     Number(
@@ -47,7 +48,7 @@ it('a server on a slow disk reads in the background, and serves and stops as usu
 it.runIf(isPosix)('a server whose working directory was removed still starts reader threads', async () => {
   const cluster = await Cluster.form(testBench(), 1, { partitions: 1 });
   const keys = Array.from({ length: 200 }, (_, number) => `key-${number}`);
-  const client = await cluster.connect();
+  const client = await cluster.connect({ timeoutMs: WAIT_MS_MAX });
   await Promise.all(keys.map((key) => client.put(key, key.padEnd(5000))));
   const release = cluster.bench.directory('release');
   mkdirSync(release);

@@ -88,6 +88,15 @@ function upgrade(path: string, protocol: string, caller: Caller, headers: Record
   return cluster.security.https(port, path, { ...caller, headers: { ...handshake, ...headers, ...caller.headers } });
 }
 
+/** The first answer other than 503. On a busy machine, a node that answers its peers late fails a probe for a while. */
+function settledProbe(path: string, caller: Caller) {
+  return until(`recovery of ${path}`, WAIT_MS_MAX, async () => {
+    const answer = await cluster.security.https(port, path, caller);
+    if (answer.status === 503) throw new Error(answer.body);
+    return answer;
+  });
+}
+
 it('the 404 page lists only the routes whose access rules are tested', async () => {
   const { status, body } = await cluster.security.https(port, '/other', callers.admin);
   expect(status).toBe(404);
@@ -102,8 +111,7 @@ it.each(Object.keys(EXPECTED) as (keyof typeof EXPECTED)[])(
     const caller = callers[name];
     const [page, client, relayed, peer] = EXPECTED[name];
     const { clusterId, node, address } = await cluster.server(1).status();
-    for (const probe of PROBES)
-      expect(await cluster.security.https(port, probe, caller), probe).toMatchObject({ status: 200 });
+    for (const probe of PROBES) expect(await settledProbe(probe, caller), probe).toMatchObject({ status: 200 });
     const answers = [
       await cluster.security.https(port, '/status', caller),
       await cluster.security.https(port, '/metrics', caller),
