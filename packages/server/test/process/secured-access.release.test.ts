@@ -89,12 +89,17 @@ function upgrade(path: string, protocol: string, caller: Caller, headers: Record
 }
 
 /** The first answer other than 503. On a busy machine, a node that answers its peers late fails a probe for a while. */
-function settledProbe(path: string, caller: Caller) {
-  return until(`recovery of ${path}`, WAIT_MS_MAX, async () => {
+async function settledProbe(path: string, caller: Caller) {
+  const deadlineMs = performance.now() + WAIT_MS_MAX;
+  for (;;) {
     const answer = await cluster.security.https(port, path, caller);
-    if (answer.status === 503) throw new Error(answer.body);
-    return answer;
-  });
+    if (answer.status !== 503 || performance.now() >= deadlineMs) return answer;
+    await until(
+      `recovery of ${path}`,
+      WAIT_MS_MAX,
+      async () => (await cluster.security.https(port, path)).status === 200,
+    );
+  }
 }
 
 it('the 404 page lists only the routes whose access rules are tested', async () => {

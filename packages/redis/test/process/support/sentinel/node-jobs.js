@@ -6,6 +6,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Queue, Worker } from 'bullmq';
 import { createSentinel, ErrorReply } from 'redis';
 
+/** One failover can reject two attempts: when the connection closes, and when the client changes to the new primary. */
+const SUBSCRIBE_ATTEMPTS = 3;
+
 const { PORTS, CA_FILE, TOKEN: password } = process.env;
 const sentinels = PORTS.split(',').map((port) => ({ host: '127.0.0.1', port: Number(port) }));
 const tls = CA_FILE && { ca: readFileSync(CA_FILE) };
@@ -31,11 +34,11 @@ function startBullMq() {
 
 /** node-redis restores confirmed subscriptions after a failover, but rejects a SUBSCRIBE that was in flight. */
 async function subscribe(redis, channel, listener) {
-  for (;;) {
+  for (let attempt = 1; ; attempt += 1) {
     try {
       return await redis.subscribe(channel, listener);
     } catch (error) {
-      if (error instanceof ErrorReply) throw error;
+      if (error instanceof ErrorReply || attempt === SUBSCRIBE_ATTEMPTS) throw error;
       report(error);
     }
   }
