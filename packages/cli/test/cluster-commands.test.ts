@@ -76,6 +76,19 @@ describe('a change', () => {
     expect(streams.out).toMatch(/n4 \(down\)[^]*cluster drain n4[^]*one replica per group/);
   });
 
+  it.each([true, false])('names a node that was down during a rebalance (with moves: %s)', async (changed) => {
+    const { streams, planned, change, run } = await setUp();
+    const leftOut = { ...plan.nodes[0], action: 'keep', down: true, replicas: { before: 0, after: 0 } };
+    const removed = { ...leftOut, id: 5, action: 'remove' };
+    const backInTime = { ...leftOut, id: 6, replicas: { before: 0, after: 1 } };
+    const nodes = [leftOut, removed, backInTime];
+    const result = { changed, nodes, moves: changed ? [move] : [] };
+    planned.mockResolvedValue(result);
+    change.mockResolvedValue(result);
+    expect(await run((context) => runChange(context, { type: 'rebalance' }, { yes: true }))).toBe(0);
+    expect(streams.out).toContain('balanced among the nodes that are up; start n4 and repeat the command');
+  });
+
   it('prints what blocks a cancelled move', async () => {
     const { streams, change, run } = await setUp();
     change.mockImplementation((_, options) => {

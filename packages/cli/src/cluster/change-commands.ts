@@ -34,7 +34,7 @@ export async function runChange(
   const plan = await client.cluster.plan(request, { signal });
   const json = { command, dryRun, ...plan };
   const hasWork = plan.changed || plan.moves.length > 0 || plan.nodes.some(({ action }) => action === 'remove');
-  if (!hasWork) return { json, lines: [`Nothing to do: ${nothingToDo(request)}.`] };
+  if (!hasWork) return { json, lines: [`Nothing to do: ${nothingToDo(request, plan)}.`] };
 
   showPlan(context, planLines(request, plan), plan.changed && !yes && !dryRun);
   if (dryRun) return { json, lines: [DRY_RUN] };
@@ -113,14 +113,23 @@ async function withProgress<T>(
   });
 }
 
-function nothingToDo(request: ChangeRequest): string {
+/** A rebalance moves no replicas to a node that is down, so its result names such nodes. */
+function balanced(nodes: ChangePlan['nodes']): string {
+  const down = nodes
+    .filter((node) => node.down && node.action === 'keep' && node.replicas.after <= node.replicas.before)
+    .map(({ id }) => nodeName(id));
+  if (down.length === 0) return 'the cluster is balanced';
+  return `the cluster is balanced among the nodes that are up; start ${down.join(', ')} and repeat the command`;
+}
+
+function nothingToDo(request: ChangeRequest, { nodes }: ChangePlan): string {
   switch (request.type) {
     case 'add':
       return `the cluster already includes ${request.addresses.join(', ')}`;
     case 'drain':
       return `the cluster no longer includes ${request.nodes.join(', ')}`;
     case 'rebalance':
-      return 'the cluster is balanced';
+      return balanced(nodes);
     case 'replication':
       return `the replication factor is already ${request.factor}`;
     case 'cancel':
@@ -134,7 +143,7 @@ function summary(context: ClusterCommandContext, request: ChangeRequest, { nodes
   const outcomes = {
     add: `added ${named('add') || (request.type === 'add' ? request.addresses.join(', ') : '')}`,
     drain: `removed ${named('remove') || 'the nodes'}; a removed node can be stopped`,
-    rebalance: 'the cluster is balanced',
+    rebalance: balanced(nodes),
     replication: `the replication factor is ${context.client.layout?.groups[0]?.members.length}`,
     cancel: 'the change is cancelled; completed moves stay',
   };

@@ -227,7 +227,7 @@ export const writingCommands: Record<string, WritingCommand> = {
       await cluster.client.cluster.change({ type: 'cancel' });
       cluster.topology.split([]);
       await endOfChange(cluster.client);
-      // A plan includes the second node only once the first has heard from it.
+      // A plan includes the second node only while the first does not count it as down.
       while (!(await cluster.client.cluster.plan({ type: 'rebalance' })).changed) await advance(100);
       return change({ type: 'rebalance' });
     },

@@ -127,6 +127,9 @@ export class ChangeRequests {
     const cancelDeadline = this.#setTimer(this.#timings.changeAnswerMsMax, () => answer(UNDECIDED));
     let rounds = 0;
     const retry = (): void => void this.#setTimer(this.#timings.heartbeatRoundMs, attempt);
+    const isWanted = (): boolean => !isAnswered;
+    const onDoubtfulResult: Reply = (body) =>
+      this.#judge(change, body, isWanted, (isDefeated) => (isDefeated ? retry() : answer(body)));
     const attempt = (): void => {
       if (isAnswered) return;
       rounds += 1;
@@ -135,10 +138,29 @@ export class ChangeRequests {
       // A recovery is refused for a sign of life, which a later silence must not overrule. Quotas do not depend on
       // suspicions.
       const isInDoubt = mayWait && change.type !== 'recover' && change.type !== 'quotas' && this.#hasNewSuspect();
-      const onResult: Reply = (body) => (isInDoubt && body.type === 'refused' ? retry() : answer(body));
-      this.#attempt(change, dryRun, onResult, retry, () => !isAnswered);
+      this.#attempt(change, dryRun, isInDoubt ? onDoubtfulResult : answer, retry, isWanted);
     };
     attempt();
+  }
+
+  /**
+   * Finds out whether a suspicion may have defeated the change: it was refused, or it is a rebalance that moves nothing
+   * although it would if all nodes were up.
+   */
+  #judge(
+    change: ResolvedChange,
+    result: ReplyBody,
+    isWanted: () => boolean,
+    done: (isDefeated: boolean) => void,
+  ): void {
+    if (result.type !== 'layout') return done(result.type === 'refused');
+    const { layout } = result;
+    if (change.type !== 'rebalance' || layout === undefined || layout.goal !== undefined) return done(false);
+    this.#planning.run(
+      (plan) => applyChange(layout, change, { isDown: () => false }, plan),
+      isWanted,
+      (withAllUp) => done('layout' in withAllUp && withAllUp.layout !== layout),
+    );
   }
 
   /** Whether this node has started so recently that it cannot tell yet which nodes are down. */

@@ -89,6 +89,39 @@ describe('a change request', () => {
     expect(cluster.request(1, drain(4))).toMatchObject({ message: expect.stringContaining('down or full: n3') });
   });
 
+  it.each([true, false])('rebalances onto a node that is down briefly, but not for long (dry run: %s)', (dryRun) => {
+    const cluster = MemoryCluster.form(3, NO_HEALING);
+    const { node } = cluster.startSpare(4);
+    cluster.request(1, add(4));
+    cluster.change(1, { type: 'cancel' });
+    cluster.until(() => node.state === 'member');
+    cluster.run(1000);
+    const { layout } = cluster;
+
+    cluster.kill(4);
+    cluster.run(300);
+    expect(cluster.request(1, { type: 'rebalance' }, dryRun)).toEqual({ type: 'layout', layout });
+
+    cluster.start(4);
+    cluster.run(1000);
+    cluster.kill(4);
+    cluster.run(300);
+    const reply = cluster.send(1, { type: 'change', change: { type: 'rebalance' }, dryRun });
+    cluster.run(100);
+    cluster.start(4);
+    expect(reply()).toMatchObject({ layout: { goal: { rebalance: true } } });
+  });
+
+  it('does not wait for a node that has just gone down if the cluster is balanced with it', () => {
+    const cluster = MemoryCluster.form(3, NO_HEALING);
+    cluster.change(1, { type: 'rebalance' });
+    cluster.kill(3);
+    cluster.until(() => cluster.server(1).log.includes('n3 is down'));
+    const startedMs = cluster.clock.monotonicMs();
+    expect(cluster.request(1, { type: 'rebalance' }, true)).toEqual({ type: 'layout', layout: cluster.layout });
+    expect(cluster.clock.monotonicMs() - startedMs).toBeLessThan(defaultTimings.heartbeatRoundMs);
+  });
+
   it('refuses to add an unfit server, and adds none of the others', () => {
     const cluster = MemoryCluster.form(3);
     cluster.startSpare(4);
