@@ -49,10 +49,14 @@ describe('the program "server" in a checkout', () => {
     expect(err).not.toMatch(/server[\\/]dist/);
   });
 
-  test.each(['--help', '--version', '-p x', 'inspect /nowhere'])('answers "%s" as the modules do', async (line) => {
-    const args = line.split(' ');
-    expect(await run([server, ...args])).toEqual(await run([...UNBUNDLED, ...args]));
-  });
+  test.each(['--help', '--version', '-p x', 'inspect /nowhere'])(
+    'answers "%s" as the modules do',
+    { tags: 'release' },
+    async (line) => {
+      const args = line.split(' ');
+      expect(await run([server, ...args])).toEqual(await run([...UNBUNDLED, ...args]));
+    },
+  );
 });
 
 test("V8 accepts the build's code cache", async () => {
@@ -140,31 +144,35 @@ describe('kvorum', () => {
     expect(broken.out).toContain('violates the level "linearizable" (protocol: last-writer-wins)');
   });
 
-  test('levels without a file runs an example, and suggests a faster run and a violating one', async () => {
-    const { status, out } = await program('levels');
-    expect(status).toBe(0);
-    expect(out).toContain('satisfies the level "linearizable"');
-    const [weaker = [], violating = []] = [...out.matchAll(/^ {2}kvorum (levels .*)$/gm)].map(([, line = '']) =>
-      line.replaceAll('"', '').split(' '),
-    );
-    const [faster, violated, file] = await Promise.all([
-      program(...weaker),
-      program(...violating),
-      program('levels', '--example'),
-    ]);
-    const meanReadMs = (text: string): number => Number(/get latency: mean (\d+)/.exec(text)?.[1]);
-    expect(meanReadMs(faster.out)).toBeLessThan(meanReadMs(out));
-    expect(violated).toMatchObject({ status: 1, out: expect.stringContaining('violates') as string });
-    expect(out).toContain('kvorum levels --example > levels.json');
-    expect(JSON.parse(file.out)).toMatchObject({ num_servers: 3 });
-  });
+  test(
+    'levels without a file runs an example, and suggests a faster run and a violating one',
+    { tags: 'release' },
+    async () => {
+      const { status, out } = await program('levels');
+      expect(status).toBe(0);
+      expect(out).toContain('satisfies the level "linearizable"');
+      const [weaker = [], violating = []] = [...out.matchAll(/^ {2}kvorum (levels .*)$/gm)].map(([, line = '']) =>
+        line.replaceAll('"', '').split(' '),
+      );
+      const [faster, violated, file] = await Promise.all([
+        program(...weaker),
+        program(...violating),
+        program('levels', '--example'),
+      ]);
+      const meanReadMs = (text: string): number => Number(/get latency: mean (\d+)/.exec(text)?.[1]);
+      expect(meanReadMs(faster.out)).toBeLessThan(meanReadMs(out));
+      expect(violated).toMatchObject({ status: 1, out: expect.stringContaining('violates') as string });
+      expect(out).toContain('kvorum levels --example > levels.json');
+      expect(JSON.parse(file.out)).toMatchObject({ num_servers: 3 });
+    },
+  );
 
   test.each([
     [['/nowhere.json'], 'error: /nowhere.json cannot be read: ENOENT'],
     [['t1-1.json', '--example'], 'error: --example takes no file'],
     [['t1-1.json', '--delay', '101'], 'error: --delay: no more than 100 ms'],
     [['t1-1.json', '--delay', '0,1;1,0'], 'error: --delay: the matrix is for 2 servers, and the file has 3'],
-  ])('levels refuses %j', async ([file = '', ...flags], message) => {
+  ])('levels refuses %j', { tags: 'release' }, async ([file = '', ...flags], message) => {
     const ran = await program(
       'levels',
       file.startsWith('/') ? file : path(`../../../simulations/examples/levels/${file}`),
@@ -196,7 +204,7 @@ describe('kvorum', () => {
     ['local', '--port'],
     ['levels', '--protocol'],
     ['simulate', '--scenario'],
-  ])('%s parses its own flags, and "help %s" prints its help', async (name, flag) => {
+  ])('%s parses its own flags, and "help %s" prints its help', { tags: 'release' }, async (name, flag) => {
     const { status, out } = await program(name, '--help');
     expect(status).toBe(0);
     expect(out).toContain(flag);

@@ -6,6 +6,7 @@ import { beforeEach, expect, it } from 'vitest';
 import type { Contents } from '@kvorum/test-support/fixture';
 import { fingerprint, hex, unpack } from '@kvorum/test-support/fixture';
 import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { readBlocks } from '../../client/src/api/backup/backup-file.ts';
 import { migrate, MigrationError } from '../src/index.ts';
 import type { StoppedNode } from '../src/stopped-cluster.ts';
@@ -39,7 +40,7 @@ async function migrated(nodes: string): Promise<Contents> {
   return found;
 }
 
-it.each(['n1 n2 n3', 'n1 n2', 'n3 n1', 'n2 n3'])(
+it.each(sampleOf(['n1 n2', 'n3 n1', 'n2 n3', 'n1 n2 n3'], 4))(
   'finds every acknowledged write in %s, and changes nothing',
   async (nodes) => {
     const before = fingerprint(input);

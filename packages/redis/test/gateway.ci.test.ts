@@ -5,6 +5,7 @@ import { startTestCluster } from '@kvorum/testing';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { frame } from '@kvorum/test-support/redis/resp-client';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { shaOf } from '../src/commands/scripts.ts';
 import { STALL_MS_MAX } from '../src/limits.ts';
 
@@ -206,7 +207,7 @@ describe('bad input', () => {
 });
 
 describe('a script', () => {
-  it('draws different random numbers on each node', async () => {
+  it('draws different random numbers on each node', { tags: 'release' }, async () => {
     const draw = async () => {
       await using node = await serveRedis(cluster);
       using redis = await node.open();
@@ -266,12 +267,14 @@ describe('a script', () => {
 });
 
 describe('a runaway script', () => {
-  it.each([
+  const loops = [
     'while true do pcall(function() while true do end end) end',
     "local t = {} while true do t[#t + 1] = string.rep('x', 1e6) .. #t end",
     'local t = {} t[1] = t return t',
     "for i = 1, 1e5 do redis.pcall('rpush', 'grown', string.rep('x', 1e6)) end",
-  ])('writes nothing, and the next one runs: %s', async (loop) => {
+  ];
+
+  it.each(sampleOf(loops, 4))('writes nothing, and the next one runs: %s', async (loop) => {
     using redis = await gateway.open();
     const replies = await redis.pipeline([
       ['eval', `redis.call('set', KEYS[1], 1) ${loop}`, 1, 'runaway'],

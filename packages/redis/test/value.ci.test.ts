@@ -3,7 +3,7 @@ import { startTestCluster } from '@kvorum/testing';
 import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
-import { runsOf } from '@kvorum/test-support/sample';
+import { runsOf, sampleOf } from '@kvorum/test-support/sample';
 import { Dictionary } from '../src/data/dictionary.ts';
 import { SortedSet } from '../src/data/sorted-set.ts';
 import type { Entry } from '../src/data/tree.ts';
@@ -139,28 +139,33 @@ describe('a large collection that release 0.3 stored as one value', () => {
     cluster.client.put(key, toBytes(`${MARKER}${type}:${items.map((item) => `${item.length}:${item}`).join('')}`));
   const isInPages = async (key: string) => decodeLink(fromBytes((await cluster.client.get(key)).value)) !== undefined;
 
-  it.each([
+  const collections = [
     ['list', 130_000, [], 'rpush old new', 'llen old', 'lindex old 54321', '054321'],
     ['set', 130_000, [], 'sadd old new', 'scard old', 'sismember old 054321', 1],
     ['hash', 95_000, ['7'], 'hset old new 1', 'hlen old', 'hget old 054321', '7'],
     ['zset', 55_000, ['7'], 'zadd old 8 new', 'zcard old', 'zrank old 054321', 54_321],
-  ])('moves into pages at its first change: a %s of %i', async (type, count, rest, write, size, read, found) => {
-    using redis = await gateway.open();
-    await store(
-      'old',
-      type,
-      names(count).flatMap((name) => [name, ...rest]),
-    );
-    expect(await redis.call(...read.split(' '))).toBe(encodeReply(found, 2));
-    expect(await redis.call(...write.split(' '))).toMatch(/^:/);
-    expect(await isInPages('old')).toBe(true);
-    expect(await redis.pipeline([size.split(' '), read.split(' ')])).toEqual([
-      `:${count + 1}\r\n`,
-      encodeReply(found, 2),
-    ]);
-  });
+  ];
 
-  it('stays one value if its pages would exceed a transaction', async () => {
+  it.each(sampleOf(collections, 4))(
+    'moves into pages at its first change: a %s of %i',
+    async (type, count, rest, write, size, read, found) => {
+      using redis = await gateway.open();
+      await store(
+        'old',
+        type,
+        names(count).flatMap((name) => [name, ...rest]),
+      );
+      expect(await redis.call(...read.split(' '))).toBe(encodeReply(found, 2));
+      expect(await redis.call(...write.split(' '))).toMatch(/^:/);
+      expect(await isInPages('old')).toBe(true);
+      expect(await redis.pipeline([size.split(' '), read.split(' ')])).toEqual([
+        `:${count + 1}\r\n`,
+        encodeReply(found, 2),
+      ]);
+    },
+  );
+
+  it('stays one value if its pages would exceed a transaction', { tags: 'release' }, async () => {
     using redis = await gateway.open();
     await store(
       'full',
@@ -171,7 +176,7 @@ describe('a large collection that release 0.3 stored as one value', () => {
     expect(await isInPages('full')).toBe(false);
   });
 
-  it('stays one value in a transaction that has already moved many others', async () => {
+  it('stays one value in a transaction that has already moved many others', { tags: 'release' }, async () => {
     using redis = await gateway.open();
     const keys = names(1000).map((name) => `{job}${name}`);
     const writes = keys.map((key) => ['hset', key, 'data', 'x'.repeat(1800), 'result', 'y'.repeat(300)]);

@@ -130,27 +130,31 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('handles shortcuts after a control was clicked, and shows the time under the pointer', async () => {
-    const page = await open(browser, writeReport(leaderChange()));
-    const width = async (): Promise<number> => (({ fromUs, toUs }) => toUs - fromUs)(await page.shown());
-    await page.page.click('#heartbeats');
-    const before = await width();
-    await page.page.keyboard.press('+');
-    expect(await width()).toBeLessThan(before);
-    await page.page.click('#group');
-    await page.page.keyboard.press('Escape');
-    await page.page.keyboard.press('0');
-    expect(await width()).toBe(1_000_000);
-    await page.pointAt('diagram', { x: 500, y: 100 });
-    await page.show({ fromUs: 0, toUs: 100_000 });
-    await page.page.keyboard.press('End');
-    await page.drawn();
-    const [, seconds] = /at ([\d.]+) s/.exec(await page.text('#links-title')) ?? [];
-    expect(Number(seconds)).toBeGreaterThan(0.9);
-    await page.close();
-  });
+  it(
+    'handles shortcuts after a control was clicked, and shows the time under the pointer',
+    { tags: 'release' },
+    async () => {
+      const page = await open(browser, writeReport(leaderChange()));
+      const width = async (): Promise<number> => (({ fromUs, toUs }) => toUs - fromUs)(await page.shown());
+      await page.page.click('#heartbeats');
+      const before = await width();
+      await page.page.keyboard.press('+');
+      expect(await width()).toBeLessThan(before);
+      await page.page.click('#group');
+      await page.page.keyboard.press('Escape');
+      await page.page.keyboard.press('0');
+      expect(await width()).toBe(1_000_000);
+      await page.pointAt('diagram', { x: 500, y: 100 });
+      await page.show({ fromUs: 0, toUs: 100_000 });
+      await page.page.keyboard.press('End');
+      await page.drawn();
+      const [, seconds] = /at ([\d.]+) s/.exec(await page.text('#links-title')) ?? [];
+      expect(Number(seconds)).toBeGreaterThan(0.9);
+      await page.close();
+    },
+  );
 
-  it('draws labels that neither overlap nor leave the diagram', async () => {
+  it('draws labels that neither overlap nor leave the diagram', { tags: 'release' }, async () => {
     const page = await open(browser, writeReport(crowded()));
     await page.ask(WATCH_TEXT);
     await page.show({ fromUs: 0, toUs: 3_000_000 });
@@ -193,7 +197,7 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('filters by group and by kind', async () => {
+  it('filters by group and by kind', { tags: 'release' }, async () => {
     const recording = leaderChange();
     const page = await open(browser, writeReport(recording));
     await page.show({ fromUs: 0, toUs: 1_000_000 });
@@ -217,7 +221,7 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('zooms by wheel and key, moves by dragging, and scrubs on the overview', async () => {
+  it('zooms by wheel and key, moves by dragging, and scrubs on the overview', { tags: 'release' }, async () => {
     const page = await open(browser, writeReport(leaderChange()));
     const width = ({ fromUs, toUs }: { fromUs: number; toUs: number }): number => toUs - fromUs;
     const before = await page.shown();
@@ -261,26 +265,30 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('restores its window and group from the URL fragment, and ignores an invalid fragment', async () => {
-    const page = await open(browser, writeReport(leaderChange()));
-    const opening = await page.shown();
-    const moment = { fromUs: 200_000, toUs: 300_000 };
-    await page.page.select('#group', '2');
-    await page.show(moment);
-    await page.page.click('#moment');
-    expect(await page.ask('location.hash')).toBe('#from=0.200000&to=0.300000&group=2');
-    await page.page.click('#whole');
-    await page.page.reload();
-    await page.page.waitForFunction('window.kvorumReport !== undefined');
-    expect([await page.shown(), await page.ask('document.getElementById("group").value')]).toEqual([moment, '2']);
-    for (const fragment of ['#from=2&to=1', '#from=a&to=b', '#from=1..2&to=9', '#x']) {
-      await page.ask(`(location.hash = ${JSON.stringify(fragment)}, 0)`);
-      await page.page.waitForFunction(`kvorumReport.window().fromUs === ${opening.fromUs}`);
+  it(
+    'restores its window and group from the URL fragment, and ignores an invalid fragment',
+    { tags: 'release' },
+    async () => {
+      const page = await open(browser, writeReport(leaderChange()));
+      const opening = await page.shown();
+      const moment = { fromUs: 200_000, toUs: 300_000 };
+      await page.page.select('#group', '2');
       await page.show(moment);
-    }
-    expect(page.complaints).toEqual([]);
-    await page.close();
-  });
+      await page.page.click('#moment');
+      expect(await page.ask('location.hash')).toBe('#from=0.200000&to=0.300000&group=2');
+      await page.page.click('#whole');
+      await page.page.reload();
+      await page.page.waitForFunction('window.kvorumReport !== undefined');
+      expect([await page.shown(), await page.ask('document.getElementById("group").value')]).toEqual([moment, '2']);
+      for (const fragment of ['#from=2&to=1', '#from=a&to=b', '#from=1..2&to=9', '#x']) {
+        await page.ask(`(location.hash = ${JSON.stringify(fragment)}, 0)`);
+        await page.page.waitForFunction(`kvorumReport.window().fromUs === ${opening.fromUs}`);
+        await page.show(moment);
+      }
+      expect(page.complaints).toEqual([]);
+      await page.close();
+    },
+  );
 
   it('shows where a history has no linearization, and why', async () => {
     const calls = [
@@ -328,7 +336,7 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it.each([1280, 1920])('fits into %i pixels', async (width) => {
+  it.each([1280, 1920])('fits into %i pixels', { tags: 'release' }, async (width) => {
     const page = await open(browser, writeReport(leaderChange()), width);
     expect(await page.ask('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width);
     await page.close();

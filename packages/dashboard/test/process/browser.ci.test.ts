@@ -119,7 +119,7 @@ describePage('the dashboard', () => {
     await expectAccessible();
   });
 
-  it('keeps the token in memory when storage is blocked', async () => {
+  it('keeps the token in memory when storage is blocked', { tags: 'release' }, async () => {
     const context = await browser.createBrowserContext();
     onTestFinished(() => context.close());
     const blocked = await context.newPage();
@@ -157,7 +157,7 @@ describePage('the dashboard', () => {
     await page.keyboard.press('Escape');
   });
 
-  it('explains why a writer cannot write outside its prefix', async () => {
+  it('explains why a writer cannot write outside its prefix', { tags: 'release' }, async () => {
     await signIn(await createToken({ name: 'till', role: 'writer', prefixes: ['shop/'] }));
     await fill(FILTER, 'shop/');
     await shows('.keys tbody', 'total');
@@ -251,7 +251,7 @@ describePage('the dashboard', () => {
       expect(await textOf('h/pool')).toBe('size: 10\nname: <b>main</b>');
     });
 
-    it('loads older changes of an expired key, and restores it', async () => {
+    it('loads older changes of an expired key, and restores it', { tags: 'release' }, async () => {
       const { version } = await client.put('h/gone', 'first');
       for (let i = 0; i < 10; i += 1) await client.put('h/gone', `${i}`);
       await client.put('h/gone', 'last', { ttlMs: 1000 });
@@ -267,7 +267,7 @@ describePage('the dashboard', () => {
       expect(await textOf('h/gone')).toBe('first');
     });
 
-    it('shows only the start of large and binary values', async () => {
+    it('shows only the start of large and binary values', { tags: 'release' }, async () => {
       await client.put('h/large', new Uint8Array(1024 * 1024).fill(0xff));
       await client.put('h/large', 'word '.repeat(200_000));
       await openHistory('h/large');
@@ -277,27 +277,31 @@ describePage('the dashboard', () => {
       expect((await texts('.changes')).join().length).toBeLessThan(2000);
     });
 
-    it('restores a deleted value from before the retained history, and says when a version is gone', async () => {
-      await client.cluster.setHistory({ keepPrevious: ['h/kept'] });
-      const { version } = await client.put('h/kept', 'ancient');
-      await client.cluster.purgeHistory();
-      await client.delete('h/kept');
-      await openHistory('h/kept');
-      await shows('.changes li', /deleted.*from before the retained history.*ancient/);
-      await choose(version);
-      await press('Confirm revert');
-      await shows(NEWEST, 'ancient');
-      expect(await textOf('h/kept')).toBe('ancient');
+    it(
+      'restores a deleted value from before the retained history, and says when a version is gone',
+      { tags: 'release' },
+      async () => {
+        await client.cluster.setHistory({ keepPrevious: ['h/kept'] });
+        const { version } = await client.put('h/kept', 'ancient');
+        await client.cluster.purgeHistory();
+        await client.delete('h/kept');
+        await openHistory('h/kept');
+        await shows('.changes li', /deleted.*from before the retained history.*ancient/);
+        await choose(version);
+        await press('Confirm revert');
+        await shows(NEWEST, 'ancient');
+        expect(await textOf('h/kept')).toBe('ancient');
 
-      await client.cluster.purgeHistory();
-      await choose(version);
-      await press('Confirm revert');
-      await shows('dialog [role=alert]', /Nothing was written.*no longer retained/);
-      await press('Refresh');
-      await shows('dialog', 'No change of this key is retained');
-    });
+        await client.cluster.purgeHistory();
+        await choose(version);
+        await press('Confirm revert');
+        await shows('dialog [role=alert]', /Nothing was written.*no longer retained/);
+        await press('Refresh');
+        await shows('dialog', 'No change of this key is retained');
+      },
+    );
 
-    it('previews and reverts a prefix', async () => {
+    it('previews and reverts a prefix', { tags: 'release' }, async () => {
       await client.put('undo/a', 'old');
       const to = new Date();
       await expect.poll(() => Date.now()).toBeGreaterThan(to.getTime());
@@ -321,15 +325,19 @@ describePage('the dashboard', () => {
       await press('Close');
     });
 
-    it('opens for another key before the browser has reported the last dialog closed', async () => {
-      await client.put('h/quick/1', 'of the other key');
-      await openHistory('h/quick');
-      await shows('.keys tbody th', /^h\/quick\/1$/);
-      await page.evaluate(
-        `document.querySelector('dialog').close(); document.querySelector('.keys td button').click()`,
-      );
-      await shows('dialog[open] .changes', 'of the other key');
-    });
+    it(
+      'opens for another key before the browser has reported the last dialog closed',
+      { tags: 'release' },
+      async () => {
+        await client.put('h/quick/1', 'of the other key');
+        await openHistory('h/quick');
+        await shows('.keys tbody th', /^h\/quick\/1$/);
+        await page.evaluate(
+          `document.querySelector('dialog').close(); document.querySelector('.keys td button').click()`,
+        );
+        await shows('dialog[open] .changes', 'of the other key');
+      },
+    );
 
     it('shows a reader only its prefix, and offers it no revert', async () => {
       for (const value of ['1', '2']) await client.put('shop/stock', value);
@@ -349,6 +357,7 @@ describePage('the dashboard', () => {
   it('opens folders by keyboard, and counts their keys', async () => {
     const binary = Uint8Array.of(...Buffer.from('f/'), 0xff, ...Buffer.from('/inner'));
     await Promise.all(['f/', 'f//x', 'f/a', 'f/a/1', 'f/a/2', 'f/u:1', binary].map((key) => client.put(key, 'v')));
+    await page.select('.keys select', '/');
     await fill(FILTER, 'f/');
     await shows('.keys tbody th', /^\/\|a\/\|hex ff 2f\|f\/\|a\|u:1$/);
     await shows('.count', /^7 keys$/);
@@ -387,14 +396,14 @@ describePage('the dashboard', () => {
       expect(await save('t/session')).toMatchObject({ expiresInMs: expect.closeTo(9_000_000, -6) as number });
     });
 
-    it('keeps a lease', async () => {
+    it('keeps a lease', { tags: 'release' }, async () => {
       const lease = await client.lease({ ttlMs: 60_000 });
       await client.put('t/worker', 'v', { lease });
       await edit('worker', `The key ends with the lease ${lease.id}.`);
       expect(await save('t/worker')).toMatchObject({ lease: lease.id });
     });
 
-    it('does not bring back an expired key unasked, and sets a new TTL', async () => {
+    it('does not bring back an expired key unasked, and sets a new TTL', { tags: 'release' }, async () => {
       await client.put('t/brief', 'v');
       await edit('brief', 'The key does not expire.');
       await client.touch('t/brief', 100);
@@ -406,7 +415,7 @@ describePage('the dashboard', () => {
       expect(await save('t/brief')).toMatchObject({ expiresInMs: expect.closeTo(3_600_000, -6) as number });
     });
 
-    it("refuses a key whose path a proxy would turn into another key's", async () => {
+    it("refuses a key whose path a proxy would turn into another key's", { tags: 'release' }, async () => {
       await client.put('t//odd', 'v');
       await fill(FILTER, 't//');
       await press('odd');
@@ -419,7 +428,7 @@ describePage('the dashboard', () => {
       await save('t//odd');
     });
 
-    it('opens the editor again before the browser has reported it closed', async () => {
+    it('opens the editor again before the browser has reported it closed', { tags: 'release' }, async () => {
       await client.put('t/quick', 'stored');
       await edit('quick', 'The key does not expire.');
       await page.evaluate(
@@ -430,7 +439,7 @@ describePage('the dashboard', () => {
       await press('Cancel');
     });
 
-    it('removes a TTL on request', async () => {
+    it('removes a TTL on request', { tags: 'release' }, async () => {
       await client.put('t/kept', 'v', { ttlMs: 60_000 });
       await edit('kept', 'The key expires in');
       await fill('dialog [name=ttl]', 'none');

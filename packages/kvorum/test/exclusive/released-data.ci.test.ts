@@ -169,7 +169,7 @@ describe.concurrent('the fixture with TTLs, leases and locks', () => {
     expect(await client.ttl(`${name}/cleared`)).toMatchObject({ expiresInMs: undefined });
   }
 
-  it.for([5, 7])('opens in format %i, and its leases and locks go on working', async (format, { at }) => {
+  it.for(sampleOf([7, 5], 2))('opens in format %i, and its leases and locks go on working', async (format, { at }) => {
     const expected = unpack(`format-${format}-coordination`, at('.'));
     const recorded = JSON.parse(readFileSync(at('coordination.json'), 'utf8')) as {
       name: string;

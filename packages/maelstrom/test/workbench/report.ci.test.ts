@@ -60,7 +60,7 @@ it("the report shows the nodes, messages, partitions and each key's verdict", as
   expect(data.verdicts).toMatchObject([{ passed: true }]);
 });
 
-it('the report opens at the first linearizability violation', async () => {
+it('the report opens at the first linearizability violation', { tags: 'release' }, async () => {
   const [setUp] = Object.values(broken.linKv);
   const data = dataOf(await pageOf('lin-kv', setUp as (node: MaelstromNode) => void));
   expect(data.opening.why).toBe('the first problem');
@@ -81,7 +81,7 @@ it('the report of a busy nine-node run stays under 1.5 MB', { tags: 'release' },
   expect(page.length).toBeLessThan(PAGE_BYTES_MAX);
 });
 
-it('the report covers the requested time window and shows services as nodes', async () => {
+it('the report covers the requested time window and shows services as nodes', { tags: 'release' }, async () => {
   const setUp = (node: MaelstromNode): void => {
     node.handle('echo', async ({ echo }) => {
       await node.rpc('lin-tso', { type: 'ts' });

@@ -330,7 +330,7 @@ describe.runIf(canCompare)('the gateway replies as redis-server does', () => {
       expect(await mismatches(protocol, rounds)).toEqual([]);
     });
 
-    it('to subscribers', async () => {
+    it('to subscribers', { tags: 'release' }, async () => {
       const [channel, pattern] = ['a|b|ab|<member>', '*|a*|?|<glob>'];
       const forms = [
         ...[`subscribe [${channel}] {${channel}}`, `psubscribe [${pattern}] {${pattern}}`],
@@ -369,7 +369,7 @@ describe.runIf(canCompare)('the gateway replies as redis-server does', () => {
       expect(await mismatches(protocol, rounds)).toEqual([]);
     });
 
-    it('to the commands on the script cache', async () => {
+    it('to the commands on the script cache', { tags: 'release' }, async () => {
       const [good, bad] = ['return{KEYS,ARGV}', 'return('];
       const uses = (sha: string): string[] => [
         `script exists ${sha} ${sha.toUpperCase()} x`,

@@ -258,7 +258,7 @@ it('a put is answered after its record was synced', async (context) => {
   expect(await faultsOfPuts(testBench())).toEqual(noFaults);
 });
 
-it('as on macOS, a put is answered after an explicit sync of its record', async (context) => {
+it('as on macOS, a put is answered after an explicit sync of its record', { tags: 'release' }, async (context) => {
   needTrace(context);
   expect(await faultsOfPuts(testBench(), undefined, 'darwin')).toEqual(noFaults);
 });
@@ -273,7 +273,7 @@ it(
   },
 );
 
-it.for(bugs)('the trace check catches a server if $wrong', async ({ bug, found }, context) => {
+it.for(sampleOf(bugs, 2))('the trace check catches a server if $wrong', async ({ bug, found }, context) => {
   needTrace(context);
   const faults = await faultsOfPuts(testBench(), bug);
   expect(faults.join('\n')).toMatch(found);

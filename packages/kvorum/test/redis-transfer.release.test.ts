@@ -7,7 +7,6 @@ import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { start } from '@kvorum/test-support/cli/cluster-session';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
-import { sampleOf } from '@kvorum/test-support/sample';
 
 const items = (count: number, bytes: number, fill = '.'): string[] =>
   Array.from({ length: count }, (_, at) => String(at).padEnd(bytes, fill));
@@ -55,7 +54,7 @@ async function backUp(client: Client): Promise<() => Readable> {
   return () => Readable.from(chunks);
 }
 
-it.each(sampleOf([3, 1], 2))(
+it.each([3, 1])(
   'restores the databases and collections of %i partitions, and no temporary keys',
   async (partitions) => {
     const [source, target] = await Promise.all([startFilled(partitions), startRedis(2)]);
@@ -74,7 +73,7 @@ it('refuses to restore into a cluster that has only another database, and names 
   expect(await client.restore(backup)).toBe(1);
 });
 
-it.each(sampleOf(['export', 'export --snapshot', 'export app/', 'export app/ --snapshot'], 4))(
+it.each(['export', 'export --snapshot', 'export app/', 'export app/ --snapshot'])(
   'imports the Redis data that `%s` writes',
   async (line) => {
     const [source, target] = await Promise.all([startFilled(), startRedis(2)]);

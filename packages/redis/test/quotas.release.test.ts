@@ -87,7 +87,7 @@ it('allows renames and moves within a prefix at its quota, unless they add bytes
   expect(await run('rename m:c m:longer')).toBe('-OOM');
 });
 
-it('trims thousands of pages at a full quota', { tags: 'release' }, async () => {
+it('trims thousands of pages at a full quota', async () => {
   for (let round = 0; round < 5; round += 1) await redis.call('rpush', 'long', ...times(900, () => 'x'.repeat(1025)));
   await run('rename long b:long');
   await setQuota('b:', 1);
@@ -123,24 +123,20 @@ it.each(['stored', 'unflushed'])('frees the quota of %s lists after any removal,
   await expect.poll(() => useOf(state), { timeout: 30_000 }).toMatchObject({ bytes });
 });
 
-it(
-  'counts retained pages only once a revert links to them, and refuses one that exceeds the quota',
-  { tags: 'release' },
-  async () => {
-    await setQuota('undo:', 500_000);
-    await redis.call('rpush', 'undo:list', ...times(1000, item));
-    const { version } = await client.get('undo:list');
-    await run('del undo:list');
-    await expect.poll(() => useOf('undo:'), { timeout: 30_000 }).toMatchObject({ bytes: 0 });
-    expect(await client.du({ prefix: 'undo:' })).toMatchObject({ bytes: 0 });
-    await client.put('undo:text', 'x'.repeat(300_000));
-    await expect(client.revert('undo:list', version)).rejects.toMatchObject({ reason: 'quota' });
-    await setQuota('undo:', 700_000);
-    await client.revert('undo:list', version);
-    expect(await run('llen undo:list')).toBe(':1000');
-    expect((await useOf('undo:'))?.bytes).toBe((await client.du({ prefix: 'undo:' })).bytes);
-  },
-);
+it('counts retained pages only once a revert links to them, and refuses one that exceeds the quota', async () => {
+  await setQuota('undo:', 500_000);
+  await redis.call('rpush', 'undo:list', ...times(1000, item));
+  const { version } = await client.get('undo:list');
+  await run('del undo:list');
+  await expect.poll(() => useOf('undo:'), { timeout: 30_000 }).toMatchObject({ bytes: 0 });
+  expect(await client.du({ prefix: 'undo:' })).toMatchObject({ bytes: 0 });
+  await client.put('undo:text', 'x'.repeat(300_000));
+  await expect(client.revert('undo:list', version)).rejects.toMatchObject({ reason: 'quota' });
+  await setQuota('undo:', 700_000);
+  await client.revert('undo:list', version);
+  expect(await run('llen undo:list')).toBe(':1000');
+  expect((await useOf('undo:'))?.bytes).toBe((await client.du({ prefix: 'undo:' })).bytes);
+});
 
 it('counts the pages that are older than the quota', async () => {
   for (const key of ['older:1', 'older:2', 'other']) await fill(key, 3);
