@@ -76,7 +76,7 @@ export default tseslint.config(
     languageOptions: { parserOptions: { projectService: true } },
     rules: {
       eqeqeq: 'error',
-      // Prettier wraps the code, but not the comments. The pattern skips every line that does not begin as a comment.
+      // Oxfmt wraps the code, but not the comments. The pattern skips every line that does not begin as a comment.
       'max-len': ['error', { code: 120, ignorePattern: String.raw`^(?!\s*(//|/?\*))` }],
       'no-console': 'error',
       '@typescript-eslint/consistent-type-imports': 'error',

@@ -22,7 +22,8 @@ export interface SessionOptions {
 
 /** @deprecated Import `Commands` from `@kvorum/cli`. */
 export type Commands =
-  { readonly type: 'command'; readonly words: readonly string[] } | { readonly type: 'text'; readonly text: string };
+  | { readonly type: 'command'; readonly words: readonly string[] }
+  | { readonly type: 'text'; readonly text: string };
 
 /** @deprecated Import `runSession` from `@kvorum/cli`. */
 export async function runSession(options: SessionOptions): Promise<number> {

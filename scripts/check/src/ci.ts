@@ -27,7 +27,7 @@ const WITH_SERVERS: readonly Step[] = [
 /** The first of two lanes that only compute. They run at low priority, so they cannot starve the servers. */
 const LINTING: readonly Step[] = [{ name: 'ESLint', script: ['lint:code'], env: LARGE_YOUNG_GENERATION }];
 const COMPUTING: readonly Step[] = [
-  { name: 'format', script: ['lint:format'], env: LARGE_YOUNG_GENERATION },
+  { name: 'format', script: ['lint:format'] },
   { name: 'allocations', script: ['check:allocations'] },
   { name: "the commit's seed", script: ['simulate', '--seed', 'commit', '--scenario', SCENARIOS] },
 ];

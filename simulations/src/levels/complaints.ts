@@ -7,7 +7,8 @@ import { checkHistory, checkLevels, convergenceComplaints, sequentialComplaints 
 
 /** One that was answered, when its group had come to that revision; times are microseconds. */
 export type LevelsCall = { readonly group: number; readonly revision: number } & (
-  (GetCall & { readonly result: Observed }) | (PutCall & { readonly result: Written })
+  | (GetCall & { readonly result: Observed })
+  | (PutCall & { readonly result: Written })
 );
 
 /** What any protocol can be held to. The other levels are about revisions, which only a log gives. */

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { check } from 'prettier';
+import { format } from 'oxfmt';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { INTERRUPTED } from '../../src/cli/console.ts';
 import { longRun } from '../../src/cli/long-run.ts';
@@ -171,7 +171,7 @@ describe('the report of a long run', () => {
     expect(text).toContain('- Faults by kind: crash 160, cut 80.\n');
     expect(text).toContain('- Coverage marks: busy 80; never hit: none.\n');
     expect(text).toContain('| chaos-5  | max write outage after the last fault ends |      30 ms |   22 |');
-    expect(await check(text, { parser: 'markdown', printWidth: 120 })).toBe(true);
+    expect(await format('results.md', text, { printWidth: 120 })).toEqual({ code: text, errors: [] });
   });
 
   it('shows partial results with --append-now, after which the run can still resume', async () => {
@@ -183,7 +183,7 @@ describe('the report of a long run', () => {
       'Not complete: these are the figures of the 10 runs that had ended when it was written.',
     );
     expect((await ran(Infinity)).made).toBe(70);
-    expect(await check(evidence(), { parser: 'markdown', printWidth: 120 })).toBe(true);
+    expect(await format('results.md', evidence(), { printWidth: 120 })).toEqual({ code: evidence(), errors: [] });
   });
 
   it('is refused with --append-now if no run has started', async () => {

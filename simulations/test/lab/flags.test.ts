@@ -21,9 +21,9 @@ function read(...argv: string[]): LabFlags {
 
 it('takes one delay for all, a matrix, or a cluster file', () => {
   expect(read('--delay', '0.1s').delay).toBe(100);
-  expect(read('--delay', '0, 50ms; 80, 0')).toMatchObject({ delay: [[0, 50], [80, 0]], nodes: [2] }); // prettier-ignore
+  expect(read('--delay', '0, 50ms; 80, 0')).toMatchObject({ delay: [[0, 50], [80, 0]], nodes: [2] }); // oxfmt-ignore
   const fromFile = read('--config', config);
-  expect(fromFile).toMatchObject({ delay: [[0, 50], [20, 0]], nodes: [2], protocols: ['abd'] }); // prettier-ignore
+  expect(fromFile).toMatchObject({ delay: [[0, 50], [20, 0]], nodes: [2], protocols: ['abd'] }); // oxfmt-ignore
   expect(read('--config', config, '--protocols', 'raft').protocols).toEqual(['raft']);
 });
 

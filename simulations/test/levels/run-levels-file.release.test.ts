@@ -29,7 +29,7 @@ function run(name: string, { protocol, seed = 1, delay = 10 }: Options = {}): Le
 }
 
 /** Servers 0 and 1 are far from each other, and near to the third one. */
-const apart: Delay = [[0, 95, 5], [95, 0, 5], [5, 5, 0]]; // prettier-ignore
+const apart: Delay = [[0, 95, 5], [95, 0, 5], [5, 5, 0]]; // oxfmt-ignore
 
 it.each(readdirSync(examples))('%s satisfies its consistency level', (name) => {
   const { clients, complaints } = run(name);
@@ -77,7 +77,7 @@ it('store buffering occurs and is accepted at the session level', () => {
   writeFileSync(file, textOf('store-buffering.json').replace('sequential', 'session'));
   const { clients, complaints } = runLevelsFile(readLevelsFile(file), 1, labTimes(apart));
   // Each wrote one key, and did not find what the other one had written.
-  expect(clients.map(({ requests }) => requests.map(({ value }) => value))).toEqual([['1', null], ['1', null]]); // prettier-ignore
+  expect(clients.map(({ requests }) => requests.map(({ value }) => value))).toEqual([['1', null], ['1', null]]); // oxfmt-ignore
   expect(complaints).toEqual([]);
 });
 

@@ -79,7 +79,7 @@ export function leaderChange(facts: Partial<RunFacts> = {}): Recording {
     recorder.observe(atUs + 900, 0, 1, { serves: true, term: first, log: { decidedIndex: round + 1 } });
   }
   recorder.inflicted(400_000, 'n1: reaches no other node', () => true);
-  const links = [[0, 1], [1, 0], [0, 2], [2, 0]] as const; // prettier-ignore
+  const links = [[0, 1], [1, 0], [0, 2], [2, 0]] as const; // oxfmt-ignore
   const cuts = links.map((link) =>
     recorder.fault({ fromUs: 400_000, kind: 'cut', processes: link, links: [link], text: `cut ${link.join(' to ')}` }),
   );

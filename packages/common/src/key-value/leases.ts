@@ -17,10 +17,10 @@ import type { Version } from './records.ts';
 export type LeaseCommand = { readonly key: Uint8Array } & (
   | /** Creates the part with `remainingMs` to live, or raises the deadline of an existing part. Result: `lease`. */
     { readonly type: 'lease-grant'; readonly lease: LeaseId; readonly ttlMs: number; readonly remainingMs: number }
-    /**
-     * Adds `part` to the home part's list; without `part`, only reads the group's own part. A different `grantedAt` for
-     * a group that is already listed ends the lease. Result: `lease`.
-     */
+  /**
+   * Adds `part` to the home part's list; without `part`, only reads the group's own part. A different `grantedAt` for
+   * a group that is already listed ends the lease. Result: `lease`.
+   */
   | { readonly type: 'lease-link'; readonly lease: LeaseId; readonly part: LeasePart | undefined }
   /** Gives each part its full TTL again. Result: `renewed`. */
   | { readonly type: 'lease-renew'; readonly leases: readonly LeaseId[] }

@@ -77,7 +77,9 @@ export interface AtomicCommand extends Steps {
 
 /** The result of one operation of a transaction. @internal */
 export type StepResult =
-  Exclude<BasicResult, { type: 'mismatch' }> | ValueAnswer | { readonly type: 'touched'; readonly existed: boolean };
+  | Exclude<BasicResult, { type: 'mismatch' }>
+  | ValueAnswer
+  | { readonly type: 'touched'; readonly existed: boolean };
 
 /** @internal */
 export interface FailedCheck {

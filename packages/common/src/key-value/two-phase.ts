@@ -145,7 +145,12 @@ export interface ForgetCommand {
 
 /** @internal */
 export type TwoPhaseCommand =
-  DistributedCommand | PrepareCommand | DecideCommand | FinishCommand | ResolveCommand | ForgetCommand;
+  | DistributedCommand
+  | PrepareCommand
+  | DecideCommand
+  | FinishCommand
+  | ResolveCommand
+  | ForgetCommand;
 
 /** The result of `prepare`, `decide` and `distributed`: an outcome, and the intents that it rests on. @internal */
 export interface Verdict {

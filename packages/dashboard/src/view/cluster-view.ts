@@ -105,7 +105,8 @@ export interface GroupView {
   readonly decidedIndex: number;
   /** Present while the group is changing to these members. */
   readonly move?:
-    { readonly members: readonly number[]; readonly state: 'planned' | 'copying' | 'cancelled' } | undefined;
+    | { readonly members: readonly number[]; readonly state: 'planned' | 'copying' | 'cancelled' }
+    | undefined;
 }
 
 /** `atMs` is by the clock of the node that collected the view. `id` identifies the event across views. */

@@ -254,7 +254,7 @@ class Conversation {
 
 function addSilence(add: Add): void {
   const silences: [how: string, directions: readonly (readonly [NodeId, NodeId])[]][] = [
-    ['is silent', [[1, 2], [2, 1]]], // prettier-ignore
+    ['is silent', [[1, 2], [2, 1]]], // oxfmt-ignore
     ['is silent to the higher id', [[1, 2]]],
     ['is silent to the lower id', [[2, 1]]],
   ];

@@ -9,7 +9,10 @@ export interface Difference {
   /** A part of the failure's message or diff, so that the entry excuses no other failure of the test. */
   readonly failure: string;
   readonly reason:
-    'corrected wrong result' | 'refusal became a success' | 'added field' | 'intended change that breaks no program';
+    | 'corrected wrong result'
+    | 'refusal became a success'
+    | 'added field'
+    | 'intended change that breaks no program';
   /** What this build does instead. */
   readonly change: string;
 }

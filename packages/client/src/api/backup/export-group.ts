@@ -22,7 +22,8 @@ export interface ExportSettings {
 
 /** All parts of an export have the same revision. */
 export type Part =
-  (Extract<Block, { type: 'entries' }> & { readonly revision: Version }) | Extract<Block, { type: 'group-end' }>;
+  | (Extract<Block, { type: 'entries' }> & { readonly revision: Version })
+  | Extract<Block, { type: 'group-end' }>;
 
 export function exportRetries({ timings }: ExportSettings): RetryPolicy {
   const { backupPauseMsMin: pauseMsMin, backupPauseMsMax: pauseMsMax, backupAttemptsMax } = timings;

@@ -17,7 +17,8 @@ export interface StandardSchema<Input = unknown, Output = Input> {
 
 /** The validated value, or the reasons why it is invalid. */
 export type SchemaResult<Output> =
-  { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };
+  | { readonly value: Output; readonly issues?: undefined }
+  | { readonly issues: readonly SchemaIssue[] };
 
 /** One reason why a value is invalid. */
 export interface SchemaIssue {

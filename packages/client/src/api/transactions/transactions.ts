@@ -7,7 +7,10 @@ import type { Bytes, ExpiryOptions, GetResult, Guard, GuardOptions, ServedBy } f
 
 /** A condition on a key. `{ version: 0 }` and `{ absent: true }` mean the same. */
 export type Check<Value = Bytes> =
-  { readonly version: Version } | { readonly exists: true } | { readonly absent: true } | { readonly value: Value };
+  | { readonly version: Version }
+  | { readonly exists: true }
+  | { readonly absent: true }
+  | { readonly value: Value };
 
 /** Options of a write within a transaction. */
 export interface StepOptions extends ExpiryOptions {

@@ -70,7 +70,8 @@ export function callNode({ clock, dialer }: CallerPorts, address: Address, call:
 }
 
 export type CallResult =
-  ReplyBody | { readonly type: 'failed'; readonly reason: string; readonly code?: ErrorCode | undefined };
+  | ReplyBody
+  | { readonly type: 'failed'; readonly reason: string; readonly code?: ErrorCode | undefined };
 
 export function decodeResult(frame: Uint8Array): CallResult {
   const replies = tryDecode(() => decodeReplies(frame));

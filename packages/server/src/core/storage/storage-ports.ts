@@ -132,7 +132,8 @@ export interface AppliedStateStorage {
    * Like `lookUpIn` of look-up.ts, away from the event loop. It sees the commits that were submitted before. @internal
    */
   readonly lookUp?:
-    ((group: GroupId, keys: Uint8Array, bytesMax: number, done: (found: Uint8Array) => void) => void) | undefined;
+    | ((group: GroupId, keys: Uint8Array, bytesMax: number, done: (found: Uint8Array) => void) => void)
+    | undefined;
   /**
    * A consistent view of the group's records, optionally of one range or in reverse order. Records outside the range
    * cost nothing.

@@ -72,7 +72,11 @@ const digest = new Uint8Array(16);
 const once = (command: WrappedCommand): Command => withIdempotency(command, { key: digest, fingerprint: digest });
 
 type GroupWide =
-  'delete-range' | 'fence' | 'decide-parts' | LeaseCommand['type'] | Exclude<TwoPhaseCommand['type'], 'distributed'>;
+  | 'delete-range'
+  | 'fence'
+  | 'decide-parts'
+  | LeaseCommand['type']
+  | Exclude<TwoPhaseCommand['type'], 'distributed'>;
 
 const commands: Record<Exclude<Command['type'], GroupWide>, (key: string) => Command> = {
   put: (key) => put(key, '1'),
