@@ -71,24 +71,17 @@ export default tseslint.config(
   {
     ignores: ['**/dist/**', 'packages/kvorum/bundle/**', 'docs/reference/library/**', 'node_modules/**', '.kvorum/**'],
   },
-  tseslint.configs.recommendedTypeChecked,
+  // The rules that need types are in .oxlintrc.json, because Oxlint runs them on the native compiler.
+  tseslint.configs.recommended,
   {
-    languageOptions: { parserOptions: { projectService: true } },
     rules: {
       eqeqeq: 'error',
       // Oxfmt wraps the code, but not the comments. The pattern skips every line that does not begin as a comment.
       'max-len': ['error', { code: 120, ignorePattern: String.raw`^(?!\s*(//|/?\*))` }],
       'no-console': 'error',
       '@typescript-eslint/consistent-type-imports': 'error',
-      '@typescript-eslint/no-floating-promises': 'error',
-      '@typescript-eslint/switch-exhaustiveness-check': ['error', { considerDefaultExhaustiveForUnions: true }],
       '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_' }],
     },
-  },
-  // Only source is type-checked.
-  {
-    files: ['**/*.js', 'packages/*/test/**', 'simulations/test/**', 'test-support/**', 'vitest.config.ts'],
-    extends: [tseslint.configs.disableTypeChecked],
   },
   { files: ['examples/**'], rules: { 'no-console': 'off' } },
   {

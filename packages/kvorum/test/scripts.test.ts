@@ -11,7 +11,7 @@ const root = new URL('../../../', import.meta.url);
 
 /** For maintainers, who need a POSIX shell: see docs/reference/platforms.md. */
 const POSIX_ONLY = ['packages/kvorum version'];
-const PROGRAMS = ['node', 'npm', 'tsc', 'vitest', 'eslint', 'oxfmt', 'lerna', 'typedoc', 'mkdir'];
+const PROGRAMS = ['node', 'npm', 'tsc', 'vitest', 'eslint', 'oxlint', 'oxfmt', 'lerna', 'typedoc', 'mkdir'];
 
 function isPortable(script: string): boolean {
   return script.split(/ && | \|\| /).every((command) => {

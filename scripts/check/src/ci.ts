@@ -12,7 +12,7 @@ import type { Result, Step } from './step.ts';
 import { print, runStep, summaryOf } from './step.ts';
 
 /**
- * The environment of the linters, which make much short-lived garbage. A step that builds or runs the program must not
+ * The environment of ESLint, which makes much short-lived garbage. A step that builds or runs the program must not
  * get it: V8 rejects a code cache made with other flags.
  */
 const LARGE_YOUNG_GENERATION = { NODE_OPTIONS: `--max-semi-space-size=64 ${process.env['NODE_OPTIONS'] ?? ''}` };
@@ -25,7 +25,7 @@ const WITH_SERVERS: readonly Step[] = [
   { name: 'API', script: ['check:api'], env: { NODE_EXTRA_CA_CERTS: undefined } },
 ];
 /** The first of two lanes that only compute. They run at low priority, so they cannot starve the servers. */
-const LINTING: readonly Step[] = [{ name: 'ESLint', script: ['lint:code'], env: LARGE_YOUNG_GENERATION }];
+const LINTING: readonly Step[] = [{ name: 'lint', script: ['lint:code'], env: LARGE_YOUNG_GENERATION }];
 const COMPUTING: readonly Step[] = [
   { name: 'format', script: ['lint:format'] },
   { name: 'allocations', script: ['check:allocations'] },

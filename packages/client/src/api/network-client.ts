@@ -252,6 +252,7 @@ export class NetworkClient implements Client {
   ): Promise<Result> {
     if (!isTracing() || this.#boundary === withinCall) return this.#send(method, key, create, options, convert);
     // A closure would cost untraced calls an allocation too.
+    // oxlint-disable-next-line typescript/unbound-method -- The type argument hides the bind() from the rule.
     return traceCall(method, (this.#send<Result>).bind(this, method, key, create, options, convert));
   }
 

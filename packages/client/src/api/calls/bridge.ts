@@ -111,7 +111,7 @@ export function runProcedure<Result>(steps: Steps<Result>, signal?: AbortSignal)
       try {
         resolve(yield* steps);
       } catch (error) {
-        // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- users may throw any value
+        // oxlint-disable-next-line typescript/prefer-promise-reject-errors -- users may throw any value
         reject(error);
       }
     }
