@@ -43,7 +43,7 @@ export const EXTENDED_TRANSACTION_STEPS_MAX = 16_000;
 export const EXTENDED_TRANSACTION_BYTES_MAX = 2944 * 1024;
 /** Values that the checks and operations of one transaction look at. @internal */
 export const TRANSACTION_READ_BYTES_MAX = 32 * 1024 * 1024;
-/** Partitions in one transaction: all, or 64 before cluster version 6 and for clients up to 0.5. @internal */
+/** Partitions in one transaction, which is as many as a cluster can have. @internal */
 export const TRANSACTION_PARTITIONS_MAX = 1024;
 /** Parts of a large transaction, with room for a partly filled one in each partition. @internal */
 export const TRANSACTION_PARTS_MAX = 1024 + PARTITIONS_MAX;
@@ -59,7 +59,7 @@ export const DELETE_RANGE_KEYS_MAX = 1000;
 export const DELETE_RANGE_BYTES_MAX = 1024 * 1024;
 /** Shortest TTL of a key, except on the Redis port. @internal */
 export const KEY_TTL_MS_MIN = 100;
-/** Longest TTL of a key: 10,000 years, or 365 days before cluster version 3. @internal */
+/** Longest TTL of a key: 10,000 years. @internal */
 export const KEY_TTL_MS_MAX = 10_000 * 365 * 24 * 60 * 60 * 1000;
 /** Shortest TTL of a lease or lock. @internal */
 export const LEASE_TTL_MS_MIN = 1000;
@@ -69,7 +69,7 @@ export const LEASE_TTL_MS_MAX = 24 * 60 * 60 * 1000;
 export const LEASES_PER_GROUP_MAX = 20_000;
 /** Keys of one lease in one partition. @internal */
 export const LEASE_KEYS_MAX = 1000;
-/** Partitions, besides its home, in which one lease has keys: all, or 128 before cluster version 6. @internal */
+/** Partitions, besides its home, in which one lease has keys. No cluster has more. @internal */
 export const LEASE_PARTS_MAX = 1024;
 /** Keys with a lease in one partition, each counted as its name plus 128 bytes. @internal */
 export const LEASED_BYTES_PER_GROUP_MAX = 64 * 1024 * 1024;

@@ -259,10 +259,10 @@ export interface Client
   backup(options?: TakeBackupOptions): AsyncIterableIterator<Uint8Array>;
   /**
    * Restores a backup into an empty cluster of any size. Every key gets a higher version than it had in the backup.
-   * Calling it again with the same backup resumes an interrupted restore (from cluster version 2) and preserves keys
-   * written or deleted in between. A cluster without keys is always restored from the start. A new restore ends the
-   * cluster's leases and locks, and resets its watches. An admin's restore ends by merging the backup's tokens and
-   * revocations into a secured cluster, which may revoke this client's own token.
+   * Calling it again with the same backup resumes an interrupted restore and preserves keys written or deleted in
+   * between. A cluster without keys is always restored from the start. A new restore ends the cluster's leases and
+   * locks, and resets its watches. An admin's restore ends by merging the backup's tokens and revocations into a
+   * secured cluster, which may revoke this client's own token.
    *
    * @param read - Opens the backup. It is called twice, because the whole backup is verified before anything is
    *   written.
