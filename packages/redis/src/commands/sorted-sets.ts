@@ -13,7 +13,7 @@ import type { Pop } from './pops.ts';
 import { blockingMultiPop, blockingPop, multiPop } from './pops.ts';
 import { collectionScan } from './scan-options.ts';
 import type { Range } from './sorted-ranges.ts';
-import { byMember, byRank, byScore } from './sorted-ranges.ts';
+import { byMember, byRank, byScore, sliceOf } from './sorted-ranges.ts';
 import { storeResult } from './store-result.ts';
 
 const sortedAt = (draft: Draft, key: string): SortedSet => draft.collection(key, 'zset');
@@ -25,13 +25,7 @@ const pops = {
 
 export const sortedSetCommands: Commands = {
   zadd: writing(-4, (draft, [key, ...words]) => add(draft, key, words)),
-  zrem: writing(-3, (draft, [key, ...members]) => {
-    const sorted = sortedAt(draft, key);
-    sorted.prefetch(members.map((member) => ({ member })));
-    const removed = members.filter((member) => sorted.delete(member)).length;
-    if (removed > 0) draft.save(key, sorted);
-    return removed;
-  }),
+  zrem: writing(-3, (draft, [key, ...members]) => removeMembers(draft, key, members)),
   zscore: reading(3, (draft, [key, member]) => scoreReply(sortedAt(draft, key), member)),
   zmscore: reading(-3, (draft, [key, ...members]) => {
     const sorted = sortedAt(draft, key);
@@ -55,9 +49,9 @@ export const sortedSetCommands: Commands = {
   zrevrangebyscore: reading(-4, (draft, args) => select(draft, args, 'byscore', true)),
   zrangebylex: reading(-4, (draft, args) => select(draft, args, 'bylex')),
   zrevrangebylex: reading(-4, (draft, args) => select(draft, args, 'bylex', true)),
-  zremrangebyscore: writing(4, (draft, [key, min, max]) => remove(draft, key, byScore(min, max)).length),
-  zremrangebyrank: writing(4, (draft, [key, first, last]) => remove(draft, key, byRank(first, last)).length),
-  zremrangebylex: writing(4, (draft, [key, min, max]) => remove(draft, key, byMember(min, max)).length),
+  zremrangebyscore: writing(4, (draft, [key, min, max]) => removeRange(draft, key, byScore(min, max))),
+  zremrangebyrank: writing(4, (draft, [key, first, last]) => removeRange(draft, key, byRank(first, last))),
+  zremrangebylex: writing(4, (draft, [key, min, max]) => removeRange(draft, key, byMember(min, max))),
   zpopmin: pop(pops.min),
   zpopmax: pop(pops.max),
   zmpop: multiPop(pops),
@@ -78,7 +72,7 @@ function scoreReply(sorted: SortedSet, member: string): Reply {
 }
 
 function countIn(range: Range, draft: Draft, key: string): number {
-  const [start, end] = range(sortedAt(draft, key));
+  const [start, end] = range.ranksIn(sortedAt(draft, key));
   return end - start;
 }
 
@@ -99,9 +93,24 @@ function withScores(entries: readonly Scored[]): Reply[] {
   return unpaired<Reply>(entries.map(({ member, score }) => [member, double(score)]));
 }
 
-function remove(draft: Draft, key: string, range: Range): Scored[] {
+function removeMembers(draft: Draft, key: string, members: readonly string[]): number {
   const sorted = sortedAt(draft, key);
-  const removed = sorted.deleteRanks(...range(sorted));
+  sorted.prefetch(members.map((member) => ({ member })));
+  const removed = members.filter((member) => sorted.delete(member)).length;
+  if (removed > 0) draft.save(key, sorted);
+  return removed;
+}
+
+function removeRange(draft: Draft, key: string, { ranksIn, isByName }: Range): number {
+  if (isByName !== true) return remove(draft, key, ranksIn).length;
+  const sorted = sortedAt(draft, key);
+  const members = sorted.sliceByName(...ranksIn(sorted)).map(({ member }) => member);
+  return removeMembers(draft, key, members);
+}
+
+function remove(draft: Draft, key: string, ranksIn: Range['ranksIn']): Scored[] {
+  const sorted = sortedAt(draft, key);
+  const removed = sorted.deleteRanks(...ranksIn(sorted));
   if (removed.length > 0) draft.save(key, sorted);
   return removed;
 }
@@ -195,9 +204,9 @@ function selectedEntries(draft: Draft, [key, from, to]: Arguments, selection: Se
   const [min, max] = isReversed ? [to, from] : [from, to];
   const range = by === 'byrank' ? byRank(from, to, isReversed) : (by === 'bylex' ? byMember : byScore)(min, max);
   const sorted = sortedAt(draft, key);
-  const [start, end] = range(sorted);
+  const [start, end] = range.ranksIn(sorted);
   const skipped = by === 'byrank' ? 0 : offset < 0 ? end - start : Math.min(offset, end - start);
   const length = Math.min(end - start - skipped, count < 0 ? Infinity : count);
   const first = isReversed ? end - skipped - length : start + skipped;
-  return sorted.slice(first, first + length);
+  return sliceOf(sorted, range, first, first + length);
 }

@@ -1,13 +1,15 @@
 /**
  * Strings by name: a hash, a set, or the scores of a sorted set.
  *
- * State: a map while the collection is one value, so that it can keep the order of insertion; otherwise a tree.
+ * State: a map while the collection is one value, so that it can keep the order of insertion; otherwise a tree. A map
+ * that has been searched by name also has an index with the same entries.
  */
 import type { Entry } from './tree.ts';
 import { bytesOfEntry, lengthOfValue, nodeOf, Tree } from './tree.ts';
 
 export class Dictionary {
   #content: Map<string, string> | Tree;
+  #index: Tree | undefined;
   #listsInByteOrder = false;
 
   constructor(content: Map<string, string> | Tree = new Map()) {
@@ -30,8 +32,15 @@ export class Dictionary {
 
   /** Turns the map into a tree. */
   get tree(): Tree {
+    this.#content = this.byName;
+    this.#index = undefined;
+    return this.#content;
+  }
+
+  /** The entries in byte order, for reading. Unlike `tree`, it leaves a map as it is. */
+  get byName(): Tree {
     if (this.#content instanceof Tree) return this.#content;
-    return (this.#content = new Tree(nodeOf(0, sorted([...this.#content]))));
+    return (this.#index ??= new Tree(nodeOf(0, sorted([...this.#content]))));
   }
 
   /** Whether `slice` lists the present entries in byte order. */
@@ -59,9 +68,11 @@ export class Dictionary {
   set(name: string, value: string): void {
     if (this.#content instanceof Tree) this.#content.put(name, value);
     else this.#content.set(name, value);
+    this.#index?.put(name, value);
   }
 
   delete(name: string): boolean {
+    this.#index?.delete(name);
     return this.#content.delete(name);
   }
 

@@ -39,9 +39,9 @@ export class SortedSet {
     return encoded === undefined ? undefined : this.order.rankOf(encoded + member);
   }
 
-  /** The number of members before this place, which need not be a member's. */
-  rankAt(score: number, member: string): number {
-    return this.order.rankOf(encodeScore(score) + member);
+  /** The number of members with a lower score. */
+  rankAt(score: number): number {
+    return this.order.rankOf(encodeScore(score));
   }
 
   /** The number of members with at most this score. */
@@ -53,6 +53,11 @@ export class SortedSet {
 
   slice(start = 0, end = this.size): Scored[] {
     return this.order.slice(start, end).map(([key]) => ({ member: key.slice(SCORE_BYTES), score: decodeScore(key) }));
+  }
+
+  /** Like `slice`, with ranks in the order of the members' names. */
+  sliceByName(start: number, end: number): Scored[] {
+    return this.scores.byName.slice(start, end).map(([member, encoded]) => ({ member, score: decodeScore(encoded) }));
   }
 
   /** Loads what `delete` needs for these members, and what `set` needs for those with a score. */

@@ -262,6 +262,14 @@ describe.runIf(canCompare)('the gateway replies as redis-server does', () => {
         'del z',
       ],
       ['ranges', 'zadd z 1 a 2 b 2 c <score> d', 'zrange z <range> [rev] [limit <integer> <integer>] [withscores]'],
+      [
+        'lexical ranges of an index',
+        'zadd z -inf 1 -1 10 0 100 0 2 1.5 3 2 _ inf ~',
+        'zrange z <lex> <lex> bylex [rev] [limit <integer> <integer>]',
+        'zlexcount z <lex> <lex>',
+        'zremrangebylex z <lex> <lex>',
+        'zscan z 0',
+      ],
       ['increments', 'incrbyfloat f <increment>', 'incrbyfloat f <increment>', 'hincrbyfloat h a <increment>', 'del f'],
       [
         'bits',

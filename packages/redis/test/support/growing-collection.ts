@@ -2,8 +2,8 @@
 import type { Round, Words } from './random-commands.ts';
 import { CALLING_SCRIPTS, GRAMMAR, mayBlock, RandomCommands } from './random-commands.ts';
 
-/** `lex` is a sorted set whose scores are equal. */
-export const TYPES = ['hash', 'set', 'zset', 'lex', 'list', 'stream'] as const;
+/** `lex` is a sorted set whose scores are equal. In `index`, they rise with the names, and some are equal. */
+export const TYPES = ['hash', 'index', 'zset', 'lex', 'set', 'list', 'stream'] as const;
 type Type = (typeof TYPES)[number];
 
 export const SHAPES = [
@@ -32,6 +32,7 @@ const REMOVALS: Readonly<Record<Type, readonly string[]>> = {
   set: [],
   zset: ['zremrangebyscore <zset> <bound> <bound>', 'zremrangebyrank <zset> <integer> <integer>'],
   lex: ['zremrangebylex <equal> <lex> <lex>'],
+  index: ['zremrangebylex <equal> <lex> <lex>'],
   list: ['ltrim <list> <integer> <integer>'],
   stream: ['xtrim <stream> <trimming>'],
 };
@@ -40,9 +41,20 @@ const READS: Readonly<Record<Type, readonly string[]>> = {
   set: ['smembers <set>', 'sscan <set> 0 [match *1*]'],
   zset: ['zrange <zset> 0 -1 withscores', 'zscan <zset> 0 [match *1*]'],
   lex: ['zrange <equal> 0 -1'],
+  index: [
+    'zrange <equal> 0 -1 withscores',
+    'zrangestore part <equal> <lex> <lex> bylex [rev]',
+    'zrange part 0 -1 withscores',
+  ],
   list: ['lrange <list> 0 -1'],
   stream: ['xrange <stream> - +'],
 };
+
+/** A score that never falls as the text rises. */
+function risingScore(text: string): string {
+  const [, zeros = '', rest = ''] = /^(\0*)(.*)$/s.exec(text) ?? [];
+  return `${Buffer.from(rest.padEnd(2, '\0'), 'latin1').readUInt16BE() - 65_536 * zeros.length}`;
+}
 
 export class GrowingCollection extends RandomCommands {
   static readonly KEY = 'grows';
@@ -55,11 +67,12 @@ export class GrowingCollection extends RandomCommands {
   constructor(seed: number, type: Type, shape: Shape) {
     super(seed);
     [this.#type, this.#shape] = [type, shape];
+    const isLexical = type === 'lex' || type === 'index';
     this.#forms = Object.entries(GRAMMAR)
-      .filter(([name, form]) => !LEFT_OUT.test(name) && form.includes(type === 'lex' ? 'equal>' : `${type}>`))
+      .filter(([name, form]) => !LEFT_OUT.test(name) && form.includes(isLexical ? 'equal>' : `${type}>`))
       .filter(([, form]) => type !== 'set' || !form.includes('zset>'))
       .map((entry) => entry.join(' '))
-      .concat(type === 'lex' ? [BY_MEMBER] : []);
+      .concat(isLexical ? [BY_MEMBER] : []);
   }
 
   rounds(): Round[] {
@@ -126,6 +139,7 @@ export class GrowingCollection extends RandomCommands {
       set: () => [['sadd', KEY, ...texts]],
       zset: () => [['zadd', KEY, ...texts.flatMap((text) => [this.draw('score'), text])]],
       lex: () => [['zadd', KEY, ...texts.flatMap((text) => ['0', text])]],
+      index: () => [['zadd', KEY, ...texts.flatMap((text) => [risingScore(text), text])]],
       list: () => [[this.random.pick(['lpush', 'rpush']), KEY, ...texts]],
       stream: () => texts.map((text) => ['xadd', KEY, `${(this.#entries += 1)}`, 'field', text]),
     };
@@ -138,7 +152,7 @@ export class GrowingCollection extends RandomCommands {
     if (this.#type === 'list')
       return texts.slice(0, 20).map((text) => ['lrem', KEY, `${this.random.int(-1, 1)}`, text]);
     if (this.#type === 'stream') return [['xdel', KEY, ...members.map((at) => `${this.#entries - at}`)]];
-    return [[{ hash: 'hdel', set: 'srem', zset: 'zrem', lex: 'zrem' }[this.#type], KEY, ...texts]];
+    return [[{ hash: 'hdel', set: 'srem', zset: 'zrem', lex: 'zrem', index: 'zrem' }[this.#type], KEY, ...texts]];
   }
 
   /** Leaves one short element. */
