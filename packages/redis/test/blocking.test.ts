@@ -69,6 +69,30 @@ it('answers BLPOP despite an earlier waiter if another key has an element, or th
   expect(await redis.call('blpop', 'awaited', 0)).toMatch(/^-WRONGTYPE/);
 });
 
+it.each([
+  ['blpop K L 0', 'rpush L element'],
+  ['blmpop 0 2 K L left', 'rpush L element'],
+  ['bzpopmin K L 0', 'zadd L 1 element'],
+  ['bzmpop 0 2 K L min', 'zadd L 1 element'],
+  ['xread block 0 streams K L $ $', 'xadd L * field element'],
+])('lets `%s` ignore a key that gets another type while it waits', async (line, fill) => {
+  onTestFinished(async () => void (await producer.call('del', 'K', 'L')));
+  const { reply } = await block(other, ...line.split(' '));
+  await producer.pipeline([['set', 'K', 'text'], fill.split(' ')]);
+  expect(await reply).toContain('element');
+});
+
+it('serves a BZPOPMIN before the next command, although a BLPOP waits for the same key', async () => {
+  await block(other, 'blpop', 'either', 0);
+  const { reply } = await block(other, 'bzpopmin', 'either', 0);
+  const replies = await producer.pipeline([
+    ['zadd', 'either', 1, 'element'],
+    ['del', 'either'],
+  ]);
+  expect(replies).toEqual([':1\r\n', ':0\r\n']);
+  expect(await reply).toContain('element');
+});
+
 it.each(['end', 'resetAndDestroy'] as const)('pops nothing for a client that left with %s', async (leave) => {
   await using gateway = await serveRedis(cluster);
   const gone = await block(gateway, 'blpop', leave, 0);

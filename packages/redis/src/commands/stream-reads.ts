@@ -121,7 +121,8 @@ function streamsReply(items: Reply[]): Reply {
 function readStreams(draft: Draft, args: Arguments): Reply {
   const { names, ids, count } = parseRead(args, false);
   const portion = draft.readsPart ? new Portion(draft.host) : undefined;
-  const sources = names.map((name, at) => {
+  const sources = names.flatMap((name, at) => {
+    if (draft.isSkipped(name, 'stream')) return [];
     const stream = draft.collection(name, 'stream');
     const id = ids[at] as string;
     if (id === '>') fail(NEEDS_GROUP);

@@ -41,6 +41,7 @@ interface Line {
 const TIMER_MS_MAX = 2 ** 31 - 1;
 /** The most lines of a node, each with a watch. The watches share one client, whose connection may have 10,000. */
 const LINES_MAX = 9000;
+const POPPED = ['list', 'zset'] as const;
 const FULL = `ERR clients are blocked on ${LINES_MAX} keys at this node; block on fewer keys, or use another node`;
 
 export class BlockedClients {
@@ -102,7 +103,7 @@ export class BlockedClients {
   }
 
   isAwaited(key: string): boolean {
-    return this.#lines.size > 0 && this.#waitingAt(key).length > 0;
+    return this.#lines.size > 0 && POPPED.some((type) => this.#waitingAt(key, type).length > 0);
   }
 
   /**
@@ -114,16 +115,16 @@ export class BlockedClients {
     if (awaited.length === 0) return undefined;
     // A BLMOVE among the steps is about to wait for others, who must not wait for it in turn.
     for (const step of steps) this.attempts.get(step as object)?.passOver();
-    const serveAll = async (key: string): Promise<void> => {
-      for (const wave of wavesOf(this.#waitingAt(key)))
+    const serveAll = async (line: readonly Place[]): Promise<void> => {
+      for (const wave of wavesOf(line))
         if ((await Promise.all(wave.map((place) => place.serve()))).includes(false)) return;
     };
-    return Promise.all(awaited.map(serveAll));
+    // The clients that wait for the other type find nothing, so each type has its own turn.
+    return Promise.all(awaited.flatMap((key) => POPPED.map((type) => serveAll(this.#waitingAt(key, type)))));
   }
 
-  #waitingAt(key: string): Place[] {
-    const lines = [this.#lines.get(`list ${key}`), this.#lines.get(`zset ${key}`)];
-    return lines.flatMap((line) => [...(line?.places ?? [])].filter(({ isWaiting }) => isWaiting));
+  #waitingAt(key: string, type: Wait['type']): Place[] {
+    return [...(this.#lines.get(`${type} ${key}`)?.places ?? [])].filter(({ isWaiting }) => isWaiting);
   }
 
   /**
