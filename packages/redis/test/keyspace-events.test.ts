@@ -72,6 +72,16 @@ it('refuses other events and settings by name, and keeps the setting through tha
   expect(await other.call('config', 'get', 'notify*')).toBe(frame([SETTING, 'xKE']));
 });
 
+it('accepts and reports the flag for evictions', async () => {
+  const subscriber = await subscriberAt(far, 'subscribe', EXPIRED);
+  for (const [flags, reported] of Object.entries({ Ee: 'eE', Eex: 'xeE' })) {
+    expect(await redis.call('config', 'set', SETTING, flags)).toBe('+OK\r\n');
+    expect(await redis.call('config', 'get', SETTING)).toBe(frame([SETTING, reported]));
+  }
+  await redis.call('set', 'brief', '', 'px', 1);
+  expect(await skipping(subscriber.next())).toBe(frame(['message', EXPIRED, 'brief']));
+});
+
 it('refuses CONFIG SET before the finalize', async () => {
   await using gateway = await serveRedis(cluster, {}, 5);
   using early = await gateway.open();

@@ -13,7 +13,7 @@ import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 
 export interface EventSetting {
-  /** Any of `x`, `K` and `E`, in that order. */
+  /** Any of `x`, `e`, `K` and `E`, in that order. */
   readonly flags: string;
   /** The position of the expiry feed at the CONFIG SET. A gateway hears of the change later, and starts from there. */
   readonly cursor?: string | undefined;

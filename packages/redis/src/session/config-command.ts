@@ -22,8 +22,8 @@ const FIXED_SETTINGS = {
   timeout: '0',
 };
 
-/** In the order in which Redis shows them. */
-const SUPPORTED_FLAGS = ['x', 'K', 'E'];
+/** In the order in which Redis shows them. No key is ever evicted, so `e` has no events. */
+const SUPPORTED_FLAGS = ['x', 'e', 'K', 'E'];
 const DECLINED_FLAGS = {
   A: 'all',
   g: 'generic',
@@ -32,7 +32,6 @@ const DECLINED_FLAGS = {
   s: 'set',
   h: 'hash',
   z: 'sorted set',
-  e: 'evicted',
   t: 'stream',
   m: 'key miss',
   d: 'module',
