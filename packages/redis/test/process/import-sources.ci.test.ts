@@ -102,7 +102,7 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 60_000 }, 
     expect(await importInto(client).done).toMatchObject(ended(5, warning));
   });
 
-  it('fails for a replica that has never synced, and copies one that has lost its primary', async () => {
+  it('fails for an empty replica that has never synced, and copies a frozen primary or a replica without a link', async () => {
     const primary = await setUp('--repl-diskless-sync-delay', '0');
     await primary.send('set a 1, config set requirepass secret');
     const flags = ['--dir', newDirectory(), '--replicaof', '127.0.0.1', `${primary.port}`];
@@ -111,7 +111,7 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 60_000 }, 
     await send('acl setuser reader on nopass ~* +@read');
     expect(await run(as('reader'))).toMatchObject(ended(2, 'never have synced'));
     await send(`replicaof no one, set own 1, replicaof 127.0.0.1 ${primary.port}`);
-    expect(await run()).toMatchObject(ended(2, 'REPLICAOF NO ONE'));
+    expect(await run()).toMatchObject({ ...ended(0, 'without a link'), out: 'OK 1 key imported from redis\n' });
     await send('config set masterauth secret');
     await expect.poll(() => send('info'), PATIENCE).toContain('master_link_status:up');
     await send('config set masterauth wrong, client kill type master, save');

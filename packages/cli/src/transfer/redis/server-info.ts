@@ -53,17 +53,17 @@ export class ServerInfo {
   }
 
   /**
-   * A replica that has lost its primary passes, also after a restart, because it may hold the last copy of the data.
+   * A replica with keys passes even without a link. It may hold the last copy of the data, or be a primary that was
+   * frozen with REPLICAOF.
    */
   refuseUnsyncedReplica(hasKeys: boolean): void {
-    if (!hasKeys && this.#hello.includes('replica'))
+    if (hasKeys) return;
+    if (this.#hello.includes('replica'))
       this.#fail('is an empty replica that may never have synced; import its primary, or allow INFO');
     if (this.#field('master_link_status') !== 'down') return;
-    if (!hasKeys && this.#wasLinked && this.#field('master_sync_in_progress') === '1')
+    if (!this.#wasLinked) this.#fail(`is a replica that has never synced; ${REPLICA_REMEDY}`);
+    if (this.#field('master_sync_in_progress') === '1')
       this.#fail(`is a replica that has not finished its sync; ${REPLICA_REMEDY}`);
-    if (this.#wasLinked || (hasKeys && this.#mayHaveReplicatedKeys)) return;
-    const ownKeys = hasKeys ? '; to copy the keys that it had before, run REPLICAOF NO ONE there' : '';
-    this.#fail(`is a replica that has never synced; ${REPLICA_REMEDY}${ownKeys}`);
   }
 
   /**
@@ -72,12 +72,6 @@ export class ServerInfo {
   get #wasLinked(): boolean {
     const downSeconds = Number(this.#field('master_link_down_since_seconds'));
     return downSeconds >= 0 && downSeconds <= Number(this.#field('uptime_in_seconds') ?? Infinity);
-  }
-
-  /** Whether the keys came from a file, or the server has taken part in replication as a primary. */
-  get #mayHaveReplicatedKeys(): boolean {
-    const hasLoadedFile = this.#field('rdb_last_load_keys_loaded') !== '0' || this.#field('aof_enabled') === '1';
-    return hasLoadedFile || Number(this.#field('master_repl_offset')) > 0;
   }
 
   #field(name: string): string | undefined {
