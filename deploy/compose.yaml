@@ -19,6 +19,7 @@ x-node: &node
     - --seeds=db-1:45678,db-2:45678,db-3:45678
     # To serve the Redis protocol too; other containers of this project then reach it at db-1:6379.
     # - --redis-port=6379
+    # - --redis-failover
   # The server takes this limit as its memory budget. It needs at least 256m.
   mem_limit: 1g
   mem_reservation: 1g

@@ -73,6 +73,7 @@ spec:
             # - --security-transition
             # To serve the Redis protocol too, with the port in services.yaml:
             # - --redis-port=6379
+            # - --redis-failover
             # Serves until every proxy has dropped the pod from the Service.
             - --shutdown-delay=5s
             - --advertise=$(POD).$(PEERS)
