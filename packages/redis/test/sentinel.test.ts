@@ -1,4 +1,5 @@
 /** Which node the Redis ports name as Sentinels, and who gets their events, in virtual time. */
+import { Redis } from 'ioredis';
 import { expect, it } from 'vitest';
 import { sampleOf } from '@kvorum/test-support/sample';
 import type { World } from '../../../simulations/src/world/world.ts';
@@ -95,9 +96,53 @@ it('does not fail over when the primary pauses for a second, or when another nod
   await pass(1);
   world.resume(first);
   await pass(5);
+  expect(messages).toEqual([]);
   world.kill(others[1]);
   await pass(8);
-  expect(messages).toEqual([]);
+  expect(messages).toEqual([`+sdown slave db${others[1]}:6379 db${others[1]} 6379 @ kvorum db${first} 6379`]);
+});
+
+it('lists the other serving nodes as replicas, and announces those that leave and return', async () => {
+  const { world, pass, ask, listen, first, others } = await start();
+  const [staying, leaving] = others;
+  const { messages } = await listen(staying, 'subscribe', '+sdown', '+slave', '+reboot');
+  const replicasAt = async (process: number, subcommand = 'replicas') =>
+    (await ask(process, subcommand, 'kvorum')).map((entry) => `${entry[3]} ${entry[7]}`).sort();
+  const listed = (...processes: number[]) => processes.map((each) => `db${each} slave`).sort();
+  for (const process of [first, staying])
+    for (const subcommand of ['replicas', 'slaves'])
+      expect(await replicasAt(process, subcommand)).toEqual(listed(...others));
+  expect((await ask(first, 'master', 'kvorum')).join()).toContain('num-slaves,2');
+  // Predis takes this item for the flags.
+  expect((await ask(first, 'slaves', 'kvorum'))[0][9]).toBe('disconnected');
+
+  world.pause(leaving);
+  expect(await replicasAt(staying)).toEqual(listed(staying));
+  world.resume(leaving);
+  await pass(5);
+  expect(await replicasAt(staying)).toEqual(listed(...others));
+  world.kill(first);
+  await pass(3);
+  expect(await replicasAt(staying)).toEqual(listed(leaving));
+  const replica = `slave db${leaving}:6379 db${leaving} 6379 @ kvorum db${first} 6379`;
+  // A node that resumes can lack a quorum for a moment, and so leave once more.
+  expect([...new Set(messages)]).toEqual([
+    `+sdown ${replica}`,
+    `+slave ${replica}`,
+    `+sdown master kvorum db${first} 6379`,
+  ]);
+});
+
+it("states no role in a replica's reply to the ready check of ioredis, and `master` in every other", async () => {
+  const { cluster, time, first, others } = await start();
+  const rolesAt = async (process: number, disableClientInfo = false) => {
+    const redis = new Redis({ ...cluster.connectionTo(process), enableReadyCheck: false, disableClientInfo });
+    const replies = await time.until(Promise.all([redis.info(), redis.info()]));
+    return replies.map((text) => /^role:(\w+)/m.exec(text)?.[1]);
+  };
+  expect(await rolesAt(others[0])).toEqual([undefined, 'master']);
+  expect(await rolesAt(others[0], true)).toEqual(['master', 'master']);
+  expect(await rolesAt(first)).toEqual(['master', 'master']);
 });
 
 it.each([7000, undefined])('lists the new port (%s) of a restarted primary, and does not fail back', async (port) => {

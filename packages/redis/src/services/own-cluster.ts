@@ -27,6 +27,9 @@ export interface KnownPort {
 export interface PortDirectory {
   /** The port that Sentinel clients are sent to. */
   readonly primary: KnownPort | undefined;
+  /** The serving ports besides the primary, and whether this node's is one of them. */
+  readonly replicas: readonly KnownPort[];
+  readonly isReplica: boolean;
   readonly others: readonly KnownPort[];
   readonly isMember: boolean;
   /** Tells the members the number of subscribers for each of `sentinelSubscriptions`. */

@@ -5,7 +5,7 @@
  */
 import type { ChannelKind } from '../data/names.ts';
 
-const CHANNELS = [
+const FIRST_CHANNELS = [
   '+switch-master',
   '+sdown',
   '-sdown',
@@ -17,14 +17,19 @@ const CHANNELS = [
   '+replica-reconf-done',
 ];
 /** node-redis also uses the last three. */
-const PATTERNS = [...CHANNELS, 'switch-master', '[-+]sdown', '[-+]odown'];
+const FIRST_PATTERNS = [...FIRST_CHANNELS, 'switch-master', '[-+]sdown', '[-+]odown'];
+const REBOOT = '+reboot';
+const CHANNELS = [...FIRST_CHANNELS, REBOOT];
+const PATTERNS = [...FIRST_PATTERNS, REBOOT];
 
 export type SubscriptionKind = ChannelKind | 'pattern';
 
 /** Nodes report their subscribers in this order, so new entries go at the end. */
 export const sentinelSubscriptions: readonly { readonly kind: SubscriptionKind; readonly name: string }[] = [
-  ...CHANNELS.map((name) => ({ kind: 'channel' as const, name })),
-  ...PATTERNS.map((name) => ({ kind: 'pattern' as const, name })),
+  ...FIRST_CHANNELS.map((name) => ({ kind: 'channel' as const, name })),
+  ...FIRST_PATTERNS.map((name) => ({ kind: 'pattern' as const, name })),
+  { kind: 'channel', name: REBOOT },
+  { kind: 'pattern', name: REBOOT },
 ];
 
 export function isSentinelSubscription(kind: SubscriptionKind, name: string): boolean {

@@ -6,7 +6,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Address } from '@kvorum/common';
-import { isSameAddress, nodeName } from '@kvorum/common';
+import { formatAddress, isSameAddress, nodeName } from '@kvorum/common';
 import { Glob } from '../data/glob.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import type { MemberReports } from './member-reports.ts';
@@ -18,7 +18,9 @@ import { sentinelSubscriptions } from './sentinel-channels.ts';
 export type Primary = Pick<KnownPort, 'address' | 'isUp'>;
 
 const REPORT_AGE_MS_MAX = 250;
-const CONFIRMATION_MS_MAX = 500;
+const PRIMARY_CONFIRMATION_MS_MAX = 500;
+/** Longer than the directory keeps a silent node among the replicas. */
+const REPLICAS_CONFIRMATION_MS_MAX = 2500;
 const CONFIRMATION_CHECK_MS = 20;
 
 export class Sentinel {
@@ -30,6 +32,7 @@ export class Sentinel {
   /** Whether the announced primary has since been announced as down. */
   #isDown = false;
   #knownPorts: readonly KnownPort[] = [];
+  #knownReplicas: readonly KnownPort[] = [];
 
   constructor(name: string, cluster: OwnCluster, reports: MemberReports) {
     this.name = name;
@@ -39,6 +42,15 @@ export class Sentinel {
 
   get others(): readonly KnownPort[] {
     return this.#cluster.directory?.others ?? [];
+  }
+
+  /** Empty at a spare, which has no peers. */
+  get replicas(): readonly KnownPort[] {
+    return this.#cluster.directory?.replicas ?? [];
+  }
+
+  get isReplica(): boolean {
+    return this.#cluster.directory?.isReplica === true;
   }
 
   /** A member answers from memory. A spare or a removed node has no peers, so it passes on a member's answer. */
@@ -58,11 +70,14 @@ export class Sentinel {
    * does, and node-redis never stops dialing an address that it was given.
    */
   async confirmedPrimary(): Promise<Primary | undefined> {
-    for (let waitedMs = 0; waitedMs < CONFIRMATION_MS_MAX; waitedMs += CONFIRMATION_CHECK_MS) {
-      if ((this.#cluster.directory?.primary?.silentForMs ?? 0) <= waitedMs / 2) break;
-      await delay(CONFIRMATION_CHECK_MS);
-    }
+    await awaitHeartbeats(() => [this.#cluster.directory?.primary], PRIMARY_CONFIRMATION_MS_MAX);
     return this.primary();
+  }
+
+  /** Like `confirmedPrimary`, for the replicas. While node-redis dials one, all its commands wait. */
+  async confirmedReplicas(): Promise<readonly KnownPort[]> {
+    await awaitHeartbeats(() => this.replicas, REPLICAS_CONFIRMATION_MS_MAX);
+    return this.replicas;
   }
 
   /** Does nothing unless the subscription is one of Sentinel's. */
@@ -80,10 +95,12 @@ export class Sentinel {
     const wasDown = this.#isDown;
     const current = this.#cluster.directory?.primary?.address;
     const known = this.#knownPorts;
+    const knownReplicas = this.#knownReplicas;
     // An event can evict a subscriber, which updates the directory again.
     this.#announced = current ?? former;
     this.#isDown = current === undefined;
     this.#knownPorts = this.others;
+    this.#knownReplicas = this.replicas;
     if (former === undefined) return;
     if (current === undefined || !isSameAddress(former, current)) {
       // The patterns of node-redis miss +switch-master.
@@ -91,11 +108,16 @@ export class Sentinel {
       if (current !== undefined)
         this.#announce('+switch-master', `${this.name} ${wordsOf(former)} ${wordsOf(current)}`);
     } else if (wasDown) this.#announce('-sdown', `master ${this.name} ${wordsOf(current)}`);
-    for (const { node, address } of this.#knownPorts) {
-      if (known.some((port) => isSameAddress(port.address, address))) continue;
-      const master = `${this.name} ${wordsOf(current ?? former)}`;
+    const master = `${this.name} ${wordsOf(current ?? former)}`;
+    for (const { node, address } of without(this.#knownPorts, known))
       this.#announce('+sentinel', `sentinel ${nodeName(node)} ${wordsOf(address)} @ ${master}`);
-    }
+    // A node that names no primary cannot judge the replicas.
+    if (current === undefined) return;
+    const announceReplica = (channel: string, { address }: KnownPort): void =>
+      this.#announce(channel, `slave ${formatAddress(address)} ${wordsOf(address)} @ ${master}`);
+    for (const port of without(knownReplicas, [...this.#knownReplicas, { address: current }]))
+      announceReplica('+sdown', port);
+    for (const port of without(this.#knownReplicas, knownReplicas)) announceReplica('+slave', port);
   }
 
   #subscribersOf(kind: SubscriptionKind, name: string): Set<Subscriber> | undefined {
@@ -110,6 +132,18 @@ export class Sentinel {
         if (subscriber.isSentinelClient) subscriber.push(encodeReply({ type: 'push', items }, subscriber.protocol));
     }
   }
+}
+
+/** Resolves once each of the ports has been heard anew or is no longer among them, or after `waitMsMax`. */
+async function awaitHeartbeats(ports: () => readonly (KnownPort | undefined)[], waitMsMax: number): Promise<void> {
+  for (let waitedMs = 0; waitedMs < waitMsMax; waitedMs += CONFIRMATION_CHECK_MS) {
+    if (ports().every((port) => (port?.silentForMs ?? 0) <= waitedMs / 2)) return;
+    await delay(CONFIRMATION_CHECK_MS);
+  }
+}
+
+function without(ports: readonly KnownPort[], others: readonly Pick<KnownPort, 'address'>[]): KnownPort[] {
+  return ports.filter(({ address }) => !others.some((other) => isSameAddress(other.address, address)));
 }
 
 function wordsOf({ host, port }: Address): string {

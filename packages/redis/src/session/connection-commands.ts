@@ -47,7 +47,7 @@ export const connectionCommands: SessionCommands = {
     id: { arity: 2, run: ({ id }) => id },
     info: { arity: 2, run: clientInfo },
     list: { arity: -2, run: listClients },
-    setinfo: { arity: 4, run: (_, [what]) => (/^lib-(?:name|ver)$/i.test(what) ? OK : syntaxError()) },
+    setinfo: { arity: 4, run: (session, [what, value]) => setInfo(session, what, value) },
   }),
 };
 
@@ -63,6 +63,12 @@ async function listClients({ client }: SessionContext, args: readonly string[]):
     return protocol === 'redis' ? line.repeat(connections) : '';
   });
   return { type: 'verbatim', text: `txt:${lines.join('')}` };
+}
+
+function setInfo(session: SessionContext, what: string, value: string): Reply {
+  if (!/^lib-(?:name|ver)$/i.test(what)) syntaxError();
+  if (/^lib-name$/i.test(what)) session.awaitsReadyCheck = value.startsWith('ioredis');
+  return OK;
 }
 
 function setName(session: SessionContext, name: string): Reply {

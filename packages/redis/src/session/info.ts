@@ -30,11 +30,12 @@ const SECTIONS: Readonly<Record<string, (caller: CallerContext) => Fields>> = {
   Keyspace: keyspaceFields,
 };
 
-export function info(caller: CallerContext, names: readonly string[]): Reply {
+/** Returns the named sections, or all of them except `omitted`. */
+export function info(caller: CallerContext, names: readonly string[], omitted?: 'Replication'): Reply {
   const wanted = new Set(names.map((name) => name.toLowerCase()));
   const wantsAll = wanted.size === 0 || ALL_SECTIONS.some((name) => wanted.has(name));
   const texts = Object.entries(SECTIONS)
-    .filter(([title]) => wantsAll || wanted.has(title.toLowerCase()))
+    .filter(([title]) => (wantsAll && title !== omitted) || wanted.has(title.toLowerCase()))
     .map(([title, fieldsOf]) => formatSection(title, fieldsOf(caller)));
   return { type: 'verbatim', text: `txt:${texts.join('\r\n')}` };
 }

@@ -1,8 +1,12 @@
-/** SENTINEL and ROLE, as far as clients need them to find a node. Every node is a master without replicas. */
+/**
+ * SENTINEL and ROLE, as far as clients need them to find a node. The other serving nodes are listed as replicas, but
+ * every node takes writes, and so calls itself a master.
+ */
 import type { Address } from '@kvorum/common';
-import { nodeName } from '@kvorum/common';
+import { formatAddress, nodeName } from '@kvorum/common';
 import type { Reply } from '../resp/reply.ts';
 import { fail, map, NO_ARRAY } from '../resp/reply.ts';
+import type { KnownPort } from '../services/own-cluster.ts';
 import type { Primary, Sentinel } from '../services/sentinel.ts';
 import type { SessionCommand, SessionCommands } from './session-command.ts';
 import { withSubcommands } from './session-command.ts';
@@ -14,8 +18,9 @@ export const sentinelCommands: SessionCommands = {
     master: withName(master),
     masters: { arity: 2, run: masters },
     sentinels: withName(sentinels),
-    replicas: withName(() => []),
-    slaves: withName(() => []),
+    // Only node-redis needs the confirmation. Predis sends SLAVES for each of PHP's requests, and must not wait.
+    replicas: withName(async (sentinel) => replicaEntries(sentinel, await sentinel.confirmedReplicas())),
+    slaves: withName((sentinel) => replicaEntries(sentinel, sentinel.replicas)),
   }),
   role: { arity: 1, run: () => ['master', 0, []] },
 };
@@ -56,8 +61,30 @@ function sentinels({ others }: Sentinel): Reply {
   return others.map(({ node, address }) => map(fieldsOf(nodeName(node), address, 'sentinel')));
 }
 
-function masterEntry({ name, others }: Sentinel, { address }: Primary, flags: string): Reply {
-  const more = { 'role-reported': 'master', 'num-slaves': '0', 'num-other-sentinels': String(others.length) };
+/**
+ * Predis reads from replicas by default, and fails if ROLE then says `master`. It takes the fifth field for the flags,
+ * so `disconnected` there keeps it at the primary. Other clients find the flags by name.
+ */
+async function replicaEntries(sentinel: Sentinel, replicas: readonly KnownPort[]): Promise<Reply> {
+  const primary = replicas.length === 0 ? undefined : await sentinel.primary();
+  if (primary === undefined) return [];
+  const more = {
+    'redis-replication': 'disconnected',
+    'master-link-status': 'ok',
+    'master-host': primary.address.host,
+    'master-port': String(primary.address.port),
+  };
+  return replicas.map(({ address }) =>
+    map([...fieldsOf(formatAddress(address), address, 'slave'), ...Object.entries(more).flat()]),
+  );
+}
+
+function masterEntry({ name, replicas, others }: Sentinel, { address }: Primary, flags: string): Reply {
+  const more = {
+    'role-reported': 'master',
+    'num-slaves': String(replicas.length),
+    'num-other-sentinels': String(others.length),
+  };
   return map([...fieldsOf(name, address, flags), ...Object.entries(more).flat()]);
 }
 

@@ -6,9 +6,19 @@ import type { SessionCommands } from './session-command.ts';
 import type { SessionContext } from './session-context.ts';
 
 export const serverCommands: SessionCommands = {
-  info: { arity: -1, run: info },
+  info: { arity: -1, run: sessionInfo },
   config,
 };
+
+/**
+ * ioredis drops a connection if its first INFO has another role than Sentinel gave the node. A listed replica serves
+ * in either role, so it states none there.
+ */
+function sessionInfo(session: SessionContext, names: readonly string[]): Reply {
+  const hidesRole = session.awaitsReadyCheck && names.length === 0 && session.shared.services.sentinel.isReplica;
+  session.awaitsReadyCheck = false;
+  return info(session, names, hidesRole ? 'Replication' : undefined);
+}
 
 /** CLIENT INFO. It has every field of Redis 7.0, because libraries require them. Those about its buffers are 0. */
 export function clientInfo({

@@ -56,6 +56,7 @@ export interface SessionContext extends CallerContext {
   name: string;
   protocol: Protocol;
   hasEnded: boolean;
+  awaitsReadyCheck: boolean;
   mayRead(scope: string): boolean;
   logIn(password: string | undefined): void;
   reset(): void;

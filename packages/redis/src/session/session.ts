@@ -62,6 +62,8 @@ export class Session implements SessionContext {
    * is rejoining.
    */
   hasEnded = false;
+  /** Whether the client is ioredis, and has yet to send the INFO that ends its handshake. */
+  awaitsReadyCheck = false;
   /** Whether the socket has closed. */
   isClosed = false;
   /**

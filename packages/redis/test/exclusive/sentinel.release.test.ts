@@ -6,6 +6,7 @@
  * Beside other tests, the servers would starve while the programs start, and the primary would move without a fault.
  */
 import { Redis } from 'ioredis';
+import { createSentinel } from 'redis';
 import { expect, it } from 'vitest';
 import type { RedisCluster } from '@kvorum/test-support/redis/redis-cluster';
 import { formRedisCluster, planRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
@@ -109,6 +110,43 @@ it.runIf(hasLibraries)('a node with --redis-failover has no Redis connections wh
   using redis = await until('open port', WAIT_MS_MAX, open);
   expect(await redis.call('set', 'key', 'value')).toBe('+OK\r\n');
   expect(await primaryOf(servers)).not.toBe(place);
+});
+
+it('node-redis and ioredis read from replicas, also after one is paused or killed, or becomes the primary', async () => {
+  const servers = await formRedisCluster(testBench(), 3, { partitions: 2 });
+  const { cluster, ports } = servers;
+  const sentinels = ports.map((port) => ({ host: HOST, port }));
+  const pooled = createSentinel({
+    name: 'kvorum',
+    sentinelRootNodes: sentinels,
+    replicaPoolSize: 1,
+    sentinelClientOptions: { pingInterval: 1000, socket: { connectTimeout: 2000, socketTimeout: 3000 } },
+  }).on('error', () => undefined);
+  cluster.bench.atEnd(() => pooled.destroy());
+  await pooled.connect();
+  await pooled.set('key', 'value');
+  const others = (['slave', 'slave-master'] as const).map((role) => {
+    const redis = new Redis({ name: 'kvorum', sentinels, role, sentinelCommandTimeout: 1000, socketTimeout: 3000 });
+    cluster.bench.atEnd(() => redis.disconnect());
+    return redis.on('error', () => undefined);
+  });
+  // node-redis takes turns among its replicas.
+  const read = () => Promise.all([pooled, pooled, ...others].map((redis) => redis.get('key')));
+  const allRead = () => expect.poll(read, { timeout: WAIT_MS_MAX }).toEqual(Array(4).fill('value'));
+  await allRead();
+
+  const replica = cluster.server(((await primaryOf(servers)) + 1) % 3);
+  process.kill(replica.pid, 'SIGSTOP');
+  await allRead().finally(() => process.kill(replica.pid, 'SIGCONT'));
+  for (const offset of [2, 0]) {
+    await cluster.healthy();
+    const place = ((await primaryOf(servers)) + offset) % 3;
+    await cluster.server(place).end('SIGKILL');
+    await allRead();
+    servers.start(place);
+    await cluster.healthy();
+    await expect.poll(() => pooled.getReplicaNodes().size, { timeout: WAIT_MS_MAX }).toBe(2);
+  }
 });
 
 it('a single node answers with its advertised address, for the name that it was given', async () => {

@@ -108,8 +108,23 @@ export class RedisDirectory {
   get primary(): RedisPortView | undefined {
     const member = this.#host.member();
     if (member === undefined || !member.isNamed || !member.fitness.reachesQuorum) return undefined;
-    const report = this.#named === member.self ? this.#ownReport : this.#reports.get(this.#named);
+    const report = this.#reportOf(member, this.#named);
     return report && viewOf(member, this.#named, report);
+  }
+
+  /** The serving ports besides the primary, which may include this node's. Empty while there is no primary. */
+  get replicas(): RedisPortView[] {
+    const member = this.#host.member();
+    if (member === undefined || this.primary === undefined) return [];
+    return member.layout.nodes.flatMap(({ id }) => {
+      const report = this.#reportOf(member, id);
+      return report !== undefined && id !== this.#named && this.#serves(member, id) ? [viewOf(member, id, report)] : [];
+    });
+  }
+
+  /** Whether this node is among the `replicas`. */
+  get isReplica(): boolean {
+    return this.replicas.some(({ node }) => node === this.#host.member()?.self);
   }
 
   /** The ports of the other members. */
@@ -164,6 +179,10 @@ export class RedisDirectory {
     this.#broadcast(member);
     this.#port.onUpdate();
     this.#dismissIfReplaced(member);
+  }
+
+  #reportOf({ self }: DirectoryMember, node: NodeId): RedisReport | undefined {
+    return node === self ? this.#ownReport : this.#reports.get(node);
   }
 
   #excuseIfSaturated({ self }: DirectoryMember): void {

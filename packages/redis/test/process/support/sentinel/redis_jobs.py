@@ -9,7 +9,7 @@ security = {}
 if "TOKEN" in os.environ:
     security = {"ssl": True, "ssl_ca_certs": os.environ["CA_FILE"], "password": os.environ["TOKEN"]}
 nodes = [("127.0.0.1", int(port)) for port in os.environ["PORTS"].split(",")]
-sentinel = Sentinel(nodes, sentinel_kwargs={"socket_timeout": 2, **security})
+sentinel = Sentinel(nodes, sentinel_kwargs={"socket_connect_timeout": 2, "socket_timeout": 2, "retry": None, **security})
 redis = sentinel.master_for("kvorum", socket_connect_timeout=2, socket_timeout=10, **security)
 
 for number in itertools.count(1):
