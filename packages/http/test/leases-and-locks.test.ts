@@ -1,6 +1,9 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
 import type { TestCluster } from '@kvorum/testing/cluster';
 import { startTestCluster } from '@kvorum/testing/cluster';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { TestApi } from './support/test-api.ts';
 import { serveApi } from './support/test-api.ts';
 
@@ -153,4 +156,59 @@ it.each([
   'locks/a?label=a%0Ab',
 ])('refuses POST /v1/%s', async (path) => {
   expect(await api.send('POST', `/v1/${path}`)).toMatchObject({ status: 400, json: { code: 'bad-request' } });
+});
+
+describe('a caller that hangs up between its grant and the reply', () => {
+  /** Delays the last step of the request until the node has seen the caller's end. Returns the lease. */
+  async function abandon(path, headers = '') {
+    const socket = connect({ port: api.port, host: '127.0.0.1', allowHalfOpen: true });
+    const reply = text(socket);
+    let granted;
+    const hangUp = async (lease) => {
+      socket.end();
+      await once(socket, 'end');
+      granted = lease;
+    };
+    const delayed =
+      (method) =>
+      async (...args) => {
+        const result = await method(...args);
+        await hangUp(result.lease ?? result);
+        return result;
+      };
+    const { client } = api;
+    const [lease, semaphore] = [client.lease.bind(client), client.semaphore.bind(client)];
+    const spies = [
+      vi.spyOn(client, 'lease').mockImplementation(delayed(lease)),
+      vi.spyOn(client, 'semaphore').mockImplementation((...args) => {
+        const lock = semaphore(...args);
+        return { ...lock, tryAcquire: delayed(lock.tryAcquire), acquire: delayed(lock.acquire) };
+      }),
+    ];
+    socket.write(`POST /v1/${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n${headers}\r\n`);
+    expect(await reply).toBe('');
+    for (const spy of spies) spy.mockRestore();
+    // The node has revoked the lease, or handed it over.
+    await vi.waitUntil(() => granted?.signal.aborted, POLL);
+    return granted.id;
+  }
+
+  it.each([
+    'locks/gone?ttl=1h',
+    'locks/gone-waiter?ttl=1h&wait=1h',
+    'locks/gone-permit?ttl=1h&permits=3',
+    'leases?ttl=1h',
+  ])('holds nothing after %s', async (path) => {
+    const id = await abandon(path);
+    await expect.poll(() => cluster.client.leases.get(id), POLL).toBeUndefined();
+  });
+
+  it('keeps a claim with an idempotency key for its repeat', async () => {
+    const id = await abandon('locks/gone-once?ttl=1h', 'Idempotency-Key: gone-once\r\n');
+    const { json } = await api.send('POST', '/v1/locks/gone-once?ttl=1h', {
+      headers: { 'idempotency-key': 'gone-once' },
+    });
+    expect(json).toMatchObject({ lease: id });
+    expect(await get('locks/gone-once')).toMatchObject({ holders: [{ lease: id }] });
+  });
 });

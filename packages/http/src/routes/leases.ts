@@ -2,9 +2,9 @@
  * Leases. The node keeps nothing of a lease that it has granted: the caller renews and revokes it by its id, at any
  * node.
  */
-import { handOverLease } from '@kvorum/client';
 import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN } from '@kvorum/common';
 import { notFound } from '../errors.ts';
+import { handOver } from '../hand-over.ts';
 import { duration, textOf, timeout } from '../parameters.ts';
 import { json } from '../reply.ts';
 import { route } from '../route.ts';
@@ -34,10 +34,10 @@ export const leaseRoutes = [
       'The lease expires unless the caller renews it. Keys that are written with it are deleted when it ends.',
     query: { ttl: leaseTtl, timeout },
     responses: { 200: { description: 'The new lease.', schema: object(granted).json } },
-    async handle({ client, query, options }) {
+    async handle(call) {
+      const { client, query, options } = call;
       const lease = await client.lease({ ...options, ttlMs: query.ttl ?? DEFAULT_TTL_MS, renew: false });
-      handOverLease(lease);
-      return json({ id: lease.id, ttlMs: lease.ttlMs });
+      return handOver(call, lease, json({ id: lease.id, ttlMs: lease.ttlMs }));
     },
   }),
   route({

@@ -7,10 +7,11 @@
  */
 import { isUtf8 } from 'node:buffer';
 import type { HeldLock, Lock, LockHolder, LockHolderInfo } from '@kvorum/client';
-import { handOverLease, KvorumError } from '@kvorum/client';
+import { KvorumError } from '@kvorum/client';
 import { decodeUtf8, LOCK_PERMITS_MAX } from '@kvorum/common';
 import { LOCK_LABEL_BYTES_MAX } from '@kvorum/common/internal';
 import { badRequest, HttpError } from '../errors.ts';
+import { handOver } from '../hand-over.ts';
 import * as parameter from '../parameters.ts';
 import { json } from '../reply.ts';
 import type { Call } from '../route.ts';
@@ -77,8 +78,7 @@ export const lockRoutes = [
       const held = await (wait === 0 ? lock.tryAcquire({ ...options, signal }) : waitFor(lock, permits, wait, call));
       if (held === undefined)
         throw new HttpError(409, 'conflict', 'the lock is held; retry later, or wait longer with ?wait=');
-      handOverLease(held.lease);
-      return json({ token: held.token, lease: held.lease.id, ttlMs });
+      return handOver(call, held.lease, json({ token: held.token, lease: held.lease.id, ttlMs }));
     },
   }),
   route({
