@@ -35,7 +35,11 @@ export async function* exportSnapshot(
   const opening: Action<ClusterSnapshot> = (ms, done) => run(steps, () => clock.monotonicMs(), ms, done);
   const snapshot = await toPromise(opening, signal, undefined, timeoutMs);
   const reads = new AbortController();
-  const removeListener = onAbort(signal, () => reads.abort(signal?.reason));
+  const removeListener = onAbort(signal, () => {
+    reads.abort(signal?.reason);
+    // A consumer that has gone never resumes this generator.
+    snapshot.release();
+  });
   try {
     yield* readGroups(snapshot, hasHiddenKeys, timeoutMs, reads.signal);
   } finally {

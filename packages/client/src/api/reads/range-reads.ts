@@ -3,7 +3,7 @@ import type { GroupId, ScanDetail } from '@kvorum/common';
 import type { ClusterSnapshot } from '../../core/procedures/snapshot.ts';
 import { openSnapshot } from '../../core/procedures/snapshot.ts';
 import { checkLevel, checkLimit, keyRange, scanRange } from '../options/arguments.ts';
-import { toPromise } from '../calls/bridge.ts';
+import { onAbort, toPromise } from '../calls/bridge.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions, KeyResult, RangeOptions, ScanOptions, ScanResult } from '../key-value.ts';
 import { unexpected, withKeyText, withText } from '../calls/results.ts';
@@ -68,7 +68,7 @@ async function* scan(
 export interface Source {
   readonly groups: readonly GroupId[];
   readonly ask: AskForPage;
-  readonly snapshot?: ClusterSnapshot;
+  readonly snapshot?: Pick<ClusterSnapshot, 'keepAlive' | 'release'>;
 }
 
 export async function sourceOf(context: ClientContext, options: RangeOptions): Promise<Source> {
@@ -93,5 +93,11 @@ async function snapshotSource(context: ClientContext, options: CallOptions): Pro
     const page = await toPromise(snapshot.page(group, query), options.signal, 'the read', context.timeoutOf(options));
     return { ...page, served: context.servedBy({ ...page, type: 'page' }, group, options) };
   };
-  return { groups: snapshot.groups, ask, snapshot };
+  // A consumer that has gone never resumes its scan. The reads in flight must first fail as cancelled.
+  const removeListener = onAbort(options.signal, () => queueMicrotask(release));
+  function release(): void {
+    removeListener();
+    snapshot.release();
+  }
+  return { groups: snapshot.groups, ask, snapshot: { keepAlive: () => snapshot.keepAlive(), release } };
 }

@@ -96,6 +96,17 @@ describe('a snapshot scan', () => {
     return { rig, rest: () => rig.wait(countRest()) };
   }
 
+  it.each(['scan', 'backup'])('is released when the signal of a %s aborts, although nobody reads on', async (call) => {
+    const rig = await BackupRig.start();
+    const before = rig.openViews;
+    const controller = new AbortController();
+    const items = rig.client[call]({ snapshot: true, signal: controller.signal });
+    while (rig.openViews === before) await rig.wait(items.next());
+    controller.abort();
+    await rig.wait(rig.sleep(100));
+    expect(rig.openViews).toBe(before);
+  });
+
   it('keeps reading the same snapshot after its connection is reset', async () => {
     const { rig, rest } = await begun();
     rig.resetConnections();
