@@ -101,14 +101,19 @@ const revert = defineCommand({
     if ('prefix' in args) return revertPrefix(args, context);
     const { version: revertedTo, expectedVersion, restoreTtl, given } = args;
     const key = args.key.bytes;
-    const { type, version } = await writeOnce({ given }, context, (call) =>
+    const { type, version, isTtlLost } = await writeOnce({ given }, context, (call) =>
       context.client.revert(key, revertedTo, { ...call, expectedVersion, restoreTtl }),
     );
-    const json = { command: 'revert', ...bytesToJson('key', key), type, version, revertedTo };
+    const json = { command: 'revert', ...bytesToJson('key', key), type, version, revertedTo, ttlLost: isTtlLost };
     return {
       key,
       json,
-      lines: [ok(context.output, `${type === 'put' ? '' : 'deleted, '}version ${version}`)],
+      lines: [
+        ok(
+          context.output,
+          `${type === 'put' ? '' : 'deleted, '}version ${version}${isTtlLost ? ', without the TTL that it had' : ''}`,
+        ),
+      ],
       hasWritten: true,
     };
   },

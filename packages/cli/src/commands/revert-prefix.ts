@@ -111,8 +111,8 @@ export async function revertPrefix(args: PrefixRevert, context: CommandContext):
   await output.flushed();
 
   const result = total === 0 ? preview : await apply(preview.plan);
-  const { restored, deleted, skipped, excluded, skippedPartitions = [] } = result;
-  const outcome = `${counted(restored, 'key')} restored, ${deleted} deleted`;
+  const { restored, deleted, skipped, withoutTtl, excluded, skippedPartitions = [] } = result;
+  const outcome = `${counted(restored, 'key')} restored${withoutTtl ? ` (${withoutTtl} without TTL)` : ''}, ${deleted} deleted`;
   const isComplete = skipped === 0 && excluded.length === 0 && skippedPartitions.length === 0;
   return {
     json: summaryJson(prefix, result, false),
@@ -167,7 +167,7 @@ function keyMessage({ key, action, value, reason }: RevertedKey, isPreview: bool
 }
 
 function planLines(
-  { to, restored, deleted, skipped, excluded, isAtomic, skippedPartitions = [] }: RevertPrefixResult,
+  { to, restored, deleted, skipped, withoutTtl, excluded, isAtomic, skippedPartitions = [] }: RevertPrefixResult,
   listsAll: boolean,
 ): string[] {
   const total = restored + deleted;
@@ -183,13 +183,19 @@ function planLines(
       : [
           `The keys of partition${skippedPartitions.length > 1 ? 's' : ''} ${skippedPartitions.join(', ')} stay as they are: the history is too short. "restore BACKUP --prefix PREFIX" takes the deleted ones from a backup made before that moment; --overwrite also replaces changed keys, in all partitions.`,
         ]),
+    ...(withoutTtl ? [lostTtlsLine(withoutTtl)] : []),
     `Revert to ${to.toISOString()}: restore ${counted(restored, 'key')}, delete ${deleted} and skip ${skipped}${how}.`,
   ];
 }
 
+function lostTtlsLine(keys: number): string {
+  const remedy = '--restore-ttl restores a TTL that was written with its value, but none that touch or EXPIRE has set';
+  return `${counted(keys, 'key')} had a TTL, and would come back without one; ${remedy}.`;
+}
+
 function summaryJson(prefix: Uint8Array, result: RevertPrefixResult, preview: boolean): object {
-  const { to, plan, restored, deleted, skipped, excluded, isAtomic: atomic } = result;
-  const counts = { restored, deleted, skipped };
+  const { to, plan, restored, deleted, skipped, withoutTtl, excluded, isAtomic: atomic } = result;
+  const counts = { restored, deleted, skipped, withoutTtl };
   return {
     command: 'revert',
     preview,

@@ -79,6 +79,8 @@ export interface RevertResult {
   readonly type: 'put' | 'delete';
   /** The version of the new change. */
   readonly version: Version;
+  /** Present if the earlier version had a TTL, and the key now has none. */
+  readonly isTtlLost?: true;
   /** The node and revision that served the operation. */
   readonly served: ServedBy;
 }
@@ -165,6 +167,8 @@ export interface RevertProgress {
 
 /** The result of `revertPrefix`, or of its preview. */
 export interface RevertPrefixResult extends RevertProgress {
+  /** The number of restored keys that had a TTL at the moment, and come back without one. Present unless it is 0. */
+  readonly withoutTtl?: number;
   /** Whether all writes fit into one transaction. */
   readonly isAtomic: boolean;
   /**

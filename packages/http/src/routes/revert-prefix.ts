@@ -49,7 +49,10 @@ const outcome = object(
       'The prefixes whose changes the history lacks. Their keys are left as they are.',
     ),
   },
-  { skippedPartitions: described(array(integer()), 'With `partial`, the partitions that are left out.') },
+  {
+    withoutTtl: described(integer(), 'The restored keys that had a TTL, and come back without one. Present unless 0.'),
+    skippedPartitions: described(array(integer()), 'With `partial`, the partitions that are left out.'),
+  },
 );
 
 export const revertPrefixRoute = route({

@@ -11,14 +11,17 @@ import { failedHeader, readPreconditions } from '../preconditions.ts';
 import { json } from '../reply.ts';
 import type { Call } from '../route.ts';
 import { route } from '../route.ts';
-import { described, integer, object, oneOf } from '../schema.ts';
+import { boolean, described, integer, object, oneOf } from '../schema.ts';
 import { after, beforeWrite, Session, sessionHeader } from '../session.ts';
 import { conditionHeaders, failedPrecondition, preconditionFailed } from './conditional-write.ts';
 
-const reverted = object({
-  type: oneOf(['put', 'delete']),
-  version: described(integer(), 'The version of the new change.'),
-});
+const reverted = object(
+  {
+    type: oneOf(['put', 'delete']),
+    version: described(integer(), 'The version of the new change.'),
+  },
+  { ttlLost: described(boolean, 'Present if the earlier version had a TTL, and the key now has none.') },
+);
 
 export const restoreTtl = parameters.flag('Gives a key the TTL that its value was written with, counted from now.');
 
@@ -52,8 +55,12 @@ export const revertRoute = route({
     await beforeWrite(call);
     const expectedVersion = conditions && (await checkedVersion(call, conditions));
     const revertOptions = { ...options, expectedVersion, restoreTtl: query.restoreTtl };
-    const { type, version, served } = await client.revert(name, query.version, revertOptions);
-    return json({ type, version }, 200, new Session(call).note(served, version).headers(type === 'put' ? version : 0));
+    const { type, version, isTtlLost: ttlLost, served } = await client.revert(name, query.version, revertOptions);
+    return json(
+      { type, version, ttlLost },
+      200,
+      new Session(call).note(served, version).headers(type === 'put' ? version : 0),
+    );
   },
 });
 

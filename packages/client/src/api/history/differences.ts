@@ -36,6 +36,8 @@ export interface Write {
   readonly present: Uint8Array | undefined;
   /** The head of the collection that the target links to. */
   readonly head?: CollectionHead | undefined;
+  /** Present if the target had a TTL, and the write leaves the key permanent. */
+  readonly isTtlLost?: true;
 }
 
 export interface Skip {
@@ -105,13 +107,25 @@ export async function* differencesIn(plan: RevertPlan, group: GroupId): AsyncGen
     for (let at = 0; at < sorted.length; at += HEAD_READS_MAX) {
       const names = sorted.slice(at, at + HEAD_READS_MAX);
       const heads = await intactHeads(plan, group, slice, names);
-      for (const name of names) {
-        const difference = differenceOf(plan, name, traces.get(name) as Trace, revision, heads.get(name));
-        if (difference !== undefined) yield difference;
-      }
+      const differences = names.flatMap(
+        (name) => differenceOf(plan, name, traces.get(name) as Trace, revision, heads.get(name)) ?? [],
+      );
+      yield* await Promise.all(differences.map((difference) => markLostTtl(plan, difference)));
     }
     start = slice.next;
   }
+}
+
+export function isTtl(expiry: PastExpiry): boolean {
+  return expiry !== undefined && expiry !== 'lease';
+}
+
+/** Asks for the present TTL of a key that keeps it, because the history does not record a touch. */
+async function markLostTtl(plan: RevertPlan, difference: Write | Skip): Promise<Write | Skip> {
+  if ('reason' in difference || !isTtl(difference.target.expiry) || difference.expiry !== KEEP_EXPIRY)
+    return difference;
+  const expires = difference.present !== undefined && (await plan.pages.expires(difference.key));
+  return expires ? difference : { ...difference, isTtlLost: true };
 }
 
 /** Returns the heads of those keys that were large collections at the moment, and whose pages are unchanged. */

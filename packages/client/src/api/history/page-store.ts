@@ -32,6 +32,13 @@ export class PageStore {
     return reply.found;
   }
 
+  /** Whether the key exists, and has a TTL or a lease. */
+  async expires(key: Uint8Array): Promise<boolean> {
+    const { reply } = await this.#context.submit({ type: 'ttl', key }, this.#options);
+    if (reply.type !== 'ttl') throw unexpected(reply);
+    return (reply.found?.expiresInMs ?? reply.found?.lease) !== undefined;
+  }
+
   async groupOf(key: Uint8Array): Promise<GroupId> {
     return groupOfKey(this.#context.core.layout ?? (await this.#context.ready(this.#options)), key);
   }

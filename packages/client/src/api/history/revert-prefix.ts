@@ -78,6 +78,7 @@ class PrefixRevert {
   readonly #counts = { restore: 0, delete: 0, skip: 0 };
   readonly #keys: RevertedKey[] = [];
   readonly #skippedKeys: RevertedKey[] = [];
+  #withoutTtl = 0;
   #listedBytes = 0;
   #listedCurrentBytes = 0;
   #batches = 0;
@@ -112,6 +113,7 @@ class PrefixRevert {
     await this.#release();
     return {
       ...this.#progress,
+      ...(this.#withoutTtl > 0 && { withoutTtl: this.#withoutTtl }),
       isAtomic: this.#batches <= 1,
       keys: this.#keys,
       skippedKeys: this.#skippedKeys,
@@ -196,6 +198,7 @@ class PrefixRevert {
       withText({ key: outcome.key, action, value, reason, ...(current && { current }) } as const),
     );
     this.#counts[action] += 1;
+    if ('isTtlLost' in outcome) this.#withoutTtl += 1;
     if (action !== 'skip') this.#list(reverted);
     else if (this.#skippedKeys.length < LISTED_KEYS_MAX) this.#skippedKeys.push(reverted);
     await this.#options.onKey?.(reverted);

@@ -4,8 +4,8 @@
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, encodeUtf8, equalBytes, groupOfKey, KvorumError } from '@kvorum/common';
-import type { HistoryPosition, PastExpiry } from '@kvorum/common/internal';
-import { linkOf } from '@kvorum/common/internal';
+import type { HistoryPosition } from '@kvorum/common/internal';
+import { linkOf, supports } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
 import { checkFlag, checkInteger, checkVersion, keyBytes } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
@@ -18,7 +18,7 @@ import { idempotencyOf } from '../writes/idempotency-key.ts';
 import type { RevertOptions, RevertResult } from '../history-calls.ts';
 import type { CollectionHead } from './collection-head.ts';
 import { readHead, relinkSteps, rereadHead } from './collection-head.ts';
-import { isCompleteAfter } from './differences.ts';
+import { isCompleteAfter, isTtl } from './differences.ts';
 import { PageStore } from './page-store.ts';
 import { filterOf, GroupHistory, rangeOfKey } from './read-history.ts';
 
@@ -32,6 +32,8 @@ interface Target {
   readonly value: Uint8Array | undefined;
   /** The TTL to give the key, or `keep` for its present TTL or lease. */
   readonly ttlMs: number | undefined | 'keep';
+  /** Whether the version had a TTL, which the key neither gets back nor has now. */
+  readonly lacksTtl?: boolean;
 }
 
 /** An internal option: the rules of the key's bucket. */
@@ -101,7 +103,8 @@ export async function revert(
   }
   if (result.applied) {
     const type = result.results[0]?.type === 'put' ? 'put' : 'delete';
-    return { type, version: result.version, served: result.served };
+    const isTtlLost = target?.lacksTtl === true && 'keepTtl' in kept;
+    return { type, version: result.version, ...(isTtlLost && { isTtlLost }), served: result.served };
   }
   if (target === undefined) throw await notInHistory(context, key, version, call);
   if (lacksPages) throw pagesGone(version);
@@ -168,16 +171,22 @@ async function lookUp(
     currentVersion === version ? { currentVersion, value: reply.found?.value, ttlMs: 'keep' as const } : undefined;
   if (current !== undefined && !restoreTtl) return current;
 
-  const group = groupOfKey(await context.ready(options), key);
-  const filter = { ...filterOf(rangeOfKey(key), 1, 0, version), isDetailed: restoreTtl || undefined };
-  const history = new GroupHistory(context, options, filter, { group });
+  const layout = await context.ready(options);
+  const isDetailed = restoreTtl || supports(layout, 'undo') || undefined;
+  const filter = { ...filterOf(rangeOfKey(key), 1, 0, version), isDetailed };
+  const history = new GroupHistory(context, options, filter, { group: groupOfKey(layout, key) });
   await history.fill();
   if (history.newest === undefined) return current;
   const { revision, value, previous, details } = history.newest;
-  const ttlOf = (expiry: PastExpiry): Target['ttlMs'] =>
-    !details?.decidedAt || typeof expiry === 'string' ? 'keep' : expiry;
-  if (revision === version) return { currentVersion, value, ttlMs: ttlOf(details?.expiry) };
-  return { currentVersion, value: previous?.value, ttlMs: ttlOf(details?.previousExpiry) };
+  const past =
+    revision === version
+      ? { value, expiry: details?.expiry }
+      : { value: previous?.value, expiry: details?.previousExpiry };
+  if (restoreTtl && details?.decidedAt && typeof past.expiry !== 'string')
+    return { currentVersion, value: past.value, ttlMs: past.expiry };
+  const hadTtl = past.value !== undefined && isTtl(past.expiry);
+  const lacksTtl = hadTtl && !(await new PageStore(context, options).expires(key));
+  return { currentVersion, value: past.value, ttlMs: 'keep', lacksTtl };
 }
 
 async function notInHistory(

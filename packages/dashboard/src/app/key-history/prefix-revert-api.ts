@@ -30,6 +30,7 @@ export interface RevertCounts {
 export interface RevertOutcome extends RevertCounts {
   readonly to: string;
   readonly plan: string;
+  readonly withoutTtl?: number;
   readonly atomic: boolean;
   readonly keys: readonly RevertedKey[];
   readonly skippedKeys: readonly RevertedKey[];

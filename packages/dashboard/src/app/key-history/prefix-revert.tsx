@@ -116,13 +116,15 @@ export function PrefixRevert({
       {result && (
         <p class={`notice ${result.skipped + result.excluded.length === 0 ? 'good' : 'warn'}`} role="alert">
           Reverted: {result.restored} restored, {result.deleted} deleted, {result.skipped} skipped.
+          {lostTtlsText(result)}
         </p>
       )}
       {preview && (
         <div class="notice warn row" role="group" aria-labelledby="revert-plan">
           <p id="revert-plan" role="status">
             Revert to {TIME.format(new Date(preview.to))}: restore {preview.restored}, delete {preview.deleted} and skip{' '}
-            {preview.skipped}.{!preview.atomic && ' This takes several transactions.'}
+            {preview.skipped}.{lostTtlsText(preview)}
+            {!preview.atomic && ' This takes several transactions.'}
           </p>
           {writesOf(preview) > 0 && (
             <button class="danger" aria-disabled={isRunning} onClick={() => apply(preview)}>
@@ -168,6 +170,11 @@ function KeyList({ outcome }: { readonly outcome: RevertOutcome }): JSX.Element 
       </ol>
     </div>
   );
+}
+
+function lostTtlsText({ withoutTtl }: RevertOutcome): string | undefined {
+  if (withoutTtl === undefined) return undefined;
+  return withoutTtl === 1 ? ' 1 key comes back without its TTL.' : ` ${withoutTtl} keys come back without their TTL.`;
 }
 
 function writesOf({ restored, deleted }: Pick<RevertOutcome, 'restored' | 'deleted'>): number {
