@@ -14,7 +14,14 @@ const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
 /** The releases whose clients and clusters are supported. */
-const COMMITS = { '0.1': 'b16603c', '0.2': 'bef07cfe', '0.3': '6a8b7657', '0.4': '3d80a38d', '0.5': '61d75fd2' };
+const COMMITS = {
+  '0.1': 'b16603c',
+  '0.2': 'bef07cfe',
+  '0.3': '6a8b7657',
+  '0.4': '3d80a38d',
+  '0.5': '61d75fd2',
+  '0.6': 'b1ecd312',
+};
 
 export interface Ended {
   readonly status: unknown;

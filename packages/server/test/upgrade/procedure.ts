@@ -88,8 +88,8 @@ export async function expectEveryCall(cluster: Cluster, ofClient: Release, ofSer
   for (const key of ['a', 'b']) await client.delete(key);
 }
 
-/** The whole procedure under load, with one rollback. */
-export async function expectUpgradeFrom(old: Release) {
+/** The whole procedure under load, with one rollback. A release with today's cluster version needs no finalize. */
+export async function expectUpgradeFrom(old: Release, { needsFinalize = true } = {}) {
   const cluster = await form(old, old, old);
   await expectEveryCall(cluster, current, old);
   const expectCoordination = await coordinate(await cluster.connect({}, old));
@@ -99,8 +99,10 @@ export async function expectUpgradeFrom(old: Release) {
   await step(0, old);
   await step(2, current);
   await step(0, current);
-  expect(await status(cluster, old)).toMatchObject({ upgrade: 'ready' });
-  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 6\n' });
+  if (needsFinalize) {
+    expect(await status(cluster, old)).toMatchObject({ upgrade: 'ready' });
+    expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 6\n' });
+  }
   expect(await status(cluster, old)).toMatchObject({ upgrade: 'none' });
   await check();
   await expectCoordination();
