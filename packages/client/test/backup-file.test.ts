@@ -4,7 +4,7 @@ import { encodeUtf8, KvorumError } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import type { Block } from '../src/api/backup/backup-file.ts';
 import { ALL_GROUPS, encodeBlock, readBlocks } from '../src/api/backup/backup-file.ts';
-import { checkBackup } from '../src/api/backup/backup.ts';
+import { checkBackup } from '../src/api/backup/check-backup.ts';
 
 const entries = (names: string): Block => ({
   type: 'entries',

@@ -55,6 +55,7 @@ export {
   attachmentIdOf,
   EVENT_NONCE_BYTES,
   hiddenKinds,
+  KEYSPACE_EVENTS_KEY,
   hiddenPrefixes,
   isEvent,
   isHidden,
@@ -93,6 +94,7 @@ export type {
 } from './key-value/history.ts';
 export {
   AUTHOR_BYTES_MAX,
+  DEFAULT_HISTORY_POLICY,
   pastChangeBytes,
   pastKinds,
   READ_HISTORY_POLICY,

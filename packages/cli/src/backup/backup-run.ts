@@ -1,6 +1,7 @@
 /** One backup, wherever it goes. State: what the client has reported about it so far. */
 import type { BackupKind, TokenReport } from '@kvorum/client';
-import { recordBackup } from '@kvorum/client/internal';
+import type { Summary, SummaryOptions } from '@kvorum/client/internal';
+import { ON_SUMMARY, recordBackup } from '@kvorum/client/internal';
 import type { KvorumError } from '@kvorum/common';
 import { tokenCounts, tokenNotices } from '../access/token-report.ts';
 import type { CommandContext } from '../command.ts';
@@ -9,6 +10,7 @@ import { ok } from '../output/report.ts';
 import { counted } from '../text/counted.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import { encrypted } from './age/streams.ts';
+import { keysJson } from './outcome.ts';
 
 export interface BackupSettings {
   /** Present for --no-tokens. */
@@ -25,6 +27,7 @@ export class BackupRun {
   readonly #context: CommandContext;
   readonly #startedMs = performance.now();
   #keys = 0;
+  #summary: Summary = { userKeys: 0 };
   #bytes = 0;
   #tokens: TokenReport | undefined;
   #kind: BackupKind | undefined;
@@ -39,7 +42,13 @@ export class BackupRun {
   async *read({ showsWaits = true } = {}): AsyncGenerator<Uint8Array, void, undefined> {
     const { client, output, timeoutMs, signal, onProgress } = this.#context;
     const { tokens, snapshot } = this.#settings;
+    const summary: SummaryOptions = {
+      [ON_SUMMARY]: (reported) => {
+        this.#summary = reported;
+      },
+    };
     yield* client.backup({
+      ...summary,
       timeoutMs,
       signal,
       tokens,
@@ -77,7 +86,9 @@ export class BackupRun {
   }
 
   report(file: string, pruned?: number): Report {
-    const contents = `${counted(this.#keys, 'key')}${tokenCounts(this.#tokens)}, ${this.#bytes} bytes`;
+    const { userKeys } = this.#summary;
+    const warning = [this.#warning, this.#summary.warning].filter((each) => each !== undefined).join('; ') || undefined;
+    const contents = `${counted(userKeys, 'key')}${tokenCounts(this.#tokens)}, ${this.#bytes} bytes`;
     const place = file === '-' ? 'on standard output' : `in ${file}`;
     const pruning = pruned ? `; pruned ${counted(pruned, 'backup')}` : '';
     // The JSON of a snapshot on standard output must stay alone on standard error, where programs parse it.
@@ -86,14 +97,14 @@ export class BackupRun {
       json: {
         command: 'backup',
         file,
-        keys: this.#keys,
+        ...keysJson(this.#keys, userKeys),
         bytes: this.#bytes,
         kind: this.#kind,
         tokens: this.#tokens,
         pruned,
-        warning: isJsonOnly ? this.#warning : undefined,
+        warning: isJsonOnly ? warning : undefined,
       },
-      warning: isJsonOnly ? undefined : this.#warning,
+      warning: isJsonOnly ? undefined : warning,
       lines: [ok(this.#context.output, `${contents} ${place}${pruning}`)],
       notices: tokenNotices(this.#tokens),
     };

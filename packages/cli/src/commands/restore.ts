@@ -1,6 +1,7 @@
 /** The command `restore`. */
 import type { BackupKind, TokenReport } from '@kvorum/client';
-import { IncompleteRestore } from '@kvorum/client/internal';
+import type { Summary } from '@kvorum/client/internal';
+import { IncompleteRestore, ON_SUMMARY } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { SavedTextDecoder, UnsupportedEncoding } from '@kvorum/common/internal';
 import { tokenCounts, tokenNotices } from '../access/token-report.ts';
@@ -14,7 +15,7 @@ import type { Report } from '../output/report.ts';
 import type { Word } from '../text/words.ts';
 import { asPartialWrite } from '../process/partial-write.ts';
 import { explainFileError } from '../backup/file-error.ts';
-import { KINDS, outcomeOf } from '../backup/outcome.ts';
+import { keysJson, KINDS, outcomeOf } from '../backup/outcome.ts';
 import type { Source } from '../backup/source.ts';
 import { parseSource, sourceFlags, withBackup } from '../backup/source.ts';
 import type { PartOptions } from '../partial-restore/options.ts';
@@ -27,13 +28,18 @@ export const restore = defineCommand({
   section: sections.cluster,
   summary: 'restore a backup, or a part of it',
   arguments: [{ name: 'FILE', kind: 'text' }],
-  flags: [{ name: '--no-tokens', summary: "ignore the backup's tokens and revocations" }, ...sourceFlags, ...partFlags],
+  flags: [
+    { name: '--no-tokens', summary: "ignore the backup's tokens and revocations" },
+    { name: '--ttls-from-backup', summary: 'count TTLs from the backup, and omit the expired keys' },
+    ...sourceFlags,
+    ...partFlags,
+  ],
   example: 'restore friday.kvorum',
   details: [
     'A whole restore needs an empty cluster, of any size and number of partitions. Nothing is written unless the',
     'whole file is intact. Key versions continue above the old ones.',
-    'An admin’s restore ends by merging the backup’s tokens into a secured cluster. A token that either side has revoked',
-    'is revoked, even the one that runs the restore.',
+    'An admin’s restore sets the saved history and keyspace events, where the cluster has the defaults. It merges the',
+    'backup’s tokens into a secured cluster: a token that either side has revoked is revoked, even its own.',
     'With --prefix or --database, it previews the differences and restores those keys into a live cluster. It skips',
     'keys that change after the preview, and then exits with status 3.',
     'FILE may also be a folder or s3://BUCKET/PATH, of which it takes the latest backup.',
@@ -51,6 +57,8 @@ export const restore = defineCommand({
 interface RestoreCommand extends Source {
   /** Present for --no-tokens. */
   readonly tokens?: false;
+  /** Present for --ttls-from-backup. */
+  readonly ttlsFromBackup?: true;
   /** Present for a partial restore, which prints as it goes. */
   readonly part?: PartOptions;
   readonly mode?: 'foreground';
@@ -62,11 +70,12 @@ function parseRestore(given: Given, file: Word): RestoreCommand {
     ...parseSource(given, file),
     ...(part && { part, mode: 'foreground' }),
     ...(given.flags.has('--no-tokens') && { tokens: false }),
+    ...(given.flags.has('--ttls-from-backup') && { ttlsFromBackup: true }),
   };
 }
 
 async function restoreBackup(command: RestoreCommand, context: CommandContext): Promise<Report> {
-  const { tokens } = command;
+  const { tokens, ttlsFromBackup } = command;
   let { file } = command;
   const { client, timeoutMs, signal } = context;
   const name = file === '-' ? 'standard input' : file;
@@ -76,6 +85,11 @@ async function restoreBackup(command: RestoreCommand, context: CommandContext): 
   let kind: BackupKind | undefined;
   let warning: string | undefined;
   const onKind = (...reported: [BackupKind, string?]): void => void ([kind, warning] = reported);
+  let summary: Summary = { userKeys: 0 };
+  const onSummary = (reported: Summary): void => {
+    summary = reported;
+    context.print({ warning: summary.warning });
+  };
   let start: Uint8Array = new Uint8Array();
   async function* sampled(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
     const isSecondPass = start.length > 0;
@@ -88,21 +102,28 @@ async function restoreBackup(command: RestoreCommand, context: CommandContext): 
       throw isSecondPass ? asPartialWrite(error, `cannot read ${name}`) : error;
     }
   }
-  const reportOf = (keys: number, missing?: readonly Uint8Array[]): Report => ({
-    ...(warning !== undefined && { warning }),
-    notices: tokenNotices(report),
-    hasWritten: true,
-    ...outcomeOf(
-      context,
-      { command: 'restore', file, keys, kind, tokens: report },
-      `${counted(keys, 'key')}${tokenCounts(report)}${kind ? `, from ${KINDS[kind]}` : ''}`,
-      missing,
-    ),
-  });
+  const reportOf = (keys: number, missing?: readonly Uint8Array[]): Report => {
+    const { userKeys, expired, settings } = summary;
+    const origin = kind ? `, from ${KINDS[kind]}` : '';
+    const omitted = expired ? `; ${counted(expired, 'key')} had expired` : '';
+    const settingsNotices = settings?.length ? [`restored the settings: ${settings.join(', ')}`] : [];
+    return {
+      ...(warning !== undefined && { warning }),
+      notices: [...settingsNotices, ...tokenNotices(report)],
+      hasWritten: true,
+      ...outcomeOf(
+        context,
+        { command: 'restore', file, ...keysJson(keys, userKeys), expired, kind, tokens: report, settings },
+        `${counted(userKeys, 'key')}${tokenCounts(report)}${origin}${omitted}`,
+        missing,
+      ),
+    };
+  };
   try {
     const keys = await withBackup(command, context, (read, chosen) => {
       file = chosen;
-      return client.restore(() => sampled(read()), { timeoutMs, signal, onProgress, tokens, onTokens, onKind });
+      const reports = { onProgress, onTokens, onKind, [ON_SUMMARY]: onSummary };
+      return client.restore(() => sampled(read()), { timeoutMs, signal, tokens, ttlsFromBackup, ...reports });
     });
     return reportOf(keys);
   } catch (error) {

@@ -16,7 +16,7 @@ import { ok } from '../output/report.ts';
 import { bytesToJson, showBytes } from '../text/show-bytes.ts';
 import type { Word } from '../text/words.ts';
 import { explainFileError } from '../backup/file-error.ts';
-import { KINDS, outcomeOf } from '../backup/outcome.ts';
+import { keysJson, KINDS, outcomeOf } from '../backup/outcome.ts';
 
 export const verify = defineCommand({
   name: 'verify',
@@ -48,15 +48,15 @@ async function verifyFile(source: Source, context: CommandContext): Promise<Repo
   const facts = await checkBackup(chunks).catch((error: unknown) => {
     throw explainFileError(error, `cannot read ${file}`);
   });
-  const { kind, keys, clusterId, madeMs, missing } = facts;
+  const { kind, keys, userKeys, clusterId, madeMs, missing } = facts;
   const taken = new Date(madeMs).toJSON();
   const warning = warningOf(facts);
   return {
     ...(warning !== undefined && { warning }),
     ...outcomeOf(
       context,
-      { command: 'verify', file, keys, kind, clusterId, madeMs },
-      `${counted(keys, 'key')} in ${KINDS[kind]} of cluster ${clusterId}, taken ${taken}`,
+      { command: 'verify', file, ...keysJson(keys, userKeys), kind, clusterId, madeMs },
+      `${counted(userKeys, 'key')} in ${KINDS[kind]} of cluster ${clusterId}, taken ${taken}`,
       missing,
     ),
   };

@@ -69,18 +69,25 @@ export function keyMessage(decision: Decision, preview: boolean): Message {
   };
 }
 
-export function summaryJson({ options, backup }: Job, file: string, counts: Counts, preview: boolean): object {
+export function summaryJson(
+  { options, backup, part: saved }: Job,
+  file: string,
+  counts: Counts,
+  preview: boolean,
+): object {
   const { kind, clusterId, madeMs } = backup;
   const part = { ...bytesToJson('prefix', options.prefix), database: options.database };
-  return { command: 'restore', preview, file, kind, clusterId, madeMs, ...part, ...counts };
+  const expired = options.ttlsFromBackup ? saved.expired : undefined;
+  return { command: 'restore', preview, file, kind, clusterId, madeMs, ...part, ...counts, expired };
 }
 
-export function planLines({ options, backup }: Job, counts: Counts): string[] {
+export function planLines({ options, backup, part }: Job, counts: Counts): string[] {
   const { created, overwritten, deleted, skipped, unchanged, differing, extra } = counts;
   const origin = `${KINDS[backup.kind]} taken ${new Date(backup.madeMs).toJSON()}`;
   const writes = `create ${counted(created, 'key')}, overwrite ${overwritten}, delete ${deleted} and skip ${skipped}`;
   return [
     `Restore ${describePart(options)} from ${origin}: ${writes}; ${unchanged} unchanged.`,
+    ...(part.expired > 0 ? [`Omit ${counted(part.expired, 'key')} whose TTL has run out since the backup.`] : []),
     ...(differing > 0 ? [`Keep ${counted(differing, 'key')} with another value; --overwrite replaces such keys.`] : []),
     ...(extra > 0 ? [`Keep ${counted(extra, 'key')} that the backup lacks; --delete removes such keys.`] : []),
   ];

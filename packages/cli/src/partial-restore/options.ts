@@ -12,6 +12,8 @@ export interface PartOptions {
   readonly database: number;
   readonly overwrites: boolean;
   readonly deletes: boolean;
+  /** Whether TTLs count from the start of the backup. A key that has expired since is then absent from it. */
+  readonly ttlsFromBackup: boolean;
   readonly dryRun: boolean;
   readonly yes: boolean;
 }
@@ -46,6 +48,7 @@ export function parsePart({ flags }: Given): PartOptions | undefined {
     database: database ?? 0,
     overwrites: flags.has('--overwrite'),
     deletes: flags.has('--delete'),
+    ttlsFromBackup: flags.has('--ttls-from-backup'),
     dryRun: flags.has('--dry-run'),
     yes: flags.has('--yes'),
   };

@@ -5,6 +5,7 @@
  * failure. So the cluster needs no record of the restore, and a rerun plans whatever is left.
  */
 import { setTimeout } from 'node:timers/promises';
+import { ttlAfter } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { fromBytes, SavedCollection, toBytes } from '@kvorum/redis/internal';
 import { counted } from '../text/counted.ts';
@@ -74,17 +75,18 @@ export class PlanWriter {
 
   /** Returns false if the key has changed since the preview. */
   async #write({ key, version, head, saved, pagedBytes }: Write): Promise<boolean> {
-    const { part, target, progress } = this.#job;
+    const { backup, part, target, progress } = this.#job;
     const { client, timeoutMs } = target;
     const value = saved && part.read(saved);
-    const ttlMs = saved?.ttlMs;
+    const ttlNow = () => saved?.ttlMs && ttlAfter(saved.ttlMs, part.elapsedMs(backup));
     if (value !== undefined && pagedBytes !== undefined) {
       const collection = SavedCollection.unchecked(fromBytes(value), part.readPage) as SavedCollection;
       const onProgress = (pages: number): void =>
         progress.show(() => `wrote ${counted(pages, 'page')} of ${quote(nameOf(key))}`);
-      return (await collection.stage(target, { version, head, ttlMs: () => ttlMs, onProgress })) === 'written';
+      return (await collection.stage(target, { version, head, ttlMs: ttlNow, onProgress })) === 'written';
     }
     const name = toBytes(key);
+    const ttlMs = ttlNow();
     // The requests get no signal, because hundreds of listeners on one signal cost more than the writes.
     if (value !== undefined && head === undefined)
       return (await client.cas(name, { expectedVersion: version }, value, { timeoutMs, ttlMs })).applied;

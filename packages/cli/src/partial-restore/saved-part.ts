@@ -7,8 +7,8 @@
  * State, all in temporary files: the values, the sorted keys, and an index of the pages.
  */
 import type { BackupEntry, BackupFacts } from '@kvorum/client/internal';
-import { openBackup, savedEntriesOf } from '@kvorum/client/internal';
-import { fnv1a, KEY_TTL_MS_MAX, KEY_TTL_MS_MIN } from '@kvorum/common';
+import { ageOf, hasExpired, openBackup, savedEntriesOf } from '@kvorum/client/internal';
+import { fnv1a } from '@kvorum/common';
 import { isHidden, linkOf, nameStartOf } from '@kvorum/common/internal';
 import type { Entry, ReadSaved } from '@kvorum/redis/internal';
 import { databasePrefix, fromBytes, toBytes } from '@kvorum/redis/internal';
@@ -27,6 +27,7 @@ const DATABASE_PREFIXES = Array.from({ length: DATABASE_MAX + 1 }, (_, database)
 export interface SavedValue {
   readonly position: number;
   readonly length: number;
+  /** The TTL that the key had left at the backup. */
   readonly ttlMs?: number | undefined;
   readonly isLink?: true | undefined;
 }
@@ -36,6 +37,8 @@ export class SavedPart {
   readonly keysByDatabase = new Map<number, number>();
   /** Whether a complete section has any hidden key. */
   hasHiddenKeys = false;
+  /** The number of selected keys that are left out, because they have expired since the backup. */
+  expired = 0;
   readonly #options: PartOptions;
   readonly #values = new ScratchFile();
   readonly #keys = new FileSorter();
@@ -59,14 +62,20 @@ export class SavedPart {
       checked += entries.length;
       progress.show(() => `checked ${counted(checked, 'key')} of the backup`);
     });
+    const elapsedMs = this.elapsedMs(backup);
     let searched = 0;
     for await (const entries of savedEntriesOf(backup)) {
-      await this.#copy(entries);
+      await this.#copy(entries, elapsedMs);
       searched += entries.length;
       progress.show(() => `searched ${searched} of the backup's ${counted(backup.keys, 'key')}`);
     }
     await this.#pages.seal((pages) => progress.step(() => `indexed ${counted(pages, 'page')}`));
     return backup;
+  }
+
+  /** How much of each saved TTL has passed by now. */
+  elapsedMs(backup: BackupFacts): number {
+    return this.#options.ttlsFromBackup ? ageOf(backup, Date.now()) : 0;
   }
 
   /** Yields the selected keys in order. */
@@ -95,21 +104,26 @@ export class SavedPart {
     }
   }
 
-  async #copy(entries: readonly BackupEntry[]): Promise<void> {
+  async #copy(entries: readonly BackupEntry[], elapsedMs: number): Promise<void> {
     const keys: Entry[] = [];
     const pages: Entry[] = [];
     const values: Uint8Array[] = [];
     let position = this.#values.size;
-    for (const { key, value, expiresInMs } of entries) {
+    for (const entry of entries) {
+      const { key, value, expiresInMs } = entry;
       this.hasHiddenKeys ||= isHidden(key);
       const database = this.#databaseOf(key);
       if (database !== undefined) this.keysByDatabase.set(database, (this.keysByDatabase.get(database) ?? 0) + 1);
       const isSelected = database === this.#options.database;
       if (!isSelected && !this.#isSelectedPage(key)) continue;
+      if (isSelected && hasExpired(entry, elapsedMs)) {
+        this.expired += 1;
+        continue;
+      }
       const saved: SavedValue = {
         position,
         length: value.length,
-        ttlMs: expiresInMs && Math.min(Math.max(expiresInMs, KEY_TTL_MS_MIN), KEY_TTL_MS_MAX),
+        ttlMs: expiresInMs,
         isLink: linkOf(value) === undefined ? undefined : true,
       };
       (isSelected ? keys : pages).push([fromBytes(key), JSON.stringify(saved)]);

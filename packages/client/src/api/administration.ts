@@ -9,9 +9,17 @@ import { asking } from '../core/procedures/requests.ts';
 import type { TokenReport } from './access/access.ts';
 import { prepareTokenRestore, saveTokens } from './access/token-backup.ts';
 import { enforceSecurity } from './access/token-management.ts';
-import { badArgument, checkFlag, checkSignal } from './options/arguments.ts';
-import type { BackupKind, BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup/backup.ts';
+import { checkFlag, checkSignal } from './options/arguments.ts';
+import type {
+  BackupKind,
+  BackupOptions,
+  BackupTokenOptions,
+  RestoreOptions,
+  TakeBackupOptions,
+} from './backup/backup.ts';
 import { backupOf, warningOf } from './backup/backup.ts';
+import type { SettingsOutcome } from './backup/cluster-settings.ts';
+import { readClusterSettings, restoreClusterSettings } from './backup/cluster-settings.ts';
 import { retryAsync, toPromise } from './calls/bridge.ts';
 import type { Client } from './client.ts';
 import { clusterChanges } from './cluster/cluster-changes.ts';
@@ -34,15 +42,19 @@ import type { RestoreTarget } from './backup/restore.ts';
 import { openBackup } from './backup/open-backup.ts';
 import { RestoreProbe } from './backup/restore-probe.ts';
 import { restoreInto } from './backup/restore.ts';
+import { ttlsFromBackup } from './backup/restored-ttls.ts';
+import type { SummaryOptions } from './backup/summary.ts';
+import { reportSummary } from './backup/summary.ts';
 import type { BackupSource } from './backup/verify-backup.ts';
-import { isMeantAsBackup, verifyBackup } from './backup/verify-backup.ts';
+import { isMeantAsBackup } from './backup/backup-argument.ts';
+import { verifyBackup } from './backup/verify-backup.ts';
 import { known, refuseRiskyOptions, warnOfUnknownOptions } from './options/unknown-options.ts';
 import type { Verification } from './backup/verify.ts';
 import { verifyGroups } from './backup/verify.ts';
 import { WaitNotices } from './backup/wait-notices.ts';
 import { layoutWithQuotas, prepareQuotaRestore, quotaAdministration } from './usage/quotas.ts';
 
-const RESTORE_OPTIONS = { ...known.progress, tokens: true, onTokens: true, onKind: true } as const;
+const TOKEN_OPTIONS = { ...known.progress, tokens: true, onTokens: true, onKind: true } as const;
 
 const doNothing = (): void => undefined;
 
@@ -72,11 +84,11 @@ export async function clusterContext(context: ClientContext, options: ClusterOpt
 export async function* backUp(
   context: ClientContext,
   client: Pick<Client, 'get'>,
-  options: TakeBackupOptions,
+  options: TakeBackupOptions & SummaryOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  warnOfUnknownOptions('backup', options, { ...RESTORE_OPTIONS, snapshot: true, onWait: true });
-  const onWait = options.onWait ?? warnOfWait;
-  if (typeof onWait !== 'function') throw badArgument('onWait must be a function', onWait);
+  warnOfUnknownOptions<TakeBackupOptions>('backup', options, { ...TOKEN_OPTIONS, snapshot: true, onWait: true });
+  // Release 0.5 ignored this option, so another value may be one of the application's own settings.
+  const onWait = typeof options.onWait === 'function' ? options.onWait : warnOfWait;
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
   const needsSnapshot = checkFlag('snapshot', options.snapshot);
   // A stale layout would leave out quotas, or even the hidden keys.
@@ -87,6 +99,7 @@ export async function* backUp(
     ...backupSettings(context, options),
     needsSnapshot,
     readValue,
+    readClusterSettings: () => readClusterSettings(context, layout, { signal, timeoutMs }),
     restoreProbe: new RestoreProbe({
       core: context.core,
       seeds: [],
@@ -97,21 +110,28 @@ export async function* backUp(
     notices: new WaitNotices(context.clock, onWait),
     onKind: options.onKind ?? warnOfKind,
   };
-  yield* backupOf(context.core, layout, settings, async () => {
+  const summary = yield* backupOf(context.core, layout, settings, async () => {
     const { set, report } = await saveTokens(await clusterContext(context, options), wantsTokens);
     reportTokens(report, options);
     return set;
   });
+  reportSummary(summary, options);
 }
 
 export async function restore(
   context: ClientContext,
   read: () => AsyncIterable<Uint8Array>,
-  options: BackupTokenOptions,
+  options: RestoreOptions & SummaryOptions,
 ): Promise<number> {
-  refuseRiskyOptions('restore', options, RESTORE_OPTIONS, { risks: ['dryRun', 'scope'] });
+  refuseRiskyOptions<RestoreOptions>(
+    'restore',
+    options,
+    { ...TOKEN_OPTIONS, ttlsFromBackup: true },
+    { risks: ['dryRun', 'scope'] },
+  );
   const { core } = context;
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
+  const countsFromBackup = checkFlag('ttlsFromBackup', options.ttlsFromBackup) === true;
   const settings = backupSettings(context, options);
   const { timeoutMs, signal, onProgress } = settings;
   const backup = await openBackup(read, signal);
@@ -126,7 +146,9 @@ export async function restore(
     await requireFeature(context, 'redisFormat3', `a backup of ${REDIS_FORMAT_3}`, { timeoutMs, signal });
   const installQuotas =
     backup.quotas && (await prepareQuotaRestore(context, await clusterContext(context, options), backup.quotas));
-  await withCommands(core, { timeoutMs, signal }, (execute) => {
+  const ttls = countsFromBackup ? await ttlsFromBackup(backup, () => context.clock.wallMs()) : undefined;
+  let outcome: SettingsOutcome | undefined;
+  const expired = await withCommands(core, { timeoutMs, signal }, (execute) => {
     const target: RestoreTarget = {
       layout,
       execute,
@@ -135,14 +157,22 @@ export async function restore(
         countKeys(context, { from: SAVED_HIDDEN_KEYS.start, to: SAVED_HIDDEN_KEYS.end, timeoutMs, signal }),
       freeDeleted: () => freeDeletedIfEmpty(context, { timeoutMs, signal }),
       fence: (groups) => fenceForRestore(execute, groups, backup, context.clock.wallMs()),
+      prepareSettings: async () => {
+        outcome = backup.settings && (await restoreClusterSettings(context, backup.settings, { timeoutMs, signal }));
+      },
       mergeSettings: async () => {
         await installQuotas?.();
         await tokens.merge();
       },
     };
-    return restoreInto(target, backup, onProgress);
+    return restoreInto(target, backup, onProgress, ttls);
   });
   reportTokens(await tokens.finish(), options);
+  const userKeys = backup.userKeys - expired - (backup.missing?.length ?? 0);
+  reportSummary(
+    { userKeys, expired: ttls && expired, settings: outcome?.restored, warning: outcome?.warning },
+    options,
+  );
   if (backup.missing !== undefined) throw new IncompleteRestore(backup.keys - backup.missing.length, backup.missing);
   return backup.keys;
 }
@@ -170,7 +200,7 @@ export async function verify(
   afterBackup?: unknown,
 ): Promise<Verification> {
   // Without this check, a caller in JavaScript would take the replicas' result for that of its backup.
-  if (isMeantAsBackup(options)) {
+  if (await isMeantAsBackup(options)) {
     // Anything but an object is ignored, such as the index that `Array.map` passes.
     const given: BackupOptions = typeof afterBackup === 'object' && afterBackup !== null ? afterBackup : {};
     await verifyBackup(options as BackupSource, { signal: given.signal });

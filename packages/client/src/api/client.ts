@@ -4,7 +4,7 @@
  */
 import type { Address, GroupId, Layout, NodeId } from '@kvorum/common';
 import type { EnforceResult, Tokens } from './access/access.ts';
-import type { BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup/backup.ts';
+import type { BackupOptions, RestoreOptions, TakeBackupOptions } from './backup/backup.ts';
 import type { Buckets } from './buckets/buckets.ts';
 import type { ClusterChanges, ClusterOptions, FinalizeResult } from './cluster/cluster.ts';
 import type { Verification } from './backup/verify.ts';
@@ -249,8 +249,8 @@ export interface Client
    * cluster does not support cluster snapshots, or if none can be taken and `snapshot` is `false`, it saves the
    * partitions one after another and warns.
    *
-   * Keys keep their remaining TTL; leased keys and locks are left out. An admin's backup also holds the tokens' hashes
-   * and the revocations.
+   * Keys keep their remaining TTL; leased keys and locks are left out. An admin's backup also holds the tokens' hashes,
+   * the revocations, and the settings of the history and of keyspace events.
    *
    * @returns The chunks of a backup file, for {@link Client.restore}.
    * @throws `unavailable` if a group stays unreachable after retries. `unsupported-version`, `unsupported`, `conflict`
@@ -261,17 +261,18 @@ export interface Client
    * Restores a backup into an empty cluster of any size. Every key gets a higher version than it had in the backup.
    * Calling it again with the same backup resumes an interrupted restore and preserves keys written or deleted in
    * between. A cluster without keys is always restored from the start. A new restore ends the cluster's leases and
-   * locks, and resets its watches. An admin's restore ends by merging the backup's tokens and revocations into a
-   * secured cluster, which may revoke this client's own token.
+   * locks, and resets its watches. An admin's restore begins with the saved settings, where the cluster has the
+   * defaults. It ends by merging the backup's tokens and revocations into a secured cluster, which may revoke this
+   * client's own token.
    *
    * @param read - Opens the backup. It is called twice, because the whole backup is verified before anything is
-   *   written.
+   *   written. `ttlsFromBackup` may need a third call.
    * @returns The number of keys in the backup.
    * @throws `bad-request` if the backup is corrupt, or the cluster has keys and no resumable restore of this backup;
    *   `unsupported-version` for an unknown backup format, for TTLs below cluster version 2, or for tokens below 3;
    *   `too-large` if the tokens do not fit. The outcome `unknown` means that some keys may have been written.
    */
-  restore(read: () => AsyncIterable<Uint8Array>, options?: BackupTokenOptions): Promise<number>;
+  restore(read: () => AsyncIterable<Uint8Array>, options?: RestoreOptions): Promise<number>;
   /**
    * Checks that all replicas of each group hold identical data, while the cluster keeps serving. Retries transient
    * errors. To check a backup, use `verifyBackup`.

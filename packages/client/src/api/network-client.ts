@@ -10,7 +10,7 @@ import type { Tokens } from './access/access.ts';
 import { tokenManagement } from './access/token-management.ts';
 import { backUp, clusterCalls, clusterContext, inspect, restore, verify } from './administration.ts';
 import { badArgument, badRequest, keyBytes } from './options/arguments.ts';
-import type { BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup/backup.ts';
+import type { BackupOptions, RestoreOptions, TakeBackupOptions } from './backup/backup.ts';
 import type { BackupRecordUpdate } from './backup-record.ts';
 import { updateBackupRecord } from './backup-record.ts';
 import type { FormatOptions } from './buckets/bucket-format.ts';
@@ -366,7 +366,7 @@ export class NetworkClient implements Client {
     return this.#boundary.iterate('backup', undefined, backUp(this.#context, this, options));
   }
 
-  restore(read: () => AsyncIterable<Uint8Array>, options: BackupTokenOptions = {}, extra?: unknown): Promise<number> {
+  restore(read: () => AsyncIterable<Uint8Array>, options: RestoreOptions = {}, extra?: unknown): Promise<number> {
     return this.#boundary.run('restore', undefined, () => {
       refuseExtra('restore', extra, options, ['dryRun', 'scope']);
       return restore(this.#context, read, options);

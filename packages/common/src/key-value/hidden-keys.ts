@@ -35,6 +35,14 @@ export type KeyScope = 'all' | 'hidden';
 /** The prefix of the temporary keys in which leaders list the ids of attachments whose link has gone. @internal */
 export const UNLINKED_NOTES = `${hiddenKinds.temporary}u`;
 
+/**
+ * The key of Redis's `notify-keyspace-events`. It has the tag of the messages, so a subscriber needs no other partition
+ * while events are off.
+ *
+ * @internal
+ */
+export const KEYSPACE_EVENTS_KEY: Uint8Array = mapKeyToBytes(`${hiddenKinds.temporary}{e}notify`);
+
 /** The length of an attachment id with its braces. Only those who may read the linking value know the id. @internal */
 export const ATTACHMENT_ID_BYTES = 18;
 /** @internal */

@@ -1,8 +1,10 @@
 /** The query for a page of a group's past changes, and the commands that change how many of them the group keeps. */
 import type { Reader, Writer } from '../codec.ts';
 import {
+  HISTORY_AGE_MS_DEFAULT,
   HISTORY_AGE_MS_MAX,
   HISTORY_AGE_MS_MIN,
+  HISTORY_BYTES_DEFAULT,
   HISTORY_BYTES_MAX,
   HISTORY_PREFIX_BYTES_MAX,
   HISTORY_PREFIXES_MAX,
@@ -92,6 +94,14 @@ export interface HistoryPolicy {
   /** The prefixes under which changes are not recorded. Needs cluster version 4. */
   readonly excluded?: readonly Uint8Array[] | undefined;
 }
+
+/** @internal */
+export const DEFAULT_HISTORY_POLICY: HistoryPolicy = {
+  isEnabled: true,
+  ageMs: HISTORY_AGE_MS_DEFAULT,
+  bytes: HISTORY_BYTES_DEFAULT,
+  prefixes: [],
+};
 
 /** Changes the fields of the policy that it names. Needs the role admin. Result: `history-policy`. @internal */
 export type HistorySetCommand = {

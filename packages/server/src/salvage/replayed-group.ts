@@ -1,6 +1,7 @@
 /** A replica after its accepted log. State: a view of its stored state, under the replayed changes in memory. */
 import type { BackupEntry } from '@kvorum/client/core';
 import type { GroupId, KeyRange, Version } from '@kvorum/common';
+import type { HistoryPolicy } from '@kvorum/common/internal';
 import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import { allKeys } from '../adapters/storage/lsm-tree/sorted-table.ts';
 import { storedApplied } from '../core/state/group-state.ts';
@@ -38,6 +39,8 @@ export class ReplayedGroup {
   readonly revision: Version;
   readonly hasUnfinishedRestore: boolean;
   readonly tables: PinnedTables;
+  /** Undefined if the group's state machine cannot be loaded. */
+  readonly historyPolicy: HistoryPolicy | undefined;
   readonly #logMs: number;
   readonly #readable: ReadableState | undefined;
   readonly #unreplayed: Pick<Unreadable, 'logEntries' | 'isPositionLost'>;
@@ -56,6 +59,7 @@ export class ReplayedGroup {
     this.isComplete = condition === 'complete';
     this.hasUnfinishedRestore = restore !== undefined;
     this.tables = replayed?.machine.pin(pin) ?? storedTables({ group, storage });
+    this.historyPolicy = replayed?.machine.history.policy;
     this.#logMs = applied.logMs;
     this.#unreplayed = { logEntries: appliedIndex + tail.length - applied.index, isPositionLost };
     this.revision = isPositionLost ? this.#highestVersion() : applied.revision;

@@ -4,11 +4,12 @@
 import { accessSync, constants, existsSync, lstatSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import { encodeBackupBlock } from '@kvorum/client/core';
-import { ALL_ATTACHMENTS_SAVED, SALVAGED } from '@kvorum/client/internal';
+import type { SavedSettings } from '@kvorum/client/internal';
+import { ALL_ATTACHMENTS_SAVED, eventFlagsIn, SALVAGED, settingsBlocks } from '@kvorum/client/internal';
 import { writeNewFile } from '@kvorum/client/new-file';
 import type { GroupId } from '@kvorum/common';
 import { groupOfKey, METADATA_GROUP } from '@kvorum/common';
-import { dataGroups, nodeNames, supports } from '@kvorum/common/internal';
+import { dataGroups, DEFAULT_HISTORY_POLICY, KEYSPACE_EVENTS_KEY, nodeNames, supports } from '@kvorum/common/internal';
 import { DATA_PARTS } from '../adapters/storage/data-parts.ts';
 import { checkCollections } from './collections.ts';
 import { Damage } from './damage.ts';
@@ -90,6 +91,12 @@ function lostGroupsOf({ layout, groups }: ClusterData): GroupId[] {
   return dataGroups(layout).filter((group) => !groups.has(group));
 }
 
+function settingsOf({ layout, groups }: ClusterData): SavedSettings {
+  const policy = [...groups.values()].map(({ historyPolicy }) => historyPolicy).find((each) => each !== undefined);
+  const events = groups.get(groupOfKey(layout, KEYSPACE_EVENTS_KEY))?.get(KEYSPACE_EVENTS_KEY);
+  return { history: policy ?? DEFAULT_HISTORY_POLICY, keyspaceEvents: eventFlagsIn(events) };
+}
+
 async function writeBackup(
   cluster: ClusterData,
   options: SalvageOptions,
@@ -100,6 +107,7 @@ async function writeBackup(
   const transactions = settleTransactions(groups);
   const collections = await checkCollections(links, (key) => groups.get(groupOfKey(layout, key)), pace);
   const lostGroups = lostGroupsOf(cluster);
+  const settings = settingsBlocks(settingsOf(cluster));
   const tokens = options.tokens === true ? metadata?.tokens : undefined;
   const written: Salvaged['groups'][number][] = [];
   let total = 0;
@@ -124,6 +132,7 @@ async function writeBackup(
     // Without this section, `verify` and `restore` name the links that have no pages, and restore none of them.
     if (collections.torn.length === 0 && supports(layout, 'hiddenKeys'))
       yield encodeBackupBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });
+    yield* settings.map(encodeBackupBlock);
     const end = { type: 'end', groups: groups.size, keys: total, tokens, quotas } as const;
     yield encodeBackupBlock(lostGroups.length === 0 ? end : { ...end, lostGroups });
   }

@@ -7,7 +7,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import type { BackupTokenOptions, Client, TokenReport } from '@kvorum/client';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import type { Mode } from '@kvorum/test-support/servers/cluster-node';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
@@ -114,6 +114,26 @@ it(
     expect(await outputOf(target.node(0).kvorum('token', 'revoke', 'admin'))).toContain('delete admin.token.sha256');
   },
 );
+
+it('backs up and restores the settings only for an admin', { tags: 'release' }, async () => {
+  const [source, target] = await Promise.all([form('secured'), form('secured')]);
+  const [from, to] = await Promise.all([source, target].map((each) => each.connectWith(each.security.adminToken)));
+  await from.cluster.setHistory({ exclude: ['secrets/'] });
+  const reader = await source.connectWith((await from.tokens.create({ name: 'reader', role: 'reader' })).token);
+  const writer = await target.connectWith((await to.tokens.create({ name: 'writer', role: 'writer' })).token);
+  const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  onTestFinished(() => emitWarning.mockRestore());
+  const { bytes } = await save(from, { tokens: false });
+
+  // Without keys, the target stays empty and takes one restore after another.
+  await restore(to, (await save(reader)).bytes);
+  await restore(writer, bytes);
+  const warning = expect.stringContaining('history --exclude were not restored: only an admin');
+  expect(emitWarning.mock.calls.map(([message]) => message)).toEqual([warning]);
+  expect(await to.cluster.setHistory({})).toMatchObject({ exclude: [] });
+  await restore(to, bytes);
+  expect(await to.cluster.setHistory({})).toMatchObject({ exclude: ['secrets/'] });
+});
 
 it('restores only the keys into an open cluster, whose own backups keep their format', async () => {
   const client = await (await form('open')).connect({ timeoutMs: WAIT_MS_MAX / 2 });

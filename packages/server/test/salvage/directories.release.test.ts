@@ -2,6 +2,7 @@
 import {
   createReadStream,
   existsSync,
+  mkdirSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -67,6 +68,22 @@ it.each(['4', '5-moved', '6-drained', '6-intents', '7-undo', '8-parts', '9', '9-
     expect(statSync(output).mode & 0o777).toBe(0o600);
   },
 );
+
+it('saves the settings of the history and of keyspace events', async () => {
+  const settingsOf = async (fixture) => {
+    const [root, output] = [testBench().directory(fixture), testBench().directory(`${fixture}.backup`)];
+    mkdirSync(root);
+    extract(fixture, root);
+    const nodes = readdirSync(root).filter((name) => /^[nd]\d+$/.test(name));
+    await salvage(
+      nodes.map((name) => path.join(root, name)),
+      { output },
+    );
+    return (await checkBackup(createReadStream(output))).settings;
+  };
+  expect((await settingsOf('3d80a38d-killed')).history.excluded).toEqual([new TextEncoder().encode('cache/')]);
+  expect(await settingsOf('format-9-redis')).toMatchObject({ keyspaceEvents: 'xKE' });
+});
 
 it('ignores a torn commit at the end of the WAL, and leaves it there', async () => {
   const { root, expected, nodes, output } = open('format-6-intents');

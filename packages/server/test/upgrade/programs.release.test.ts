@@ -1,6 +1,7 @@
 /** The programs of 0.3 on that release, and its backup job on this one. */
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
+import { fixturePath } from '@kvorum/test-support/fixture';
 import { RespClient } from '@kvorum/test-support/redis/resp-client';
 import { freePort, testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
@@ -52,3 +53,15 @@ it('verify and restore name the collection that a 0.3 client omitted from a back
   const incomplete = { verified: named, restored: named, replies: [':0', ':1', '+OK', ':0'] };
   expect(await backUpAndRestore(await Release.of('0.4'))).toMatchObject(incomplete);
 });
+
+it.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6'] as const)(
+  'a client of %s restores a backup with settings',
+  async (name) => {
+    const { cluster, at } = await serve(Release.current);
+    expect(await outputOf((await Release.of(name)).kvorum(...at, 'restore', fixturePath('settings.backup')))).toContain(
+      '2 keys',
+    );
+    const keys = await Readable.from((await cluster.connect()).keys()).toArray();
+    expect(keys).toMatchObject([{ keyText: 'public' }, { keyText: 'secrets/a' }]);
+  },
+);

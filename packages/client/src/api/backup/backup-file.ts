@@ -5,6 +5,8 @@ import type { KvorumError } from '@kvorum/common';
 import { crc32, decodeAll, DecodeError, FRAME_BYTES_MAX, Reader } from '@kvorum/common';
 import type { Block } from '../../core/backup-blocks.ts';
 import { HEAD_BYTES, readBlock } from '../../core/backup-blocks.ts';
+import type { SavedSettings } from '../../core/backup-settings.ts';
+import { readSettings, SETTINGS } from '../../core/backup-settings.ts';
 import { badRequest } from '../options/arguments.ts';
 import { fileKindOf } from './file-kinds.ts';
 import { timeSlice } from '../calls/time-slices.ts';
@@ -17,6 +19,12 @@ export {
   encodeBlock,
 } from '../../core/backup-blocks.ts';
 
+/** The page of the section with the settings, whose entries are no keys. */
+interface SettingsBlock {
+  readonly type: 'settings';
+  readonly settings: SavedSettings;
+}
+
 const TEXT_SAMPLE_BYTES = 256;
 const WHITESPACE = [0x09, 0x0a, 0x0d];
 
@@ -24,9 +32,12 @@ const WHITESPACE = [0x09, 0x0a, 0x0d];
  * Yields the blocks of a backup. Throws a KvorumError, which names the offset, if the input is not a backup or is
  * corrupt.
  */
-export async function* readBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Block, void, undefined> {
+export async function* readBlocks(
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Block | SettingsBlock, void, undefined> {
   let rest: Uint8Array = new Uint8Array();
   let offset = 0;
+  let hasSettingsBegun = false;
   const damaged = (why: string): KvorumError => {
     const problem =
       (offset === 0 ? otherFileProblem(rest) : undefined) ?? `${why} at byte ${offset}; use another backup`;
@@ -44,7 +55,11 @@ export async function* readBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGener
       if (crc32(body) !== checksum) throw damaged('checksum mismatch');
       await timeSlice();
       try {
-        yield decodeAll(body, readBlock);
+        const block = decodeAll(body, readBlock);
+        if (hasSettingsBegun && block.type === 'entries')
+          yield { type: 'settings', settings: readSettings(block.entries) };
+        else yield block;
+        hasSettingsBegun = block.type === 'group' && block.group === SETTINGS;
       } catch (error) {
         if (!(error instanceof DecodeError)) throw error;
         throw damaged(error.message);

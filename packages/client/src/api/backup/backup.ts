@@ -1,22 +1,24 @@
 /**
- * Writes and checks backups. A backup is a cluster snapshot. On request, or if the cluster cannot take snapshots, it
+ * Writes backups. A backup is a cluster snapshot. On request, or if the cluster cannot take snapshots, it
  * exports the groups one after another instead. A key is saved with its remaining TTL, and leased keys are left out.
- * The tokens are read last, so that a revocation during the backup is included.
+ * The settings and tokens are read last, so that a change or a revocation during the backup is included.
  */
-import type { GroupId, Layout, Version } from '@kvorum/common';
+import type { GroupId, Layout } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
-import type { Quota, TokenSet } from '@kvorum/common/internal';
-import { dataGroups, hasRedisFormat3, isHidden, supports } from '@kvorum/common/internal';
-import { DURING_RESTORE, SALVAGED } from '../../core/backup-blocks.ts';
+import type { TokenSet } from '@kvorum/common/internal';
+import { dataGroups, supports } from '@kvorum/common/internal';
+import { DURING_RESTORE } from '../../core/backup-blocks.ts';
+import type { SavedSettings } from '../../core/backup-settings.ts';
+import { settingsBlocks } from '../../core/backup-settings.ts';
 import { hasDistributed } from '../../core/data-path/admission.ts';
 import type { ClientCore } from '../../core/index.ts';
 import type { RetryPolicy } from '../../core/steps/retry.ts';
 import { backOff } from '../../core/steps/retry.ts';
 import { hasNoInstant } from '../../core/procedures/snapshot.ts';
-import { badRequest } from '../options/arguments.ts';
 import type { TokenReport } from '../access/access.ts';
-import type { BackupEntry, Block } from './backup-file.ts';
-import { ALL_ATTACHMENTS_SAVED, ALL_GROUPS, encodeBlock, readBlocks } from './backup-file.ts';
+import type { BackupEntry } from './backup-file.ts';
+import { ALL_ATTACHMENTS_SAVED, ALL_GROUPS, encodeBlock } from './backup-file.ts';
+import type { BackupFacts } from './check-backup.ts';
 import { retryAsync, runProcedure, systemHost } from '../calls/bridge.ts';
 import type { ExportSettings, Part } from './export-group.ts';
 import { exportGroup, exportRetries } from './export-group.ts';
@@ -24,6 +26,8 @@ import { exportSnapshot } from './export-snapshot.ts';
 import type { ReadValue } from './missing-pages.ts';
 import { MissingPages } from './missing-pages.ts';
 import type { RestoreProbe } from './restore-probe.ts';
+import type { Summary } from './summary.ts';
+import { countUserKeys } from './summary.ts';
 import type { WaitNotices } from './wait-notices.ts';
 
 /**
@@ -60,6 +64,15 @@ export interface BackupTokenOptions extends BackupOptions {
   readonly onKind?: ((kind: BackupKind, warning?: string) => void) | undefined;
 }
 
+/** Options of `restore`. */
+export interface RestoreOptions extends BackupTokenOptions {
+  /**
+   * If true, TTLs count from the start of the backup, by this machine's clock, and the keys that have expired since are
+   * left out. By default, a key gets all the time that it had left at the backup.
+   */
+  readonly ttlsFromBackup?: boolean | undefined;
+}
+
 /** Options of `backup`. */
 export interface TakeBackupOptions extends BackupTokenOptions {
   /**
@@ -81,8 +94,15 @@ interface Settings extends ExportSettings {
   readonly onProgress: (keys: number) => void;
   readonly onKind: (kind: BackupKind, warning?: string) => void;
   readonly readValue: ReadValue;
+  readonly readClusterSettings: () => Promise<SavedSettings>;
   readonly notices: WaitNotices;
   readonly restoreProbe: RestoreProbe;
+}
+
+/** The entries of complete sections, and those among them that `du` counts. */
+interface Counts {
+  readonly keys: number;
+  readonly userKeys: number;
 }
 
 /** Yields encoded blocks. */
@@ -105,13 +125,13 @@ export async function* backupOf(
   layout: Layout,
   settings: Settings,
   readTokens: () => Promise<TokenSet | undefined>,
-): Blocks<void> {
+): Blocks<Summary> {
   yield encodeBlock({ type: 'begin', clusterId: layout.clusterId, madeMs: Date.now() });
   const groups = dataGroups(layout);
-  let totals: { readonly groups: number; readonly keys: number } | undefined;
+  let totals: (Counts & { readonly groups: number }) | undefined;
   let obstacle: KvorumError | undefined;
   try {
-    if (usesSnapshot(layout)) totals = { groups: 1, keys: yield* snapshotSection(core, layout, settings) };
+    if (usesSnapshot(layout)) totals = { groups: 1, ...(yield* snapshotSection(core, layout, settings)) };
   } catch (error) {
     if (!isObstacle(error)) throw error;
     if (groups.length === 1) {
@@ -121,18 +141,35 @@ export async function* backupOf(
     else obstacle = error;
   }
   const pages = new MissingPages();
-  totals ??= { groups: groups.length, keys: yield* groupSections(core, groups, settings, pages) };
+  totals ??= { groups: groups.length, ...(yield* groupSections(core, groups, settings, pages)) };
   // In a per-partition backup, a renamed collection's link and pages can be of different moments.
   const checkLinks = () => pages.areVoidInCluster(settings.readValue);
   const isWhole = obstacle === undefined || (await retryAsync(retries(settings), checkLinks, settings.signal));
   if (isWhole && supports(layout, 'hiddenKeys')) yield encodeBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });
   const { hasSeenRestore } = settings.restoreProbe;
   if (hasSeenRestore) yield encodeBlock({ type: 'group', group: DURING_RESTORE });
+  const settingsWarning = yield* settingsSection(settings);
   const tokens = await retryAsync(retries(settings), readTokens, settings.signal);
-  yield encodeBlock({ type: 'end', ...totals, tokens, quotas: layout.quotas });
+  yield encodeBlock({ type: 'end', groups: totals.groups, keys: totals.keys, tokens, quotas: layout.quotas });
   const warning = withRestoreWarning(obstacle && fallbackWarning(obstacle, core.layout ?? layout), hasSeenRestore);
   if (warning === undefined) settings.onKind('snapshot');
   else settings.onKind(obstacle === undefined ? 'snapshot' : 'per-partition', warning);
+  return { userKeys: totals.userKeys, warning: settingsWarning };
+}
+
+/**
+ * Returns a warning if the settings cannot be read. That read is logged, unlike those of the keys, and a cluster that
+ * can no longer write needs its backup most.
+ */
+async function* settingsSection(settings: Settings): Blocks<string | undefined> {
+  try {
+    const saved = await retryAsync(retries(settings), settings.readClusterSettings, settings.signal);
+    yield* settingsBlocks(saved).map(encodeBlock);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof KvorumError) || error.code === 'cancelled' || error.code === 'closed') throw error;
+    return `the backup has all keys, but not the settings of the history and of keyspace events: ${error.detail}`;
+  }
 }
 
 /** The export of a single data group is consistent too, whatever the server's release, but it cannot be resumed. */
@@ -154,8 +191,7 @@ function retries(settings: Settings): RetryPolicy {
   return { ...usual, mayRetry };
 }
 
-/** Returns the number of keys. */
-function snapshotSection(core: ClientCore, layout: Layout, settings: Settings): Blocks<number> {
+function snapshotSection(core: ClientCore, layout: Layout, settings: Settings): Blocks<Counts> {
   const { timeoutMs, notices, timings } = settings;
   let wasPauseTooShort = false;
   const mayPauseLong = (): boolean => wasPauseTooShort;
@@ -175,14 +211,15 @@ function snapshotSection(core: ClientCore, layout: Layout, settings: Settings): 
   return section(ALL_GROUPS, read, { ...usual, mayRetry }, settings);
 }
 
-/** Returns the number of keys, and adds the saved entries to `pages`. */
+/** Adds the saved entries to `pages`. */
 async function* groupSections(
   core: ClientCore,
   groups: readonly GroupId[],
   settings: Settings,
   pages: MissingPages,
-): Blocks<number> {
+): Blocks<Counts> {
   let keys = 0;
+  let userKeys = 0;
   const onProgress = (ofGroup: number): void => settings.onProgress(keys + ofGroup);
   for (const group of groups) {
     const read = async function* (): AsyncGenerator<Part, void, undefined> {
@@ -194,21 +231,24 @@ async function* groupSections(
       }
       pages.addAll(ofAttempt);
     };
-    keys += yield* section(group, read, retries(settings), { ...settings, onProgress });
+    const counts = yield* section(group, read, retries(settings), { ...settings, onProgress });
+    keys += counts.keys;
+    userKeys += counts.userKeys;
   }
-  return keys;
+  return { keys, userKeys };
 }
 
-/** Starts a new section for each attempt. Returns the number of keys in the complete one. */
+/** Starts a new section for each attempt. Returns the counts of the complete one. */
 async function* section(
   group: GroupId,
   read: (attempt: number) => AsyncIterable<Part>,
   policy: RetryPolicy,
   { signal, onProgress, notices, restoreProbe }: Settings,
-): Blocks<number> {
+): Blocks<Counts> {
   // `retry` cannot run an attempt that yields blocks, so this loop calls its `backOff`.
   for (let attempt = 1; ; attempt += 1) {
     let keys = 0;
+    let userKeys = 0;
     let revision = 0;
     try {
       yield encodeBlock({ type: 'group', group });
@@ -218,12 +258,13 @@ async function* section(
         if (part.type === 'entries') {
           const entries = part.entries.filter(isWorthSaving);
           keys += entries.length;
+          userKeys += countUserKeys(entries);
           yield encodeBlock({ type: 'entries', entries });
         }
         onProgress(keys);
       }
       yield encodeBlock({ type: 'group-end', revision, keys });
-      return keys;
+      return { keys, userKeys };
     } catch (error) {
       await runProcedure(backOff(systemHost, policy, attempt, error), signal);
     }
@@ -281,129 +322,4 @@ function kindWarning({ kind, isSalvaged, lostGroups }: BackupFacts): string | un
 /** No lease survives a restore, and a key whose TTL has run out is about to be removed. */
 function isWorthSaving({ lease, expiresInMs }: BackupEntry): boolean {
   return lease === undefined && expiresInMs !== 0;
-}
-
-export interface BackupFacts {
-  /** The cluster that was backed up. */
-  readonly clusterId: string;
-  readonly madeMs: number;
-  readonly kind: BackupKind;
-  readonly keys: number;
-  /** Present if a key has a TTL. */
-  readonly hasTtls?: true;
-  /** Whether the backup has a hidden key. */
-  readonly hasHiddenKeys?: true;
-  /** Present if a key needs the feature `redisFormat3`. */
-  readonly needsRedisFormat3?: true;
-  /** Present if the backup has the section `ALL_ATTACHMENTS_SAVED`. */
-  readonly hasAllAttachments?: true;
-  /** The keys whose pages the backup may have left out. Present if there is one. */
-  readonly missing?: readonly Uint8Array[];
-  /** Present if `kvorum server salvage` wrote the backup, which may then lack acknowledged writes. */
-  readonly isSalvaged?: true;
-  /** Present if the cluster had an unfinished restore. */
-  readonly isDuringRestore?: true;
-  /** The data groups of which a salvage found no replica. Present if there is one. */
-  readonly lostGroups?: readonly GroupId[];
-  readonly tokens?: TokenSet;
-  readonly quotas?: readonly Quota[];
-  /** The highest revision of all groups. Versions after a restore must be above it. */
-  readonly revision: Version;
-  /** The numbers, from 1, of the `group` blocks whose section is complete. The others belong to failed attempts. */
-  readonly sections: ReadonlySet<number>;
-}
-
-/** Gets the entries of each block, also those of abandoned attempts. */
-export type OnEntries = (entries: readonly BackupEntry[]) => void;
-
-/**
- * Reads a backup to its end. Throws a KvorumError unless it is intact. `onEntries` replaces the search for `missing`
- * pages, which keeps every link in memory. `onInstant` is called at each section's first data: in a backup that is
- * being taken, that section holds no later write.
- */
-export async function checkBackup(
-  chunks: AsyncIterable<Uint8Array>,
-  onEntries?: OnEntries,
-  onInstant?: () => void,
-): Promise<BackupFacts> {
-  const refuse = (why: string): never => {
-    throw badRequest(`invalid or corrupt backup: ${why}; use another backup`);
-  };
-  const sections = new Set<number>();
-  let begin: Extract<Block, { type: 'begin' }> | undefined;
-  let end: Extract<Block, { type: 'end' }> | undefined;
-  let section = 0;
-  let keys = 0;
-  let ofSection = 0;
-  let revision = 0;
-  let isSalvaged = false;
-  let isDuringRestore = false;
-  let isSectionNew = false;
-  let hasTtls = false;
-  let hasHiddenKeys = false;
-  let needsRedisFormat3 = false;
-  let hasAllAttachments = false;
-  const pages = new MissingPages();
-  let ofAttempt = new MissingPages();
-  for await (const block of readBlocks(chunks)) {
-    if (end !== undefined) refuse('data after the end marker');
-    if (begin === undefined && block.type !== 'begin') refuse('missing header');
-    if (isSectionNew && (block.type === 'entries' || block.type === 'group-end')) onInstant?.();
-    isSectionNew = block.type === 'group';
-    switch (block.type) {
-      case 'begin':
-        begin = begin === undefined ? block : refuse('duplicate header');
-        break;
-      case 'group':
-        hasAllAttachments ||= block.group === ALL_ATTACHMENTS_SAVED;
-        isSalvaged ||= block.group === SALVAGED;
-        isDuringRestore ||= block.group === DURING_RESTORE;
-        section += 1;
-        ofSection = 0;
-        ofAttempt = new MissingPages();
-        break;
-      case 'entries':
-        ofSection += block.entries.length;
-        hasTtls ||= block.entries.some(({ expiresInMs }) => expiresInMs !== undefined);
-        hasHiddenKeys ||= block.entries.some(({ key }) => isHidden(key));
-        needsRedisFormat3 ||= block.entries.some(({ key, value }) => hasRedisFormat3(key, value));
-        if (onEntries !== undefined) onEntries(block.entries);
-        else for (const { key, value } of block.entries) ofAttempt.add(key, value);
-        break;
-      case 'group-end':
-        if (ofSection !== block.keys) refuse(`a group has ${ofSection} keys, expected ${block.keys}`);
-        sections.add(section);
-        pages.addAll(ofAttempt);
-        keys += ofSection;
-        revision = Math.max(revision, block.revision);
-        break;
-      case 'end':
-        end = block;
-        break;
-    }
-  }
-  if (begin === undefined || end === undefined)
-    return refuse(begin === undefined ? 'the file is empty' : 'the file is truncated');
-  if (end.keys !== keys || end.groups !== sections.size)
-    refuse(`found ${keys} keys in ${sections.size} groups, expected ${end.keys} in ${end.groups}`);
-  const { clusterId, madeMs } = begin;
-  const missing = hasAllAttachments ? [] : pages.keys;
-  return {
-    clusterId,
-    madeMs,
-    kind: sections.size > 1 || end.lostGroups !== undefined ? 'per-partition' : 'snapshot',
-    keys,
-    revision,
-    sections,
-    ...(hasTtls && { hasTtls }),
-    ...(hasHiddenKeys && { hasHiddenKeys }),
-    ...(needsRedisFormat3 && { needsRedisFormat3 }),
-    ...(hasAllAttachments && { hasAllAttachments }),
-    ...(missing.length > 0 && { missing }),
-    ...(isSalvaged && { isSalvaged }),
-    ...(isDuringRestore && { isDuringRestore }),
-    ...(end.lostGroups && { lostGroups: end.lostGroups }),
-    ...(end.tokens && { tokens: end.tokens }),
-    ...(end.quotas && { quotas: end.quotas }),
-  };
 }

@@ -8,8 +8,8 @@ import { throwIfAborted } from '../calls/bridge.ts';
 import { badRequest } from '../options/arguments.ts';
 import type { BackupEntry } from './backup-file.ts';
 import { readBlocks } from './backup-file.ts';
-import type { BackupFacts, OnEntries } from './backup.ts';
-import { checkBackup } from './backup.ts';
+import type { BackupFacts, OnEntries } from './check-backup.ts';
+import { checkBackup } from './check-backup.ts';
 
 export interface VerifiedBackup extends BackupFacts {
   readonly digest: string;

@@ -4,7 +4,7 @@
  */
 import type { GroupId, Version } from '@kvorum/common';
 import { KvorumError, NO_KEY } from '@kvorum/common';
-import type { BackupFacts } from './backup.ts';
+import type { BackupFacts } from './check-backup.ts';
 import type { Execute } from '../calls/command-scope.ts';
 
 /**

@@ -1,15 +1,14 @@
 /**
  * Writes a backup into an empty cluster, or completes an unfinished restore of the same backup.
  *
- * A new restore first fences every group. A key gets the TTL that it had left at the time of the backup, in the same
- * command as its value.
+ * A new restore first fences every group. A key gets its TTL in the same command as its value.
  *
  * Every write is conditional, so a rerun simply sends all keys again. Below cluster version 2 there are no fences, TTLs
  * or markers: a write expects its key to be absent, and a restore cannot be resumed, because a deleted key looks like
  * one that was never written.
  */
 import type { Command, GroupId, Layout, RestoreMarker, Version } from '@kvorum/common';
-import { groupOfKey, KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError } from '@kvorum/common';
+import { groupOfKey, KvorumError } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
 import { withOutcome } from '../../core/steps/errors.ts';
 import { badRequest } from '../options/arguments.ts';
@@ -20,6 +19,9 @@ import { savedEntriesOf } from './open-backup.ts';
 import type { Execute } from '../calls/command-scope.ts';
 import type { MarkedGroups } from './restore-markers.ts';
 import { FIRST_GROUP, RestoreMarkers } from './restore-markers.ts';
+import type { RestoredTtls } from './restored-ttls.ts';
+import { ttlAfter, TTLS_FROM_RESTORE } from './restored-ttls.ts';
+import { countUserKeys } from './summary.ts';
 
 export interface RestoreTarget {
   readonly layout: Layout;
@@ -30,6 +32,8 @@ export interface RestoreTarget {
   /** Frees the pages of deleted collections, if the cluster holds nothing else. */
   freeDeleted?(): Promise<void>;
   fence(groups: readonly GroupId[]): Promise<void>;
+  /** Restores the settings that govern how keys are written. Runs before the first key, also in a rerun. */
+  prepareSettings?(): Promise<void>;
   /**
    * Restores the quotas and tokens. Runs after the last key and before the markers are cleared, so that a rerun repeats
    * it.
@@ -39,11 +43,13 @@ export interface RestoreTarget {
 
 const START_OVER = 'restore into a new cluster, or delete all keys first';
 
+/** Returns the number of keys that it has left out as expired. */
 export async function restoreInto(
   target: RestoreTarget,
   backup: VerifiedBackup,
   onProgress: (keys: number) => void,
-): Promise<void> {
+  ttls = TTLS_FROM_RESTORE,
+): Promise<number> {
   const groups = dataGroups(target.layout);
   const markers = new RestoreMarkers(groups, target.execute);
   const found = await admit(target, markers, backup).catch((error: unknown) => {
@@ -54,16 +60,24 @@ export async function restoreInto(
     found === undefined
       ? `resuming needs cluster version 2 (kvorum cluster finalize), so ${START_OVER}`
       : 'run the restore again with the same backup to complete it';
-  const write = (marked?: MarkedGroups): Promise<void> =>
-    writeKeys(target, backup, marked, (keys) => onProgress((done += keys)));
-  const finish = async (marked: MarkedGroups): Promise<void> => {
+  let expired = 0;
+  const write = async (marked?: MarkedGroups): Promise<void> => {
+    await target.prepareSettings?.();
+    await writeKeys(target, backup, marked, ttls, (entries) => {
+      done += entries.length;
+      expired += countUserKeys(entries.filter((entry) => ttls.isExpired(entry)));
+      onProgress(done);
+    });
+  };
+  const finish = async (marked?: MarkedGroups): Promise<number> => {
     await target.mergeSettings?.();
-    await markers.finish(marked);
+    if (marked !== undefined) await markers.finish(marked);
+    return expired;
   };
   try {
     if (found === undefined) {
       await write();
-      return await target.mergeSettings?.();
+      return await finish();
     }
     if (found.size > 0 && !found.has(FIRST_GROUP)) return await finish(found);
     // Markers are set only after all groups are fenced, so a resumed restore ends no lease that was granted since.
@@ -152,21 +166,23 @@ function whyIncomplete(before: MarkedGroups, after: MarkedGroups | undefined): s
   return undefined;
 }
 
-/** Keeps two pages in flight. `onPage` gets the number of keys of each page that is done. */
+/** Keeps two pages in flight. `onPage` gets each page that is done. */
 async function writeKeys(
   { layout, execute }: RestoreTarget,
   backup: VerifiedBackup,
   marked: MarkedGroups | undefined,
-  onPage: (keys: number) => void,
+  ttls: RestoredTtls,
+  onPage: (entries: readonly BackupEntry[]) => void,
 ): Promise<void> {
   const tokenOf = (group: GroupId): number => marked?.get(group)?.version ?? 0;
   const isMissing = isAmong(backup.missing ?? []);
   const writePage = async (entries: readonly BackupEntry[]): Promise<void> => {
+    const elapsedMs = ttls.elapsedMs();
     const writes = entries
-      .filter(({ key }) => !isMissing(key))
-      .map((entry) => execute(restoring(entry, tokenOf(groupOfKey(layout, entry.key)))));
+      .filter((entry) => !isMissing(entry.key) && !ttls.isExpired(entry))
+      .map((entry) => execute(restoring(entry, tokenOf(groupOfKey(layout, entry.key)), elapsedMs)));
     await Promise.all(writes);
-    onPage(entries.length);
+    onPage(entries);
   };
   let previous: Promise<void> = Promise.resolve();
   for await (const entries of savedEntriesOf(backup)) {
@@ -180,9 +196,9 @@ async function writeKeys(
 }
 
 /** Builds the conditional write of one key, by rule 2 of restore-marker.ts. */
-function restoring({ key, value, expiresInMs }: BackupEntry, version: Version): Command {
+function restoring({ key, value, expiresInMs }: BackupEntry, version: Version, elapsedMs: number): Command {
   if (expiresInMs === undefined) return { type: 'cas-version', key, expectedVersion: version, next: value };
-  const ttlMs = Math.min(Math.max(expiresInMs, KEY_TTL_MS_MIN), KEY_TTL_MS_MAX);
+  const ttlMs = ttlAfter(expiresInMs, elapsedMs);
   return {
     type: 'atomic',
     key,

@@ -5,7 +5,8 @@ import { throwIfAborted } from '../calls/bridge.ts';
 import { badRequest, checkSignal, describe } from '../options/arguments.ts';
 import { refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { BackupKind, BackupOptions } from './backup.ts';
-import { checkBackup, warningOf } from './backup.ts';
+import { warningOf } from './backup.ts';
+import { checkBackup } from './check-backup.ts';
 import { missingPagesText } from './missing-pages.ts';
 
 /**
@@ -22,14 +23,13 @@ export interface BackupSummary {
   readonly madeMs: number;
   /** Whether the backup is of one instant. */
   readonly kind: BackupKind;
-  /** The number of keys in the backup. */
+  /** The number of keys in the backup. Each page of a large Redis value counts as one. */
   readonly keys: number;
+  /** The number of keys as `du` counts them, without those pages. Present if it differs from `keys`. */
+  readonly userKeys?: number;
   /** Present if the backup is no snapshot, is a salvage, or was taken during an unfinished restore. */
   readonly warning?: string;
 }
-
-/** The names under which a caller may put a backup among the options of `client.verify`. */
-const BACKUP_FIELDS = ['backup', 'file', 'path', 'read', 'stream'];
 
 /**
  * Reads a backup to its end and checks it, as `kvorum client verify FILE` does. It needs no server.
@@ -45,18 +45,17 @@ export async function verifyBackup(
 ): Promise<BackupSummary> {
   refuseUnknownOptions('verifyBackup', options, { signal: true });
   const facts = await checkBackup(chunksOf(backup, checkSignal(options)));
-  const { clusterId, madeMs, kind, keys, missing } = facts;
+  const { clusterId, madeMs, kind, keys, userKeys, missing } = facts;
   if (missing !== undefined) throw new KvorumError('invalid-value', missingPagesText(missing));
   const warning = warningOf(facts);
-  return { clusterId, madeMs, kind, keys, ...(warning !== undefined && { warning }) };
-}
-
-/** Whether the argument of `client.verify` is meant as a backup, and not as options. */
-export function isMeantAsBackup(argument: unknown): boolean {
-  if (typeof argument === 'string' || typeof argument === 'function') return true;
-  if (typeof argument !== 'object' || argument === null) return false;
-  if (isIterable(argument) || [URL, ArrayBuffer, Promise].some((type) => argument instanceof type)) return true;
-  return BACKUP_FIELDS.some((name) => Reflect.get(argument, name) !== undefined);
+  return {
+    clusterId,
+    madeMs,
+    kind,
+    keys,
+    ...(userKeys !== keys && { userKeys }),
+    ...(warning !== undefined && { warning }),
+  };
 }
 
 async function* chunksOf(

@@ -173,6 +173,11 @@ export class HistoryTable implements Table {
     return most;
   }
 
+  /** @internal */
+  get policy(): HistoryPolicy {
+    return this.#summary.policy;
+  }
+
   /** The limits as of the last entry, without the holds. @internal */
   get limits(): HistoryLimits {
     const { policy, header, timeline } = this.#summary;

@@ -4,8 +4,7 @@ import { DecodeError, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
 import type { HistoryOmission, HistoryPolicy } from '@kvorum/common/internal';
 import {
   floorReasons,
-  HISTORY_AGE_MS_DEFAULT,
-  HISTORY_BYTES_DEFAULT,
+  DEFAULT_HISTORY_POLICY,
   readOmissions,
   readHistoryPolicy,
   writeOmissions,
@@ -69,7 +68,7 @@ export interface Summary {
 
 export function emptySummary(): Summary {
   return {
-    policy: { isEnabled: true, ageMs: HISTORY_AGE_MS_DEFAULT, bytes: HISTORY_BYTES_DEFAULT, prefixes: [] },
+    policy: DEFAULT_HISTORY_POLICY,
     header: { wallMs: 0, shares: 0, spareBytes: undefined },
     isRecording: false,
     floor: 0,

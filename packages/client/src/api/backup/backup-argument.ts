@@ -1,0 +1,37 @@
+/**
+ * Tells a backup that a caller in JavaScript has passed to `client.verify` from that call's options, which may be an
+ * application's own settings. Stateless.
+ */
+import { createReadStream, ReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { buffer } from 'node:stream/consumers';
+import { SIGNATURE_BYTES, startsAsBackup } from '../../core/backup-blocks.ts';
+
+/** The names under which a caller may put a backup among the options. */
+const BACKUP_FIELDS = ['backup', 'file', 'path', 'read', 'stream'];
+/** A file with such a name is meant as a backup even if it is missing, damaged, encrypted or compressed. */
+const BACKUP_NAME = /(?:^backup|[^/\\]\.backup|[^/\\]\.kvorum)(?:\.age|\.gz)?$/;
+
+export async function isMeantAsBackup(argument: unknown): Promise<boolean> {
+  if (typeof argument === 'string' || typeof argument === 'function') return true;
+  if (typeof argument !== 'object' || argument === null) return false;
+  if ([URL, ArrayBuffer, Promise, Blob].some((type) => argument instanceof type)) return true;
+  if (Symbol.asyncIterator in argument || 'createReadStream' in argument) return true;
+  // A map of settings is iterable too.
+  if (Symbol.iterator in argument && !('get' in argument)) return true;
+  const named = await Promise.all(BACKUP_FIELDS.map((name) => namesBackup(Reflect.get(argument, name))));
+  return named.includes(true);
+}
+
+/** Calls no function and reads no stream, because they may be the application's. */
+async function namesBackup(value: unknown): Promise<boolean> {
+  if (value instanceof Uint8Array) return startsAsBackup(value);
+  const path = value instanceof ReadStream ? value.path : value;
+  if (typeof path !== 'string' && !(path instanceof URL)) return false;
+  const stats = await stat(path).catch(() => undefined);
+  if (stats !== undefined && !stats.isFile()) return false;
+  if (BACKUP_NAME.test(String(path))) return true;
+  return (
+    stats !== undefined && buffer(createReadStream(path, { end: SIGNATURE_BYTES })).then(startsAsBackup, () => false)
+  );
+}

@@ -1,0 +1,36 @@
+/** What the command line learns about a backup or a restore, beyond the library's results. */
+import { nameStartOf } from '@kvorum/common/internal';
+import type { BackupEntry } from './backup-file.ts';
+
+export interface Summary {
+  /** The keys that were saved or restored, counted as `du` does. */
+  readonly userKeys: number;
+  /** The keys that a restore with `ttlsFromBackup` has left out, counted in the same way. */
+  readonly expired?: number | undefined;
+  /** The names of the restored settings. */
+  readonly settings?: readonly string[] | undefined;
+  /** Says which settings were not saved or not restored. */
+  readonly warning?: string | undefined;
+}
+
+/** An internal option: called at the end, in place of a process warning about settings. */
+export const ON_SUMMARY = Symbol('onSummary');
+
+export interface SummaryOptions {
+  readonly [ON_SUMMARY]?: (summary: Summary) => void;
+}
+
+export function reportSummary(summary: Summary, options: SummaryOptions): void {
+  const onSummary = options[ON_SUMMARY];
+  if (onSummary !== undefined) onSummary(summary);
+  else if (summary.warning !== undefined)
+    process.emitWarning(summary.warning, { type: 'KvorumWarning', code: 'KVORUM_SETTINGS_OMITTED' });
+}
+
+/** Counts the keys of all Redis databases, but no pages, chunks, owner records or staged imports. */
+export function countUserKeys(entries: readonly Pick<BackupEntry, 'key'>[]): number {
+  return entries.filter(({ key }) => {
+    const start = nameStartOf(key);
+    return start === 0 || (start !== undefined && /[1-9a-f]/.test(String.fromCharCode(key[start - 1] ?? 0)));
+  }).length;
+}

@@ -1,0 +1,163 @@
+/** A restore brings back more than keys: the cluster's settings, the deadlines of TTLs, and a count that users know. */
+import { readFileSync } from 'node:fs';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { verifyBackup } from '@kvorum/client';
+import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { objectsOf, start } from '@kvorum/test-support/cli/cluster-session';
+import { fixturePath } from '@kvorum/test-support/fixture';
+import { encodeBlock, readBlocks } from '../../client/src/api/backup/backup-file.ts';
+import { SETTINGS } from '../../client/src/core/backup-settings.ts';
+import { fileOf, items, startRig } from './partial-restore/rig.ts';
+
+const FIXTURE = fixturePath('settings.backup');
+const SAVED = { ageMs: 7_200_000, bytes: 2 ** 24, keepPrevious: ['orders/'], exclude: ['secrets/'] };
+const HOUR_MS = 3_600_000;
+
+const run = (client, ...words) => start(words, { client }).done;
+const eventsOf = async (redis) => (await redis.call('config', 'get', 'notify-keyspace-events')).split('\r\n')[4];
+
+async function changesOf(client) {
+  const keys = [];
+  for await (const { keyText } of client.history({ prefix: '' })) keys.push(keyText);
+  return keys;
+}
+
+/** Takes a backup that claims to have begun `ms` earlier. */
+async function agedBackup({ client }, ms) {
+  const blocks = [];
+  for await (const block of readBlocks(client.backup()))
+    blocks.push(block.type === 'begin' ? { ...block, madeMs: block.madeMs - ms } : block);
+  return fileOf(blocks.map(encodeBlock));
+}
+
+it('a whole restore sets the saved settings before its first key, and a partial restore sets none', async () => {
+  const [source, target, other] = await Promise.all([startRig(), startRig(3), startRig()]);
+  await source.client.cluster.setHistory(SAVED);
+  await source.redis.call('config', 'set', 'notify-keyspace-events', 'Ex');
+  await source.client.atomic().put('secrets/a', 'hunter2').put('public', '1').commit();
+  const file = await source.backUp();
+
+  const { status, out, err } = await run(target.client, 'restore', file);
+  expect([status, out]).toEqual([0, 'OK 2 keys, from a snapshot\n']);
+  expect(err).toMatch(/^restored the settings: .*history --exclude, notify-keyspace-events\n$/);
+  expect(await target.client.cluster.setHistory({})).toMatchObject({ ...SAVED, isUniform: true });
+  expect(await eventsOf(target.redis)).toBe('xE');
+  expect(await changesOf(target.client)).toEqual(['public']);
+
+  expect(await other.restore(file, '--database 0')).toMatchObject({ status: 0 });
+  expect(await other.client.cluster.setHistory({})).toMatchObject({ exclude: [], keepPrevious: [] });
+  expect(await eventsOf(other.redis)).toBe('');
+});
+
+it('a restore keeps and names the settings that the target has changed, and sets the others', async () => {
+  const { client, redis } = await startRig();
+  await client.cluster.setHistory({ ageMs: HOUR_MS, bytes: SAVED.bytes });
+  await redis.call('config', 'set', 'notify-keyspace-events', 'Kx');
+  const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  onTestFinished(() => emitWarning.mockRestore());
+  expect(await client.restore(() => Readable.from([readFileSync(FIXTURE)]))).toBe(2);
+  expect(emitWarning.mock.calls).toEqual([
+    [
+      expect.stringContaining('history --age, notify-keyspace-events were not restored'),
+      expect.objectContaining({ code: 'KVORUM_SETTINGS_OMITTED' }),
+    ],
+  ]);
+  expect(await client.cluster.setHistory({})).toMatchObject({ ...SAVED, ageMs: HOUR_MS });
+  expect(await eventsOf(redis)).toBe('xK');
+});
+
+it('a refused restore sets nothing, and the history stays off in a restored cluster', async () => {
+  const [source, target] = await Promise.all([startRig(), startRig()]);
+  await source.client.cluster.setHistory({ enabled: false });
+  await Promise.all([source.client.put('a', '1'), target.client.put('b', '1')]);
+  const file = await source.backUp();
+  expect((await run(target.client, 'restore', file)).err).toContain('Nothing was changed');
+  expect(await target.client.cluster.setHistory({})).toMatchObject({ enabled: true });
+  await target.client.delete('b');
+  const [{ settings }] = objectsOf((await start(['restore', file], { client: target.client, json: true }).done).out);
+  expect(settings).toEqual(['history off']);
+  expect(await changesOf(target.client)).toEqual([]);
+});
+
+it('a backup of a cluster with the default settings has no section for them', async () => {
+  const { client } = await startRig();
+  expect((await buffer(client.backup())).includes(encodeBlock({ type: 'group', group: SETTINGS }))).toBe(false);
+  expect(readFileSync(FIXTURE).includes(encodeBlock({ type: 'group', group: SETTINGS }))).toBe(true);
+});
+
+it.each([
+  ['history', 'x', 'invalid or corrupt backup'],
+  ['keyspace-events', '\n', 'malformed flags'],
+  ['of a later release', 'x', undefined],
+])('checks the setting "%s" with the value %j', async (name, value, problem) => {
+  const entries = [{ key: Buffer.from(name), value: Buffer.from(value), version: 0 }];
+  const blocks = [
+    { type: 'begin', clusterId: 'old', madeMs: 0 },
+    { type: 'group', group: SETTINGS },
+    { type: 'entries', entries },
+    { type: 'end', groups: 0, keys: 0 },
+  ].map(encodeBlock);
+  if (problem === undefined) expect(await verifyBackup(blocks)).toMatchObject({ keys: 0 });
+  else await expect(verifyBackup(blocks)).rejects.toThrow(problem);
+});
+
+it('--ttls-from-backup shortens TTLs, and omits expired keys with their pages', async () => {
+  const [source, whole, part, usual] = await Promise.all([startRig(), startRig(), startRig(), startRig()]);
+  for (const [name, hours] of Object.entries({ short: 1, long: 3 })) {
+    await source.client.put(name, 'text', { ttlMs: hours * HOUR_MS });
+    await source.redis.call('rpush', `${name}-list`, ...items(101));
+    await source.redis.call('pexpire', `${name}-list`, String(hours * HOUR_MS));
+  }
+  await source.client.put('lasting', 'text');
+  const file = await agedBackup(source, 2 * HOUR_MS);
+  const members = await source.redis.call('lrange', 'long-list', '0', '-1');
+  const hoursLeft = async ({ client }, key) => Math.ceil((await client.ttl(key)).expiresInMs / HOUR_MS);
+  const pagesOf = ({ client }) => client.count({ from: SAVED_HIDDEN_KEYS.start, to: SAVED_HIDDEN_KEYS.end });
+
+  expect((await whole.restore(file, '--ttls-from-backup')).out).toBe(
+    'OK 3 keys, from a snapshot; 2 keys had expired\n',
+  );
+  expect((await part.restore(file, '--database 0 --ttls-from-backup')).out).toContain('Omit 2 keys whose TTL');
+  for (const rig of [whole, part]) {
+    expect(Object.keys(await rig.contents())).toEqual(['lasting', 'long', 'long-list']);
+    expect([await hoursLeft(rig, 'long'), await hoursLeft(rig, 'long-list')]).toEqual([1, 1]);
+    expect(await rig.redis.call('lrange', 'long-list', '0', '-1')).toBe(members);
+  }
+  expect(await pagesOf(whole)).toBe((await pagesOf(source)) / 2);
+  await run(usual.client, 'restore', file);
+  expect([await hoursLeft(usual, 'short'), await hoursLeft(usual, 'long')]).toEqual([1, 3]);
+});
+
+it('a backup from a clock that is ahead lengthens no TTL', async () => {
+  const [source, target] = await Promise.all([startRig(), startRig()]);
+  await source.client.put('timed', 'text', { ttlMs: HOUR_MS });
+  const bytes = readFileSync(await agedBackup(source, -HOUR_MS));
+  await target.client.restore(() => Readable.from([bytes]), { ttlsFromBackup: true });
+  expect((await target.client.ttl('timed')).expiresInMs).toBeLessThanOrEqual(HOUR_MS);
+});
+
+it('the summaries count keys as du does, and the field keys still counts pages', async () => {
+  const [source, target] = await Promise.all([startRig(), startRig()]);
+  await source.client.put('text', '1');
+  await source.redis.call('rpush', 'list', ...items(101));
+  await source.redis.pipeline([
+    ['select', '11'],
+    ['set', 'other', '1'],
+  ]);
+  expect(await source.client.du()).toMatchObject({ keys: 3 });
+  const file = `${await fileOf('')}.kvorum`;
+  expect((await run(source.client, 'backup', file)).out).toMatch(/^OK 3 keys, /);
+  expect((await run(source.client, 'verify', file)).out).toMatch(/^OK 3 keys in /);
+  expect((await run(target.client, 'restore', file)).out).toMatch(/^OK 3 keys, /);
+  const keys = 2 + (await source.client.count({ from: SAVED_HIDDEN_KEYS.start, to: SAVED_HIDDEN_KEYS.end }));
+  expect(await verifyBackup(file)).toMatchObject({ keys, userKeys: 3 });
+  for (const words of [
+    ['verify', file],
+    ['backup', `${file}.2`],
+  ])
+    expect(objectsOf((await start(words, { client: source.client, json: true }).done).out)).toMatchObject([
+      { keys, userKeys: 3 },
+    ]);
+});
