@@ -83,12 +83,18 @@ it.each([
 });
 
 it('serves a BZPOPMIN before the next command, although a BLPOP waits for the same key', async () => {
-  await block(other, 'blpop', 'either', 0);
-  const { reply } = await block(other, 'bzpopmin', 'either', 0);
-  const replies = await producer.pipeline([
+  await using gateway = await serveRedis(cluster);
+  await block(gateway, 'blpop', 'either', 0);
+  const { reply } = await block(gateway, 'bzpopmin', 'either', 0);
+  using redis = await gateway.open();
+  // No watch wakes the clients.
+  cluster.partition([gateway.own]);
+  onTestFinished(() => cluster.heal());
+  const replies = await redis.pipeline([
     ['zadd', 'either', 1, 'element'],
     ['del', 'either'],
   ]);
+  cluster.heal();
   expect(replies).toEqual([':1\r\n', ':0\r\n']);
   expect(await reply).toContain('element');
 });

@@ -26,6 +26,7 @@ type Shape = (typeof SHAPES)[number];
 
 /** The replies of these are open, or they run at set points, or would replace the collection. */
 const LEFT_OUT = /scan|spop|store|trim|remrange|xadd/;
+const KEY_PLACEHOLDERS = ['hash', 'set', 'zset', 'equal', 'list', 'stream'];
 const BY_MEMBER = 'zrange <equal> <lex> <lex> bylex [rev] [limit <integer> <integer>]';
 const REMOVALS: Readonly<Record<Type, readonly string[]>> = {
   hash: [],
@@ -84,7 +85,7 @@ export class GrowingCollection extends RandomCommands {
     const cycle = (): Words[][] => [
       ...this.random.shuffle([0, 1, 2, 3]).map((part) => this.#add(all.filter((at) => at % 4 === part))),
       ...inParts(this.random.shuffle(all).slice(0, all.length / 4), (part) => this.#add(part)),
-      [this.expand(`expire <${this.#type}> <ex>`), ['rename', KEY, 'moved']],
+      [this.expand('expire <equal> <ex>'), ['rename', KEY, 'moved']],
       [
         ['pttl', 'moved'],
         ['exists', KEY],
@@ -112,7 +113,7 @@ export class GrowingCollection extends RandomCommands {
       id: () => `${Math.max(1, this.#entries - random.int(0, members))}`,
       ex: () => `${1000 * random.int(1, 99)}`,
     };
-    return draws[name]?.() ?? ([...TYPES, 'equal'].includes(name) ? GrowingCollection.KEY : super.draw(name));
+    return draws[name]?.() ?? (KEY_PLACEHOLDERS.includes(name) ? GrowingCollection.KEY : super.draw(name));
   }
 
   #some(forms: readonly string[]): Words[] {
