@@ -40,4 +40,4 @@ export { bufferedBytesOf } from './api/watch/open-watch.ts';
 export { ALL_ATTACHMENTS_SAVED, SALVAGED } from './core/backup-blocks.ts';
 export { eventFlagsIn, type SavedSettings, settingsBlocks } from './core/backup-settings.ts';
 export { ageOf, hasExpired, ttlAfter } from './api/backup/restored-ttls.ts';
-export { ON_SUMMARY, type Summary, type SummaryOptions } from './api/backup/summary.ts';
+export { countUserKeys, keyCounts, ON_SUMMARY, type Summary, type SummaryOptions } from './api/backup/summary.ts';

@@ -1,7 +1,7 @@
 /** One backup, wherever it goes. State: what the client has reported about it so far. */
 import type { BackupKind, TokenReport } from '@kvorum/client';
 import type { Summary, SummaryOptions } from '@kvorum/client/internal';
-import { ON_SUMMARY, recordBackup } from '@kvorum/client/internal';
+import { keyCounts, ON_SUMMARY, recordBackup } from '@kvorum/client/internal';
 import type { KvorumError } from '@kvorum/common';
 import { tokenCounts, tokenNotices } from '../access/token-report.ts';
 import type { CommandContext } from '../command.ts';
@@ -10,7 +10,6 @@ import { ok } from '../output/report.ts';
 import { counted } from '../text/counted.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import { encrypted } from './age/streams.ts';
-import { keysJson } from './outcome.ts';
 
 export interface BackupSettings {
   /** Present for --no-tokens. */
@@ -27,7 +26,7 @@ export class BackupRun {
   readonly #context: CommandContext;
   readonly #startedMs = performance.now();
   #keys = 0;
-  #summary: Summary = { userKeys: 0 };
+  #summary: Summary | undefined;
   #bytes = 0;
   #tokens: TokenReport | undefined;
   #kind: BackupKind | undefined;
@@ -86,8 +85,9 @@ export class BackupRun {
   }
 
   report(file: string, pruned?: number): Report {
-    const { userKeys } = this.#summary;
-    const warning = [this.#warning, this.#summary.warning].filter((each) => each !== undefined).join('; ') || undefined;
+    const userKeys = this.#summary?.userKeys ?? this.#keys;
+    const warning =
+      [this.#warning, this.#summary?.warning].filter((each) => each !== undefined).join('; ') || undefined;
     const contents = `${counted(userKeys, 'key')}${tokenCounts(this.#tokens)}, ${this.#bytes} bytes`;
     const place = file === '-' ? 'on standard output' : `in ${file}`;
     const pruning = pruned ? `; pruned ${counted(pruned, 'backup')}` : '';
@@ -97,7 +97,7 @@ export class BackupRun {
       json: {
         command: 'backup',
         file,
-        ...keysJson(this.#keys, userKeys),
+        ...keyCounts(this.#keys, userKeys),
         bytes: this.#bytes,
         kind: this.#kind,
         tokens: this.#tokens,

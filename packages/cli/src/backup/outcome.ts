@@ -1,4 +1,4 @@
-/** What `backup`, `restore` and `verify` report about a backup. */
+/** What `restore` and `verify` report about a backup. */
 import type { BackupKind } from '@kvorum/client';
 import { missingPagesText } from '@kvorum/client/internal';
 import type { CommandContext } from '../command.ts';
@@ -12,11 +12,6 @@ export const KINDS: Readonly<Record<BackupKind, string>> = {
   snapshot: 'a snapshot',
   'per-partition': 'a per-partition backup',
 };
-
-/** `keys` counts each page of a large value, as in every release. `userKeys` is the count of `du`, if that differs. */
-export function keysJson(keys: number, userKeys: number): object {
-  return userKeys === keys ? { keys } : { keys, userKeys };
-}
 
 /** Builds the report about a backup file. `missing` has the keys whose links have no pages in the file. */
 export function outcomeOf(

@@ -1,7 +1,7 @@
 /** The command `restore`. */
 import type { BackupKind, TokenReport } from '@kvorum/client';
 import type { Summary } from '@kvorum/client/internal';
-import { IncompleteRestore, ON_SUMMARY } from '@kvorum/client/internal';
+import { IncompleteRestore, keyCounts, ON_SUMMARY } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { SavedTextDecoder, UnsupportedEncoding } from '@kvorum/common/internal';
 import { tokenCounts, tokenNotices } from '../access/token-report.ts';
@@ -15,7 +15,7 @@ import type { Report } from '../output/report.ts';
 import type { Word } from '../text/words.ts';
 import { asPartialWrite } from '../process/partial-write.ts';
 import { explainFileError } from '../backup/file-error.ts';
-import { keysJson, KINDS, outcomeOf } from '../backup/outcome.ts';
+import { KINDS, outcomeOf } from '../backup/outcome.ts';
 import type { Source } from '../backup/source.ts';
 import { parseSource, sourceFlags, withBackup } from '../backup/source.ts';
 import type { PartOptions } from '../partial-restore/options.ts';
@@ -85,7 +85,7 @@ async function restoreBackup(command: RestoreCommand, context: CommandContext): 
   let kind: BackupKind | undefined;
   let warning: string | undefined;
   const onKind = (...reported: [BackupKind, string?]): void => void ([kind, warning] = reported);
-  let summary: Summary = { userKeys: 0 };
+  let summary: Summary | undefined;
   const onSummary = (reported: Summary): void => {
     summary = reported;
     context.print({ warning: summary.warning });
@@ -103,7 +103,7 @@ async function restoreBackup(command: RestoreCommand, context: CommandContext): 
     }
   }
   const reportOf = (keys: number, missing?: readonly Uint8Array[]): Report => {
-    const { userKeys, expired, settings } = summary;
+    const { userKeys, expired, settings } = summary ?? { userKeys: keys };
     const origin = kind ? `, from ${KINDS[kind]}` : '';
     const omitted = expired ? `; ${counted(expired, 'key')} had expired` : '';
     const settingsNotices = settings?.length ? [`restored the settings: ${settings.join(', ')}`] : [];
@@ -113,7 +113,7 @@ async function restoreBackup(command: RestoreCommand, context: CommandContext): 
       hasWritten: true,
       ...outcomeOf(
         context,
-        { command: 'restore', file, ...keysJson(keys, userKeys), expired, kind, tokens: report, settings },
+        { command: 'restore', file, ...keyCounts(keys, userKeys), expired, kind, tokens: report, settings },
         `${counted(userKeys, 'key')}${tokenCounts(report)}${origin}${omitted}`,
         missing,
       ),

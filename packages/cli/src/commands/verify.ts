@@ -1,6 +1,6 @@
 /** The command `verify`, for the replicas of a cluster or for a backup. */
 import type { Difference } from '@kvorum/client';
-import { checkBackup, warningOf } from '@kvorum/client/internal';
+import { checkBackup, keyCounts, warningOf } from '@kvorum/client/internal';
 import { nodeName } from '@kvorum/common';
 import { counted } from '../text/counted.ts';
 import { sections } from '../arguments/command-spec.ts';
@@ -16,7 +16,7 @@ import { ok } from '../output/report.ts';
 import { bytesToJson, showBytes } from '../text/show-bytes.ts';
 import type { Word } from '../text/words.ts';
 import { explainFileError } from '../backup/file-error.ts';
-import { keysJson, KINDS, outcomeOf } from '../backup/outcome.ts';
+import { KINDS, outcomeOf } from '../backup/outcome.ts';
 
 export const verify = defineCommand({
   name: 'verify',
@@ -55,7 +55,7 @@ async function verifyFile(source: Source, context: CommandContext): Promise<Repo
     ...(warning !== undefined && { warning }),
     ...outcomeOf(
       context,
-      { command: 'verify', file, ...keysJson(keys, userKeys), kind, clusterId, madeMs },
+      { command: 'verify', file, ...keyCounts(keys, userKeys), kind, clusterId, madeMs },
       `${counted(userKeys, 'key')} in ${KINDS[kind]} of cluster ${clusterId}, taken ${taken}`,
       missing,
     ),

@@ -10,11 +10,14 @@ export interface Salvaged {
   readonly file: string;
   readonly clusterId: string;
   readonly keys: number;
+  /** The count of `du`, without the pages of large values. Present if it differs from `keys`. */
+  readonly userKeys?: number;
   readonly groups: readonly {
     readonly group: GroupId;
     readonly directory: string;
     readonly revision: Version;
     readonly keys: number;
+    readonly userKeys?: number;
     /** Whether the file is known to have every acknowledged write of the group. */
     readonly isComplete: boolean;
   }[];
@@ -100,15 +103,17 @@ function unreadableLines({ group, keys, ranges, logEntries, isPositionLost }: Un
 }
 
 export function reportLines(salvaged: Salvaged): string[] {
-  const { file, clusterId, keys, groups, damage, unused, tokens } = salvaged;
+  const { file, clusterId, keys, userKeys = keys, groups, damage, unused, tokens } = salvaged;
   const gaps = gapsOf(salvaged);
   const rows = groups.map((each) =>
-    [each.group, each.keys, each.revision, each.isComplete ? 'yes' : 'unknown', each.directory].map(String),
+    [each.group, each.userKeys ?? each.keys, each.revision, each.isComplete ? 'yes' : 'unknown', each.directory].map(
+      String,
+    ),
   );
   return [
     ...textTable([['GROUP', 'KEYS', 'REVISION', 'COMPLETE', 'FROM'], ...rows]),
     '',
-    `Saved ${counted(keys, 'key')}${tokens === 'saved' ? ' and the tokens' : ''} of cluster ${clusterId} in ${file}.`,
+    `Saved ${counted(userKeys, 'key')}${tokens === 'saved' ? ' and the tokens' : ''} of cluster ${clusterId} in ${file}.`,
     ...damage.map((finding) => `DAMAGE: ${finding}`),
     ...unused.map((directory) => `${directory} has no usable replica.`),
     ...(gaps.length > 0 ? gaps : ['No acknowledged write is missing, unless a directory is an old copy.']),

@@ -5,7 +5,14 @@ import { accessSync, constants, existsSync, lstatSync, realpathSync } from 'node
 import path from 'node:path';
 import { encodeBackupBlock } from '@kvorum/client/core';
 import type { SavedSettings } from '@kvorum/client/internal';
-import { ALL_ATTACHMENTS_SAVED, eventFlagsIn, SALVAGED, settingsBlocks } from '@kvorum/client/internal';
+import {
+  ALL_ATTACHMENTS_SAVED,
+  countUserKeys,
+  eventFlagsIn,
+  keyCounts,
+  SALVAGED,
+  settingsBlocks,
+} from '@kvorum/client/internal';
 import { writeNewFile } from '@kvorum/client/new-file';
 import type { GroupId } from '@kvorum/common';
 import { groupOfKey, METADATA_GROUP } from '@kvorum/common';
@@ -111,22 +118,26 @@ async function writeBackup(
   const tokens = options.tokens === true ? metadata?.tokens : undefined;
   const written: Salvaged['groups'][number][] = [];
   let total = 0;
+  let userTotal = 0;
 
   async function* blocks(): AsyncIterable<Uint8Array> {
     yield encodeBackupBlock({ type: 'begin', clusterId, madeMs: Date.now() });
     for (const [group, replayed] of groups) {
       const { directory, revision, isComplete } = replayed;
       let keys = 0;
+      let userKeys = 0;
       yield encodeBackupBlock({ type: 'group', group });
       for (const page of inPages(replayed.entries())) {
         const entries = page.filter(({ key }) => collections.keeps(key));
         keys += entries.length;
+        userKeys += countUserKeys(entries);
         yield encodeBackupBlock({ type: 'entries', entries });
         await pace(`writing group ${group} of ${groups.size + lostGroups.length}: ${keys} keys`);
       }
       yield encodeBackupBlock({ type: 'group-end', revision, keys });
-      written.push({ group, directory, revision, keys, isComplete });
+      written.push({ group, directory, revision, ...keyCounts(keys, userKeys), isComplete });
       total += keys;
+      userTotal += userKeys;
     }
     yield encodeBackupBlock({ type: 'group', group: SALVAGED });
     // Without this section, `verify` and `restore` name the links that have no pages, and restore none of them.
@@ -141,7 +152,7 @@ async function writeBackup(
   return {
     file: options.output,
     clusterId,
-    keys: total,
+    ...keyCounts(total, userTotal),
     groups: written,
     lostGroups,
     passedOver: cluster.passedOver,

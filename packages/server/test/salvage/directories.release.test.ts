@@ -24,7 +24,7 @@ import { openRecords } from '../../src/adapters/storage/databases.ts';
 import { optionsForPeople } from '../../src/adapters/storage/inspection.ts';
 import { readLogRecord } from '../../src/adapters/storage/storages.ts';
 import { HEADER_BYTES } from '../../src/adapters/storage/write-ahead-log/segment-format.ts';
-import { gapsOf, reportJson } from '../../src/salvage/report.ts';
+import { gapsOf, reportJson, reportLines } from '../../src/salvage/report.ts';
 import { salvage } from '../../src/salvage/salvage.ts';
 
 function open(fixture: string) {
@@ -83,6 +83,19 @@ it('saves the settings of the history and of keyspace events', async () => {
   };
   expect((await settingsOf('3d80a38d-killed')).history.excluded).toEqual([new TextEncoder().encode('cache/')]);
   expect(await settingsOf('format-9-redis')).toMatchObject({ keyspaceEvents: 'xKE' });
+});
+
+it('counts keys as du does', async () => {
+  const [root, output] = [testBench().directory('.'), testBench().directory('salvaged')];
+  extract('format-9-redis', root);
+  const salvaged = await salvage(
+    ['n1', 'n2', 'n3'].map((name) => path.join(root, name)),
+    { output },
+  );
+  const { keys, userKeys } = await checkBackup(createReadStream(output));
+  expect(userKeys).toBeLessThan(keys);
+  expect(reportJson(salvaged)).toMatchObject({ keys, userKeys });
+  expect(reportLines(salvaged).join('\n')).toContain(`Saved ${userKeys} keys`);
 });
 
 it('ignores a torn commit at the end of the WAL, and leaves it there', async () => {

@@ -27,6 +27,11 @@ export function reportSummary(summary: Summary, options: SummaryOptions): void {
     process.emitWarning(summary.warning, { type: 'KvorumWarning', code: 'KVORUM_SETTINGS_OMITTED' });
 }
 
+/** The fields of a result. `keys` counts each page of a large value; `userKeys` is present if it differs from that. */
+export function keyCounts(keys: number, userKeys: number): { readonly keys: number; readonly userKeys?: number } {
+  return userKeys === keys ? { keys } : { keys, userKeys };
+}
+
 /** Counts the keys of all Redis databases, but no pages, chunks, owner records or staged imports. */
 export function countUserKeys(entries: readonly Pick<BackupEntry, 'key'>[]): number {
   return entries.filter(({ key }) => {

@@ -8,6 +8,7 @@ import type { BackupKind, BackupOptions } from './backup.ts';
 import { warningOf } from './backup.ts';
 import { checkBackup } from './check-backup.ts';
 import { missingPagesText } from './missing-pages.ts';
+import { keyCounts } from './summary.ts';
 
 /**
  * A backup: the path of its file, its bytes, a stream of them, or a function that opens such a stream, as for
@@ -52,8 +53,7 @@ export async function verifyBackup(
     clusterId,
     madeMs,
     kind,
-    keys,
-    ...(userKeys !== keys && { userKeys }),
+    ...keyCounts(keys, userKeys),
     ...(warning !== undefined && { warning }),
   };
 }
