@@ -1,14 +1,13 @@
 /**
- * The cluster's `notify-keyspace-events`. It is a temporary key, so FLUSHALL, backups and restores ignore it, and only
- * a writer without prefixes can change it. Its value is the flags and, if they enable events, a space and a cursor.
+ * The cluster's `notify-keyspace-events`. It is a temporary key, so FLUSHALL ignores it, and only a writer without
+ * prefixes can change it. Its value is the flags. If CONFIG SET has enabled events, a space and a cursor follow.
  * Stateless.
  */
 import type { Client } from '@kvorum/client';
 import { transactionPartsOf } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
-import { hiddenKinds, supports } from '@kvorum/common/internal';
+import { KEYSPACE_EVENTS_KEY, supports } from '@kvorum/common/internal';
 import { RETRY_MS_MAX } from '../limits.ts';
-import { toBytes } from '../resp/reply.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 
@@ -19,8 +18,6 @@ export interface EventSetting {
   readonly cursor?: string | undefined;
 }
 
-/** It has the tag of the messages, so a subscriber needs no other partition while events are off. */
-export const EVENT_SETTING_KEY = toBytes(`${hiddenKinds.temporary}{e}notify`);
 const QUORUM_WAIT_MS = 2000;
 
 export function enablesEvents(flags: string): boolean {
@@ -35,16 +32,16 @@ export function decodeEventSetting(stored: string): EventSetting {
 /** Without a quorum it asks any replica, because monitors send `CONFIG GET *` during outages too. */
 export async function readEventFlags({ client, layout }: OwnCluster): Promise<string> {
   if (!supports(layout, 'expiryFeed')) return '';
-  const entry = await client.get(EVENT_SETTING_KEY, { timeoutMs: QUORUM_WAIT_MS }).catch((cause: unknown) => {
+  const entry = await client.get(KEYSPACE_EVENTS_KEY, { timeoutMs: QUORUM_WAIT_MS }).catch((cause: unknown) => {
     ignoreOutage(cause);
-    return client.get(EVENT_SETTING_KEY, { level: 'eventual' });
+    return client.get(KEYSPACE_EVENTS_KEY, { level: 'eventual' });
   });
   return decodeEventSetting(entry?.text ?? '').flags;
 }
 
 /** Takes the caller's client, so that the cluster checks the caller's rights. */
 export async function writeEventFlags(client: Client, flags: string): Promise<void> {
-  await client.put(EVENT_SETTING_KEY, enablesEvents(flags) ? `${flags} ${await currentCursor(client)}` : flags);
+  await client.put(KEYSPACE_EVENTS_KEY, enablesEvents(flags) ? `${flags} ${await currentCursor(client)}` : flags);
 }
 
 async function currentCursor(client: Client): Promise<string> {

@@ -7,9 +7,10 @@
  */
 import type { WatchEvent } from '@kvorum/client';
 import { transactionPartsOf } from '@kvorum/client/internal';
+import { KEYSPACE_EVENTS_KEY } from '@kvorum/common/internal';
 import { fromBytes } from '../resp/reply.ts';
 import type { EventSetting } from './event-setting.ts';
-import { decodeEventSetting, enablesEvents, EVENT_SETTING_KEY } from './event-setting.ts';
+import { decodeEventSetting, enablesEvents } from './event-setting.ts';
 import { FollowedWatch } from './followed-watch.ts';
 import { eventsOf } from './keyspace-channels.ts';
 import type { MessageHub, Subscriber } from './message-hub.ts';
@@ -70,7 +71,7 @@ export class ExpiryEvents {
         if (!event.isState) this.#apply(setting);
       }
     };
-    const watch = this.#cluster.client.watch({ key: EVENT_SETTING_KEY, start: 'state' });
+    const watch = this.#cluster.client.watch({ key: KEYSPACE_EVENTS_KEY, start: 'state' });
     return new FollowedWatch(watch, { onEvent, onLost: () => this.#evictAll(), onError: this.#onError });
   }
 
