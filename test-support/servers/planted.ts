@@ -37,6 +37,25 @@ export const unawaitedSync: PlantedBug = {
   };`),
 };
 
+/**
+ * Makes the storage thread run `prelude` before its program. The long timers of the main thread run 200 times as fast,
+ * so that five minutes pass within seconds.
+ */
+export function slowStorageThread(prelude: string): PlantedBug {
+  const source = `
+    import { syncBuiltinESMExports } from 'node:module';
+    import threads from 'node:worker_threads';
+    threads.Worker = class extends threads.Worker {
+      constructor(program, options) {
+        super(${JSON.stringify(prelude)} + program, options);
+      }
+    };
+    syncBuiltinESMExports();
+    const { setTimeout } = globalThis;
+    globalThis.setTimeout = (run, delayMs, ...args) => setTimeout(run, delayMs > 3000 ? delayMs / 200 : delayMs, ...args);`;
+  return { nodeOptions: preload(source) };
+}
+
 /** Reports one in `period` commits of the log storage as done before writing it. */
 export function earlyCommits(period: number): PlantedBug {
   const source = `

@@ -17,8 +17,8 @@ export async function main(): Promise<void> {
     await salvage.main();
   } else {
     catchSignals();
-    // Importing command-line.ts parses the flags, and importing server.ts starts the server.
-    await import('./command-line.ts');
+    // Importing server-start.ts parses the flags, and importing server.ts starts the server.
+    await import('./server-start.ts');
     startStorageThreadEarly();
     await import('./server.ts');
   }

@@ -28,15 +28,22 @@ import { descriptorLimit } from './adapters/process/descriptor-limit.ts';
 import type { ProcessMetrics } from './adapters/process/process-metrics.ts';
 import { watchProcess } from './adapters/process/process-metrics.ts';
 import { sha256Digest } from './adapters/process/sha256-digest.ts';
+import type { StartStep } from './adapters/process/start-progress.ts';
+import { listensOn } from './adapters/process/start-progress.ts';
+import { SILENCE_MS_MAX, watchFromMainThread } from './adapters/process/start-watch.ts';
+import { abandonStorageThread } from './adapters/process/storage-thread.ts';
 import { systemRandom } from './adapters/process/system-random.ts';
 import { metricsText } from './adapters/http/metrics-text.ts';
 import type { HostNames } from './adapters/http/origin-check.ts';
 import { hostNames } from './adapters/http/origin-check.ts';
 import type { PageSources } from './adapters/http/pages.ts';
+import type { PortClaim } from './adapters/http/port-claim.ts';
+import { claimPort } from './adapters/http/port-claim.ts';
 import { RequestGuard } from './adapters/http/request-guard.ts';
 import { SocketBudget } from './adapters/http/socket-budget.ts';
 import type { WebServer } from './adapters/http/web-server.ts';
-import { checkIsFree, listen } from './adapters/http/web-server.ts';
+import { listen } from './adapters/http/web-server.ts';
+import { logOutput } from './adapters/logs/log-output.ts';
 import type { ThrottledLogger } from './adapters/logs/throttled-logger.ts';
 import { throttledLogger } from './adapters/logs/throttled-logger.ts';
 import { createLogger } from './adapters/logs/winston-logger.ts';
@@ -66,10 +73,11 @@ import type { NodeSecurity } from './node-security.ts';
 import { loadSecurity } from './node-security.ts';
 import type { RedisPort } from './redis-port.ts';
 import { openSeedName } from './seed-name-port.ts';
+import { logFormat, startProgress } from './server-start.ts';
 import { Shutdown } from './shutdown.ts';
 import { signalActions } from './signals.ts';
 import type { Failure } from './start-failure.ts';
-import { describeFailure, describeStorageFailure } from './start-failure.ts';
+import { describeFailure, describeSilentThread, describeStorageFailure } from './start-failure.ts';
 
 const { heartbeatRoundMs, electionTimeoutMs, deadAfterMs = defaultTimings.deadAfterMs } = flags;
 const settings = settingsWith({
@@ -87,10 +95,9 @@ const settings = settingsWith({
 });
 const metrics = new MetricsRegistry();
 const isTerminal = process.stderr.isTTY;
-const autoLogFormat = isTerminal ? 'text' : 'json';
 const logWriter = createLogger({
   level: flags.logLevel,
-  format: flags.logFormat === 'auto' ? autoLogFormat : flags.logFormat,
+  format: logFormat,
   color: isTerminal && process.env['NO_COLOR'] === undefined && process.env['TERM'] !== 'dumb',
   droppedLines: metrics.counter('log_lines_dropped_total'),
 });
@@ -127,6 +134,12 @@ function rememberDamage(error: unknown): void {
   if (error instanceof CorruptRecord) running.storages?.scrubber.onDamage(error);
 }
 
+async function giveUpStart(): Promise<void> {
+  const failure = describeSilentThread(SILENCE_MS_MAX, flags);
+  if (await abandonStorageThread()) shutdown.fail(failure);
+  else shutdown.failBySignal(failure);
+}
+
 signalActions.reload = () => {
   if (running.security !== undefined) void running.security.certificates.reload();
   else logger.info('SIGHUP: ignored; SIGTERM stops the server', { event: 'signal.ignored' });
@@ -136,17 +149,26 @@ process.on('uncaughtException', (error) => {
   fail(describeFailure(error, flags));
 });
 
+watchFromMainThread(
+  startProgress,
+  (lines) => logOutput().stream.write(lines),
+  () => void giveUpStart(),
+);
 startServer(flags, logger).catch((error: unknown) => fail(describeFailure(error, flags)));
 
 /** Loads the certificates, opens the storage and then the ports, and starts the node on them. */
 async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise<void> {
+  // The port is claimed first, so that a start that cannot listen creates no data directory.
+  startProgress.enter('port');
+  const port = await claimPort(flags);
+  startProgress.setPort(port.port);
   if (flags.security !== undefined) {
+    startProgress.enter('certificates');
     running.security = await loadSecurity(flags.security, advertisedHost(flags), { logger, metrics });
   }
   const { security } = running;
 
-  // The port is checked first, so that a start that cannot listen creates no data directory.
-  await checkIsFree(flags);
+  startProgress.enter('lock');
   const directory = claimDirectory(path.resolve(flags.dataDir));
   process.on('exit', () => directory.release());
   checkDataFormat(directory.path);
@@ -159,7 +181,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     if (isFull) logger.warn(fullDiskWarning(directory.path));
     else logger.info(`disk space is available in ${directory.path} again; writing resumed`);
   };
-  const events = { onFailure: onStorageFailure, onFull };
+  const events = { onFailure: onStorageFailure, onFull, onStep: (step: StartStep) => startProgress.enter(step) };
   // The node sets the format through `onClusterVersion`, once it knows its cluster's version.
   let dataFormat = 0;
   const storages = await openStorages(directory.path, events, {
@@ -200,13 +222,15 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   running.memory = memory;
 
   const guard = security && new RequestGuard(security.tls, { logger, metrics, node: () => running.node });
+  startProgress.enter('port');
   const redis = await startRedis(flags, budget, registry, guard);
-  const web = await startWeb(flags, security, processMetrics, budget, registry, guard);
+  const web = await startWeb(flags, port, security, processMetrics, budget, registry, guard);
   const address = advertisedAddress(flags, web.address);
   // Programs that pass `-p 0` read the port from the first line of the log.
   logListening(flags, web, redis, directory.path);
   logger.info(`has a memory budget of ${showSize(flags.memory.bytes)}`);
 
+  startProgress.enter('replicas');
   const seedName = openSeedName(flags, address, storages.records, security);
   const transport = new WsPeerTransport(logger, address, metrics, settings, security?.tls);
   transport.onTraffic = onTraffic;
@@ -273,13 +297,14 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   running.address = address;
   redis?.attach(node, address);
   node.start();
+  startProgress.enter('done');
   warnOfIgnoredFlags(flags, node);
   if (security !== undefined) logSecurity(security);
   shutdown.onStarted({ node, transport, web, redis, storages, directory }, flags.shutdownDelayMs ?? 0);
 }
 
 function logListening(flags: ServerFlags, web: WebServer, redis: RedisPort | undefined, directory: string): void {
-  logger.info(`listens on ${formatAddress(web.address)}, data in ${directory}`);
+  if (startProgress.claimAddressLine()) logger.info(listensOn(web.address, directory));
   if (redis !== undefined) logger.info(`serves the Redis protocol on ${formatAddress(redis.address)}`);
   if (redis?.warning !== undefined) logger.warn(redis.warning);
   const exposure = flags.security === undefined ? exposureWarning(flags.host) : undefined;
@@ -350,6 +375,7 @@ async function startRedis(
 
 async function startWeb(
   flags: ServerFlags,
+  port: PortClaim,
   security: NodeSecurity | undefined,
   processMetrics: ProcessMetrics,
   budget: SocketBudget,
@@ -360,33 +386,30 @@ async function startWeb(
   // Load the HTTP API now, because an upgrade may replace the program's files before the first request arrives.
   const api = flags.httpApi === false ? undefined : await import('./node-api.ts');
   const clients = new WsClientTransport(systemClock, metrics, settings);
-  const web: WebServer = await listen(
-    { host: flags.host, port: flags.port },
-    {
-      settings,
-      budget,
-      registry,
-      identity: () => running.node && { clusterId: running.node.clusterId, node: running.node.id },
-      addressOf: (id) => running.node?.addressOf(id),
-      hostNames: acceptedHostNames(flags, security),
-      guard,
-      createApi: api && ((admit) => api.createNodeApi(apiParts(), admit)),
-      pages: pageSources(processMetrics, collectMetrics),
-      onClient: (socket, stream, credential, account) => {
-        if (running.node === undefined) socket.terminate();
-        else clients.attach(socket, stream, running.node, credential, account);
-      },
-      peerProtocols: () => running.transport?.protocols ?? peerProtocolsAt(),
-      checkPeer: (request) => {
-        const caller = readPeerHeaders(request.headers);
-        if (caller !== undefined) running.node?.onStranger(caller.address, caller.clusterId);
-        if (running.transport === undefined) return 'this node is just starting';
-        return running.transport.check(request);
-      },
-      peerHeaders: () => running.transport?.headers() ?? [],
-      onPeer: (socket, request) => running.transport?.accept(socket, request),
+  const web: WebServer = await listen(port, {
+    settings,
+    budget,
+    registry,
+    identity: () => running.node && { clusterId: running.node.clusterId, node: running.node.id },
+    addressOf: (id) => running.node?.addressOf(id),
+    hostNames: acceptedHostNames(flags, security),
+    guard,
+    createApi: api && ((admit) => api.createNodeApi(apiParts(), admit)),
+    pages: pageSources(processMetrics, collectMetrics),
+    onClient: (socket, stream, credential, account) => {
+      if (running.node === undefined) socket.terminate();
+      else clients.attach(socket, stream, running.node, credential, account);
     },
-  );
+    peerProtocols: () => running.transport?.protocols ?? peerProtocolsAt(),
+    checkPeer: (request) => {
+      const caller = readPeerHeaders(request.headers);
+      if (caller !== undefined) running.node?.onStranger(caller.address, caller.clusterId);
+      if (running.transport === undefined) return 'this node is just starting';
+      return running.transport.check(request);
+    },
+    peerHeaders: () => running.transport?.headers() ?? [],
+    onPeer: (socket, request) => running.transport?.accept(socket, request),
+  });
   return web;
 
   function collectMetrics(): void {

@@ -72,6 +72,17 @@ export class Shutdown {
     this.#exit();
   }
 
+  /** Like `fail`, but ends with a signal, because an exit would wait for a thread that is stuck in the system. */
+  failBySignal(failure: Failure): void {
+    // This listener goes first, so that the data directory stays locked for as long as that thread may write.
+    process.prependListener('exit', () => {
+      process.kill(process.pid, 'SIGKILL');
+      // Process 1 of a container survives its own signals.
+      process.abort();
+    });
+    this.fail(failure);
+  }
+
   async #shutDown(signal: NodeJS.Signals, server: RunningServer, delayMs: number): Promise<void> {
     const { node, transport, web, redis, storages, directory } = server;
     const { shutdownMsMax } = this.#timings;

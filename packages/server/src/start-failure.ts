@@ -49,6 +49,7 @@ export function describeFailure(error: unknown, flags: LocationFlags): Failure {
         `the data in ${flags.dataDir} cannot be used: ${error.message}. ${mountAdvice(flags.dataDir)}The other nodes keep serving while a majority is up. ` +
         'If this node was serving, start it again: it rebuilds from its peers when that is safe. Otherwise ' +
         `"kvorum server repair ${flags.dataDir}" moves the corrupt files aside, and the node recovers from its peers at its next start; repair one node at a time. ` +
+        'If a majority is damaged, run "kvorum server salvage" before any repair, and "kvorum cluster recover" after the last. ' +
         'If records/ is corrupt, start the node with an empty --data-dir and --replace NODE instead, and keep the old directory until it has caught up',
     };
   }
@@ -72,6 +73,15 @@ export function describeStorageFailure(error: Error, directory: string, flags: L
   }
   return {
     message: `a write to ${directory} failed: ${systemErrorOf(error).message}${describeFreeSpace(directory)}; every acknowledged write is on disk. Free disk space, or replace the disk and copy the data directory to it, then start again`,
+  };
+}
+
+/** Why a start ends whose storage thread hangs. */
+export function describeSilentThread(silentMs: number, { dataDir }: LocationFlags): Failure {
+  return {
+    message:
+      `the storage thread has shown no sign of life for ${silentMs / 60_000} minutes, so the start is given up; every acknowledged ` +
+      `write is on disk. Check the disk of ${dataDir} and the load of the machine, and start again`,
   };
 }
 

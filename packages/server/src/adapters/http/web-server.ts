@@ -21,6 +21,8 @@ import type { ClientAccount } from '@kvorum/common/internal';
 import { REFUSAL_HEADER } from '@kvorum/common/internal';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
+import type { PortClaim } from './port-claim.ts';
+import { startListening } from './port-claim.ts';
 import type { ClientRegistry } from '../clients/client-registry.ts';
 import type { ClientConnection } from '../clients/connection-group.ts';
 import type { Claim } from '../clients/origin.ts';
@@ -94,14 +96,7 @@ const NO_UPGRADE: Refusal = {
 const UNKNOWN_EXPECTATION: Refusal = { status: 417, reason: 'the Expect header must be 100-continue; omit it' };
 
 /** Rejects when the port cannot be listened on. */
-export async function checkIsFree(at: Address): Promise<void> {
-  const server = createServer();
-  await startListening(server, at);
-  await new Promise((closed) => server.close(closed));
-}
-
-/** Rejects when the port cannot be listened on. */
-export async function listen(at: Address, handlers: WebHandlers): Promise<WebServer> {
+export async function listen(at: Address | PortClaim, handlers: WebHandlers): Promise<WebServer> {
   const { budget, registry, guard, createApi } = handlers;
   const { headersTimeoutMs, httpIdleMs, keepAliveMs } = handlers.settings.timings;
   const options = {
@@ -212,7 +207,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
       handlers.onClient(websocket, request.socket, caller, client);
     });
   });
-  await startListening(server, at);
+  await ('open' in at ? at.open(server) : startListening(server, at));
   const { port } = server.address() as AddressInfo;
   return {
     address: { host: at.host, port },
@@ -248,16 +243,6 @@ function acceptTls(server: Server<typeof WebRequest>, guard: RequestGuard): Weak
     });
   });
   return acceptedUnder;
-}
-
-function startListening(server: Server, at: Address): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(at.port, at.host, 4096, () => {
-      server.off('error', reject);
-      resolve();
-    });
-  });
 }
 
 /** The address of the other member that a client asks for; undefined if it asks for none, or for this node. */

@@ -3,10 +3,11 @@
  * it early, while the main thread is still loading the program. That is also why this file imports nothing of the
  * storage.
  *
- * State: the thread that was started early, until a tree takes it, and the text of its program. A rebuild starts
- * another thread, and by then an upgrade may have replaced or removed the file.
+ * State: the thread that was started early, until a tree takes it; the latest thread; the text of its program. A
+ * rebuild starts another thread, and by then an upgrade may have replaced or removed the file.
  */
 import { readFileSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
 import { hasWorkingDirectory, startThread } from './start-thread.ts';
 
@@ -17,8 +18,10 @@ const PROGRAM = '../../../dist/bundle/tree-thread.cjs';
  * cost a fifth more CPU time.
  */
 const YOUNG_GENERATION_MIB = 24;
+const TERMINATE_MS_MAX = 1000;
 
 let early: Worker | undefined;
+let latest: Worker | undefined;
 let program: string | undefined;
 
 export function startStorageThreadEarly(): void {
@@ -41,7 +44,17 @@ export function takeStorageThread(): Worker {
   return thread;
 }
 
+/**
+ * Ends a thread that hangs, without reporting its end to the tree. Resolves with false if the thread is stuck in the
+ * system, where nothing can interrupt it.
+ */
+export async function abandonStorageThread(): Promise<boolean> {
+  const ending = latest?.removeAllListeners('exit').terminate();
+  return Promise.race([Promise.resolve(ending).then(() => true), delay(TERMINATE_MS_MAX, false)]);
+}
+
 function start(): Worker {
   program ??= readFileSync(new URL(PROGRAM, import.meta.url), 'utf8');
-  return startThread('kvorum storage', program, YOUNG_GENERATION_MIB);
+  latest = startThread('kvorum storage', program, YOUNG_GENERATION_MIB);
+  return latest;
 }

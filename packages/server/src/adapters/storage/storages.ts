@@ -70,20 +70,24 @@ export interface StorageEvents {
   readonly onFailure: (error: Error) => void;
   /** Called with true when a write begins to wait for disk space, and with false when none waits any more. */
   readonly onFull: (isFull: boolean) => void;
+  /** Called before each step of the opening. @internal */
+  readonly onStep?: (step: 'space' | 'log' | 'state') => void;
 }
 
 /** Throws CorruptRecord, UnknownFormat or DirectoryUnusable. */
 export async function openStorages(
   directory: string,
-  { onFailure, onFull }: StorageEvents,
+  { onFailure, onFull, onStep }: StorageEvents,
   options: StorageOptions,
 ): Promise<Storages> {
   refuseOtherFormats(directory);
+  onStep?.('space');
   const disk = new DiskWatch(directory, options.timings.fullDiskRetryMs, onFull, options);
   await disk.measure();
   const { room } = disk;
   const limits = fitFiles(options.limits, disk.totalBytes);
   const databaseOptions = { limits, room, onFailure };
+  onStep?.('log');
   // All three parts are read before a tree begins a new journal, so that a refused start leaves them unchanged.
   const known = await checkTrees(directory, { ...databaseOptions, readOnly: true });
   const files = openFiles(path.join(directory, 'log'));
@@ -116,8 +120,10 @@ export async function openStorages(
   );
   const reads = new DiskReads(readers, options.metrics.counter('disk_background_reads_total'));
   const hasValueFiles = (): boolean => (options.dataFormat?.() ?? 0) >= VALUE_FILES_FORMAT;
+  onStep?.('state');
   const state = await openState(directory, { ...databaseOptions, host, reads, hasValueFiles });
   await claimState(directory, records, state);
+  onStep?.('log');
   const note = (done = (): void => undefined): void => {
     records.write([logRecord(writeAheadLog.known)], done);
   };
@@ -128,6 +134,7 @@ export async function openStorages(
   disk.tree = state;
   /** Defined from `abandonWrites` until the new files are open. Resolves when no write is in flight. */
   let abandoning: Promise<unknown> | undefined;
+  onStep?.('space');
   await disk.start(() => {
     if (abandoning !== undefined) return;
     state.relieve().catch(onFailure);

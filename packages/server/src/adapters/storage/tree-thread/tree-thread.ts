@@ -11,9 +11,12 @@ import { copyBytes, Writer } from '@kvorum/common';
 import type { StateRecord } from '../../../core/index.ts';
 import { lookUpIn } from '../../../core/storage/look-up.ts';
 import { garbageLimit } from '../../process/heap.ts';
+import { StartProgress } from '../../process/start-progress.ts';
+import { watchFromStorageThread } from '../../process/start-watch.ts';
 import type { FileCalls } from '../file-calls.ts';
 import { isOfFormerGeneration } from '../generations.ts';
 import { LsmTree } from '../lsm-tree/lsm-tree.ts';
+import type { StorageFiles } from '../storage-files.ts';
 import { openFiles } from '../storage-files.ts';
 import type { TreeSpace } from '../volume.ts';
 import { blockingCalls } from './blocking-calls.ts';
@@ -33,6 +36,9 @@ const CACHE_BYTES = 4 * 1024 * 1024;
 const LOOKUP_MS_MAX = 500;
 const KEYS_PER_CLOCK_READ = 8;
 
+const start = StartProgress.inherited();
+if (start !== undefined) watchFromStorageThread(start);
+
 const publisher = new VersionPublisher();
 const receiver = new RecordReceiver();
 const lookupMemory = new Writer();
@@ -45,7 +51,7 @@ const calls: TreeCalls = {
     // Flushes and compactions allocate in proportion to what they write, and scrubs to what they read.
     limitGarbage = garbageLimit(garbageBytesMax);
     const write: FileCalls['write'] = (...args) => blockingCalls.write(...args).finally(limitGarbage);
-    opened = await LsmTree.open(openFiles(directory, { ...blockingCalls, write }), {
+    opened = await LsmTree.open(showingLife(openFiles(directory, { ...blockingCalls, write })), {
       ...options,
       newId: () => randomInt(1, 2 ** 32),
       cacheBytesMax: CACHE_BYTES,
@@ -78,7 +84,7 @@ const calls: TreeCalls = {
   compact: (...args) => tree().compact(...args),
   scrub: (from, lengths) => tree().scrub(from, lengths).finally(limitGarbage),
   release: (id) => publisher.release(id),
-  poll: () => undefined,
+  poll: () => start?.showLife('storage'),
   close: () => tree().close(),
 };
 
@@ -92,6 +98,15 @@ const host: Channel<HostCalls, HostState> = new Channel(
   }),
   { generations: new Map(), space: undefined, separatedBytesMin: Infinity },
 );
+
+/** A tree opens all its tables in one turn of the event loop, which can take long on a slow disk. */
+function showingLife(files: StorageFiles): StorageFiles {
+  const view: StorageFiles['view'] = (...args) => {
+    start?.showLife('storage');
+    return files.view(...args);
+  };
+  return { ...files, view };
+}
 
 function spaceOfHost(): TreeSpace {
   const figures = (): SpaceFigures => host.remoteState.space as SpaceFigures;
