@@ -2,6 +2,8 @@
 export type { NodeFault } from './api/cluster/node-faults.ts';
 export { nodeFaults } from './api/cluster/node-faults.ts';
 export { clockSkewText, foreseenFaults } from './api/cluster/node-warnings.ts';
+export type { Outage } from './api/cluster/outages.ts';
+export { viewOutages } from './api/cluster/outages.ts';
 export { viewQuotas } from './api/cluster/quota-view.ts';
 export type { BackupView, RevertView } from './api/cluster/recovery-view.ts';
 export { missedBackupsText, viewBackup, viewRevert } from './api/cluster/recovery-view.ts';

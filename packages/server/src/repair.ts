@@ -11,7 +11,7 @@ export async function main(): Promise<void> {
     .description(
       'Repairs a node whose data is corrupt by moving its log and state aside. At its next start the node recovers both ' +
         'from the other members of its groups, which keep serving, and then resumes voting. All other members must be up. ' +
-        'Repair one server at a time: data that a majority of members has lost cannot be recovered.',
+        'Repair one server at a time. If a majority is damaged, run "kvorum server salvage" before any repair, and "kvorum cluster recover" after the last.',
     )
     .argument('<dir>', 'the --data-dir of the server, which must be stopped')
     .option(
@@ -48,7 +48,9 @@ export async function main(): Promise<void> {
     process.stdout.write(
       `The log and the state of n${node} of cluster ${cluster} are ${whereabouts}.\n` +
         'Start the server as before: it recovers both from the other members, and logs when it resumes voting.\n' +
-        'REPAIR NO OTHER SERVER BEFORE IT DOES: data that a majority has lost cannot be recovered. Afterwards you can delete the corrupt files.\n',
+        'Until then, keep the corrupt files and REPAIR NO SERVER THAT CAN STILL START: writes that a majority has lost may be gone.\n' +
+        'If another server cannot start either, "kvorum cluster status" shows whether a majority is left. Without one, keep a copy with\n' +
+        '"kvorum server salvage" first. Then repair and start that server too, and run "kvorum cluster recover".\n',
     );
   } catch (error) {
     fail(error as Error);

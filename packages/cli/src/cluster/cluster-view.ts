@@ -5,7 +5,7 @@
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { Client, GroupState, GroupView, NodeAnswer, QuotaUsage } from '@kvorum/client';
 import { viewGroups } from '@kvorum/client';
-import type { BackupView, NodeFault, RevertView, TransactionView } from '@kvorum/client/internal';
+import type { BackupView, NodeFault, Outage, RevertView, TransactionView } from '@kvorum/client/internal';
 import {
   clockSkewText,
   foreseenFaults,
@@ -14,6 +14,7 @@ import {
   stuckIntentText,
   surveyMembers,
   viewBackup,
+  viewOutages,
   viewQuotas,
   viewRevert,
   viewTransactions,
@@ -42,6 +43,7 @@ export interface ClusterView {
   readonly transactions: TransactionView;
   readonly quotas: readonly QuotaUsage[];
   readonly faults: readonly NodeFault[];
+  readonly outages: readonly Outage[];
   readonly backup: BackupView | undefined;
   readonly revert: RevertView | undefined;
   /**
@@ -84,6 +86,7 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
     transactions,
     quotas,
     faults,
+    outages: viewOutages(layout, answers, groups),
     backup,
     revert: viewRevert(layout, answers, Date.now()),
     warnings: [

@@ -23,14 +23,24 @@ export function diskWarnings(answers: readonly Answer[], groups: readonly GroupV
       ? 'writes continue on the other nodes'
       : `${refusing.length} of ${partitions.length} partitions refuse writes that add data`;
   const names = `${low.map(nodeName).join(', ')} ${low.length === 1 ? 'is' : 'are'}`;
-  const full = answers.filter(({ status }) => status?.diskFull === true).map(({ id }) => noSpaceAt(id, groups));
+  const canWrite = (node: NodeId): boolean =>
+    answers.some(({ id, status }) => id === node && status !== undefined && canVote(status));
+  const full = answers
+    .filter(({ status }) => status?.diskFull === true)
+    .map(({ id }) => noSpaceAt(id, groups, canWrite));
   return [`${names} ${LOW_DISK}: ${effect}; delete keys or free disk space`, ...full];
 }
 
-function noSpaceAt(node: NodeId, groups: readonly GroupView[]): string {
+function canVote({ diskFull, diskStalled, groups }: NodeStatus): boolean {
+  return diskFull !== true && !diskStalled && !groups.some(({ learner }) => learner === true);
+}
+
+function noSpaceAt(node: NodeId, groups: readonly GroupView[], canWrite: (node: NodeId) => boolean): string {
   const name = nodeName(node);
-  // An empty data directory would discard the only copy.
-  if (groups.some(({ members }) => members.length === 1 && members[0] === node))
+  // An empty data directory would discard a copy that the others cannot replace.
+  const isNeeded = ({ members }: GroupView): boolean =>
+    members.includes(node) && 2 * members.filter((other) => other !== node && canWrite(other)).length <= members.length;
+  if (groups.some(isNeeded))
     return `${name} has used up its reserve or its quota, so deleting keys may free nothing on it; free disk space there`;
   const remedy = `free disk space there, or delete keys until the data fits and start it on an empty data directory with --replace ${name}`;
   return `${name} has used up its reserve, so deleting keys may free nothing on it; ${remedy}`;

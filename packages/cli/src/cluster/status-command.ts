@@ -51,8 +51,6 @@ interface Member extends Pick<NodeLayout, 'id' | 'zone' | 'leaving'> {
   readonly memory: { readonly residentBytes: number; readonly budgetBytes: number } | undefined;
 }
 
-const QUORUM_ADVICE =
-  'Start the nodes that are down. If they are permanently lost, see "kvorum cluster recover --dry-run".';
 const leavingText = { drained: 'draining', dead: 'declared dead', lost: 'lost' };
 
 export async function runStatus(context: ClusterCommandContext): Promise<Report> {
@@ -74,7 +72,6 @@ export async function runStatus(context: ClusterCommandContext): Promise<Report>
   ]);
   const lines = [
     ...summary.lines,
-    ...(view.groups.some(({ members, silent }) => 2 * silent.length >= members.length) ? [QUORUM_ADVICE] : []),
     '',
     ...nodesTable(placement, paint),
     ...progressTable(change.moves),

@@ -1,6 +1,7 @@
 /**
  * The summary of a cluster's health, which `kvorum client status` and `kvorum cluster status` share.
  */
+import type { NodeStatus } from '@kvorum/client';
 import type { TransactionView } from '@kvorum/client/internal';
 import type { KvorumError } from '@kvorum/common';
 import { formatAddress, METADATA_GROUP } from '@kvorum/common';
@@ -12,8 +13,12 @@ import { backupRows, revertRows } from './recovery-rows.ts';
 import { restoreRows, viewRestore } from './restore-view.ts';
 import type { Paint } from '../text/style.ts';
 import { alignColumns } from '../text/table.ts';
+import { escapeControls } from '../text/terminal-text.ts';
 import { versionRows } from './version-view.ts';
 import { counted } from '../text/counted.ts';
+
+/** How long a report of a forming cluster waits for the other servers. */
+const MEMBER_WAIT_MS = 1000;
 
 /**
  * Of a cluster that is still being formed there is no layout, but its nodes answer. Undefined once there is a layout.
@@ -35,13 +40,10 @@ export async function reportForming({ client, signal: outer, timeoutMs }: Caller
 async function firstForming({ client, ...call }: Caller): Promise<Report | undefined> {
   for (const server of client.servers) {
     try {
-      const { state, present = 1, wanted = 0 } = await client.inspect(server, call);
-      if (state !== 'forming') continue;
-      const address = formatAddress(server);
-      return {
-        json: { command: 'status', state, address, nodes: { present, wanted } },
-        lines: [`the cluster is being formed: ${present} of ${wanted} nodes have joined at ${address}`],
-      };
+      const status = await client.inspect(server, call);
+      if (status.state !== 'forming') continue;
+      // A server that has lost its data directory looks the same, and would hide the cluster that it belonged to.
+      return (await hasMember({ client, ...call })) ? undefined : formingReport(formatAddress(server), status);
     } catch (error) {
       if ((error as KvorumError).code === 'cancelled') throw error;
     }
@@ -49,8 +51,38 @@ async function firstForming({ client, ...call }: Caller): Promise<Report | undef
   return undefined;
 }
 
+async function hasMember({ client, signal, timeoutMs }: Caller): Promise<boolean> {
+  const call = { signal, timeoutMs: Math.min(MEMBER_WAIT_MS, Math.ceil(timeoutMs / 2)) };
+  const answers = await Promise.allSettled(client.servers.map((server) => client.inspect(server, call)));
+  return answers.some((answer) => answer.status === 'fulfilled' && answer.value.state === 'member');
+}
+
+function formingReport(address: string, { state, present = 1, wanted = 0, joinProblem }: NodeStatus): Report {
+  // Only the server that forms the cluster knows its size.
+  const fact =
+    wanted === 0
+      ? `the cluster is being formed, or ${address} has not joined it yet`
+      : `the cluster is being formed: ${present} of ${wanted} nodes have joined at ${address}`;
+  const remedy =
+    wanted === 0
+      ? 'Start the servers that its --seeds or -s name, and ask one of them for the status'
+      : 'Start the other servers, with this address in their --seeds or -s';
+  const cause = joinProblem === undefined ? '' : `: ${escapeControls(joinProblem)}`;
+  const text = `no group has a leader yet${cause}. ${remedy}. If this server had data, start it on its own data directory instead`;
+  return {
+    json: {
+      command: 'status',
+      state,
+      address,
+      nodes: { present, wanted },
+      outages: [{ cause: 'forming', groups: [], text }],
+    },
+    lines: [fact, text],
+  };
+}
+
 export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly string[][] = []) {
-  const { clusterId, epoch, versions, nodes, groups, transactions, backup, revert, warnings } = view;
+  const { clusterId, epoch, versions, nodes, groups, outages, transactions, backup, revert, warnings } = view;
   const up = nodes.filter((node) => node.status !== undefined).length;
   const led = countLed(groups);
   const restore = viewRestore(groups);
@@ -79,6 +111,7 @@ export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly
     nodes: { up, total: nodes.length },
     groups: { withLeader: led, total: groups.length },
     troubles,
+    ...(outages.length > 0 && { outages }),
     warnings,
     ...versions,
     backup,
@@ -86,7 +119,10 @@ export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly
     restore,
     transactions,
   };
-  return { json, lines: [...facts, ...troubles.map((trouble) => paint('red', trouble))] };
+  return {
+    json,
+    lines: [...facts, ...troubles.map((trouble) => paint('red', trouble)), ...outages.map(({ text }) => text)],
+  };
 }
 
 /** A cluster that has run no transaction across partitions gets no rows. */

@@ -166,3 +166,9 @@ it('refuses a change at once if a learner leaves the metadata group without a qu
   cluster.down.add(3);
   await expect(cluster.api.plan({ type: 'cancel' })).rejects.toThrow('no quorum (down: n3; data lost: n2); start n3');
 });
+
+it('refuses a change at once, and advises a recovery, if most members of the metadata group are learners', async () => {
+  const cluster = new ScriptedCluster(layoutOf(1, [1, 2, 3], [[1, 2, 3]]));
+  cluster.reportOf = (node) => (node === 1 ? {} : { learner: true });
+  await expect(cluster.api.plan({ type: 'cancel' })).rejects.toThrow(/data lost: n2, n3.*kvorum cluster recover/);
+});

@@ -102,7 +102,7 @@ export class GroupNews {
         );
       case 'learner-waits': {
         const missing = event.missing.map(nodeName).join(' and ');
-        if (missing === '') return add('error', (groups) => `${LOST} ${groups}: ${RESTORE}`);
+        if (missing === '') return add('error', (groups) => `${LOST} ${groups}: ${RECOVER}`);
         return add(
           'warn',
           (groups) => `recovery of ${groups} is waiting for ${missing}; this node does not vote until it has caught up`,
@@ -213,8 +213,9 @@ export class GroupNews {
 }
 
 const LOST = 'a majority of the members lost durable state in';
-const RESTORE =
-  'acknowledged writes may be missing, so no leader is elected; restore a backup into a new cluster (kvorum client restore)';
+const RECOVER =
+  'acknowledged writes may be missing, so no leader is elected; "kvorum cluster recover" continues with all that the ' +
+  'survivors hold, and "kvorum cluster status" says what to do first';
 
 function reasonOf(cause: ElectionCause, leader: NodeId): string {
   switch (cause) {

@@ -18,7 +18,7 @@ import {
 } from '@kvorum/test-support/servers/damage';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { killedAtChange } from '@kvorum/test-support/servers/planted';
-import { Release } from '@kvorum/test-support/servers/release';
+import { outputOf, Release } from '@kvorum/test-support/servers/release';
 import type { ServerProcess } from '@kvorum/test-support/servers/server-process';
 import { SMALL, stoppedCluster, valueOf, VALUES } from '@kvorum/test-support/servers/stopped-cluster';
 import type { TestClient } from '@kvorum/test-support/servers/test-client';
@@ -305,29 +305,35 @@ describe('durable state that is lost', () => {
     },
   );
 
-  it('on a majority: no node is healthy, and the logs advise restoring a backup', { tags: 'release' }, async () => {
-    const { cluster, directory, older } = stoppedThree();
-    rmSync(directory, { recursive: true });
-    cpSync(older, directory, { recursive: true });
-    const other = cluster.node(1).directory;
-    flipBitAt(path.join(other, SEGMENT), after);
-    repair(other);
-    cluster.startAll();
-    await cluster
-      .server(1)
-      .logged(/a majority of the members lost durable state .* restore a backup into a new cluster/);
-    await cluster
-      .server(2)
-      .logged(/a majority of the members lost durable state .* restore a backup into a new cluster/);
-    const healthy = await Promise.all(cluster.servers.map((server) => server.healthy()));
-    expect(healthy).toEqual([false, false, false]);
-  });
+  it(
+    'on a majority: no node is healthy, and the advised recovery brings back every key',
+    { tags: 'release' },
+    async () => {
+      const { cluster, client, directory, older } = stoppedThree();
+      rmSync(directory, { recursive: true });
+      cpSync(older, directory, { recursive: true });
+      const other = cluster.node(1).directory;
+      flipBitAt(path.join(other, SEGMENT), after);
+      repair(other);
+      cluster.startAll();
+      await cluster.server(1).logged(/a majority of the members lost durable state .* "kvorum cluster recover"/);
+      await cluster.server(2).logged(/a majority of the members lost durable state .* "kvorum cluster recover"/);
+      const healthy = await Promise.all(cluster.servers.map((server) => server.healthy()));
+      expect(healthy).toEqual([false, false, false]);
+      const kvorum = (...args: string[]) =>
+        outputOf(Release.current.kvorum('cluster', ...args, '-s', cluster.node(0).endpoint));
+      expect(await kvorum('status')).toMatch(/have lost their data.* run "kvorum cluster recover"/);
+      await kvorum('recover', '--confirm', (await cluster.server(0).status()).clusterId);
+      await cluster.healthy();
+      for (let n = 0; n < VALUES; n += 1) expect((await client.get(`key-${n}`))?.value).toBe(after);
+    },
+  );
 
   it('on a single-node cluster: repair refuses, because no other member exists', () => {
     const cluster = template.copyTo(testBench());
     const { directory } = cluster.node(0);
     flipBitAt(path.join(directory, SEGMENT), 'sequence-paxos');
-    expect(repair(directory)).toMatch(/was not repaired: group \d has no other member\n$/);
+    expect(repair(directory)).toMatch(/was not repaired: group \d has no other member; .*"kvorum server salvage /);
     expect(readdirSync(directory)).not.toContain('damaged-1');
   });
 });

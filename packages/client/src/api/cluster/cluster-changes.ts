@@ -102,7 +102,11 @@ async function surveyBeforeChange(context: ClusterContext): Promise<Survey> {
 function requireVoters({ statuses }: Survey, { id, members }: GroupLayout, isDown: (node: NodeId) => boolean): void {
   const down = members.filter(isDown);
   const learners = members.filter((node) => learnersOf(statuses, id).includes(node));
-  if (down.length === 0 || 2 * (down.length + learners.length) < members.length) return;
+  if (2 * (down.length + learners.length) < members.length) return;
+  if (2 * learners.length >= members.length) {
+    const remedy = 'start every node that is down, and then run "kvorum cluster recover"';
+    throw new KvorumError('unavailable', `group ${id} has no quorum (data lost: ${nodeNames(learners)}); ${remedy}`);
+  }
   throw new KvorumError(
     'unavailable',
     `group ${id} has no quorum (down: ${nodeNames(down)}; data lost: ${nodeNames(learners)}); start ${nodeNames(down)}, or run "kvorum cluster recover" after a permanent loss`,

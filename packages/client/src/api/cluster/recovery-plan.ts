@@ -12,8 +12,6 @@ import type { Survey } from './survey.ts';
 
 export type Recovery = Extract<ClusterChange, { type: 'recover' }>;
 
-type Report = GroupStatus & { readonly node: NodeId };
-
 /** Returns what a recovery would abandon. The survey must have at least one answer. */
 export function planRecovery(survey: Survey): RecoveryPlan {
   const { layout, statuses } = survey;
@@ -37,15 +35,12 @@ export function recoveryChange({ layout, statuses }: Survey, { lost, groups }: R
   };
 }
 
-function planGroup(
-  { statuses }: Survey,
-  { id, members, configuration = 0 }: GroupLayout,
-): GroupRecoveryPlan | undefined {
+function planGroup({ statuses }: Survey, group: GroupLayout): GroupRecoveryPlan | undefined {
+  const { id } = group;
   const reports = [...statuses]
-    .flatMap(([node, { groups }]) => groups.filter(({ group }) => group === id).map((report) => ({ ...report, node })))
+    .flatMap(([node, { groups }]) => groups.filter((each) => each.group === id).map((report) => ({ ...report, node })))
     .sort(mostRecentFirst);
-  const [latest] = reports;
-  const voters = (latest?.configuration ?? 0) > configuration ? (latest?.voters ?? members) : members;
+  const voters = votersOf(group, reports);
   const survivors = voters.filter((node) => statuses.has(node));
   const voting = survivors.filter((node) => !learnersOf(statuses, id).includes(node));
   if (2 * voting.length > voters.length) return undefined;
@@ -59,6 +54,15 @@ function planGroup(
   return { group: id, from: voters, to, revision: source?.logLength === 0 ? undefined : source?.revision };
 }
 
+/** The group's latest voters. Its replicas may have entered a configuration that the layout does not have yet. */
+export function votersOf(
+  { members, configuration = 0 }: GroupLayout,
+  reports: readonly GroupStatus[],
+): readonly NodeId[] {
+  const [latest] = reports.toSorted(mostRecentFirst);
+  return (latest?.configuration ?? 0) > configuration ? (latest?.voters ?? members) : members;
+}
+
 export function learnersOf(statuses: Survey['statuses'], id: GroupId): NodeId[] {
   return [...statuses]
     .filter(([, { groups }]) => groups.some(({ group, learner }) => group === id && learner === true))
@@ -66,11 +70,11 @@ export function learnersOf(statuses: Survey['statuses'], id: GroupId): NodeId[] 
 }
 
 /** Orders replicas by how recent their logs are, as a new leader does when it adopts a log. */
-function mostRecentFirst(a: Report, b: Report): number {
+function mostRecentFirst(a: GroupStatus, b: GroupStatus): number {
   const [ofA, ofB] = [rankOf(a), rankOf(b)];
   return ofB.map((value, place) => value - (ofA[place] ?? 0)).find((difference) => difference !== 0) ?? 0;
 }
 
-function rankOf({ configuration = 0, acceptedBallot = [0, 0, 0], logLength = 0 }: Report): number[] {
+function rankOf({ configuration = 0, acceptedBallot = [0, 0, 0], logLength = 0 }: GroupStatus): number[] {
   return [configuration, ...acceptedBallot, logLength];
 }

@@ -35,12 +35,15 @@ export interface NodeAnswer {
   readonly address: string;
   readonly status: NodeStatus | undefined;
   readonly trouble: string | undefined;
+  /** Present if another server answers at the node's address, such as one on an empty data directory. */
+  readonly isDisplaced?: true;
 }
 
 /** The response from an address, whichever node gave it. Only a server of the surveyed cluster has a `status`. */
 interface Finding {
   readonly status: NodeStatus | undefined;
   readonly trouble?: string;
+  readonly isDisplaced?: true;
 }
 
 /** How a survey reaches the cluster: through the client's core, or through its public interface. */
@@ -141,13 +144,13 @@ async function inspectAt(client: Inspector, layout: Layout, address: Address, op
 }
 
 function answerOf(layout: Layout, { id, address }: NodeLayout, found: Finding): NodeAnswer {
-  const { status, trouble } =
+  const { status, trouble, isDisplaced } =
     found.status === undefined || found.status.node === id ? found : otherServer(found.status, layout);
-  return { id, address: formatAddress(address), status, trouble };
+  return { id, address: formatAddress(address), status, trouble, ...(isDisplaced && { isDisplaced }) };
 }
 
 function otherServer(status: NodeStatus, layout: Layout): Finding {
-  return { status: undefined, trouble: `${whoIs(status, layout)} answers at its address` };
+  return { status: undefined, trouble: `${whoIs(status, layout)} answers at its address`, isDisplaced: true };
 }
 
 /** Names a server that answered in place of the expected node. */

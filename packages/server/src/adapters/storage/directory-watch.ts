@@ -40,7 +40,8 @@ export function watchDirectory(
       return onGone(
         new DirectoryUnusable(
           `the data directory is gone: ${part} was ${fate} while the server ran, so the server stops. If the directory was moved or ` +
-            'unmounted, put it back and start again; otherwise start with an empty --data-dir and --replace NODE, or restore a backup',
+            'unmounted, put it back and start again; otherwise start with an empty --data-dir and --replace NODE. ' +
+            'If that leaves no majority, "kvorum cluster status" names the way out; without another replica, restore a backup',
         ),
       );
     }

@@ -138,7 +138,7 @@ export class LayoutManager {
     if (missing !== undefined) {
       const reason =
         `replacing ${name} needs an up-to-date quorum in each of its groups; waiting for ${missing}; ` +
-        'if their data is lost too, restore a backup into a new cluster';
+        'if their data is lost too, run "kvorum cluster recover"';
       return { type: 'not-yet', reason };
     }
     if (layout.nodeIds !== undefined) return this.#replaceByMoves(lost, next);

@@ -3,7 +3,7 @@
  * in the groups of `learning` until it has caught up.
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
-import { PARTITIONS_MAX } from '@kvorum/common';
+import { METADATA_PROTOCOL, PARTITIONS_MAX } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
@@ -104,7 +104,7 @@ export function recordsToRepair(
       'its records show no cluster membership. If it was a member, start it with an empty --data-dir and --replace NODE, such as n3',
     );
   const why = whyNoLearner(layout, identity.node, protocols);
-  if (why !== undefined) throw new Irreparable(why);
+  if (why !== undefined) throw new Irreparable(`${why}; ${withoutPeers(layout)}`);
   const after = afterLoss(identity, layout, readLostData(records).commits + heard);
   return recordsAfterLoss(after.identity, after.lost);
 }
@@ -112,6 +112,13 @@ export function recordsToRepair(
 /** The node cannot recover its lost data from the other members. */
 export class Irreparable extends Error {
   override readonly name = 'Irreparable';
+}
+
+/** The remedy for a damaged node that cannot fetch its data from its peers. */
+export function withoutPeers({ groups }: Layout): string {
+  return groups.every(({ protocol }) => protocol === METADATA_PROTOCOL)
+    ? 'stop all servers, save what is readable with "kvorum server salvage DIR... --output FILE --allow-partial", and restore that file or a backup into a new cluster'
+    : 'restore a backup into a new cluster';
 }
 
 /** Why the node can never catch up; undefined if it can. */

@@ -4,7 +4,7 @@ import { hostsOf, nodeName } from '@kvorum/common';
 import type { ScrubStatus } from '@kvorum/common/internal';
 import { isRebuildRecent, nodeNames, supports } from '@kvorum/common/internal';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
-import { whyNoLearner } from './lost-data.ts';
+import { whyNoLearner, withoutPeers } from './lost-data.ts';
 
 export interface DamagedMember {
   readonly self: NodeId;
@@ -20,7 +20,7 @@ export function rebuildObstacle(member: DamagedMember, scrub: ScrubStatus, wallM
   const groups = layout.groups.filter((group) => hostsOf(group).includes(self));
   if (groups.length === 0) return 'it has no replicas; drain it, and check its disk';
   const tooFew = whyNoLearner(layout, self, protocols);
-  if (tooFew !== undefined) return `${tooFew}; take a backup if that still works, and restore one into a new cluster`;
+  if (tooFew !== undefined) return `${tooFew}; take a backup if that still works, or else ${withoutPeers(layout)}`;
   if (scrub.damage.some(({ part }) => part === 'records'))
     return `its own records are damaged; start it with an empty --data-dir and --replace ${nodeName(self)}`;
   if (!supports(layout, 'damageRebuilds'))
