@@ -3,8 +3,10 @@
  * payload's chunks go through the ChaCha20-Poly1305 of Node.js, which is over ten times as fast as the library's.
  */
 import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
+import type { Stanza } from 'age-encryption';
 import { KvorumError } from '@kvorum/common';
 import { ByteReader } from '../byte-reader.ts';
+import { areWellFormed } from './stanzas.ts';
 
 const SIGNATURE = 'age-encryption.org/';
 const HEADER_BYTES_MAX = 1024 * 1024;
@@ -56,6 +58,8 @@ export async function* decrypted(
     for (let index = 0, isLast = false; !isLast; index += 1) {
       const chunk = await reader.fill(sealed);
       isLast = await reader.isAtEnd();
+      // Only the first chunk may be empty.
+      if (index > 0 && chunk.length === TAG_BYTES) throw damaged();
       yield openChunk(chunk, key, nonceOf(index, isLast));
     }
   } finally {
@@ -100,8 +104,14 @@ async function openHeader(reader: ByteReader, identities: readonly string[]): Pr
   if (end === null) throw damaged();
   const { Decrypter } = await import('age-encryption');
   const decrypter = new Decrypter();
+  // The library tries the identities in order. So the first sees every header, and the last is reached if no key fits.
+  decrypter.addIdentity({
+    unwrapFileKey(stanzas: Stanza[]) {
+      if (!areWellFormed(stanzas, identities)) throw damaged();
+      return null;
+    },
+  });
   for (const identity of identities) decrypter.addIdentity(identity);
-  // The library tries the identities in order, so it reaches this one only if no key fits.
   decrypter.addIdentity({
     unwrapFileKey() {
       throw new KvorumError('bad-request', 'no key of --identity opens the backup; it was encrypted for another key');
