@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:http';
+import https from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
@@ -26,21 +27,28 @@ export class MockS3 {
     AWS_SESSION_TOKEN: 'the-token',
   };
   clockOffsetMs = 0;
+  /** The access key of each request. */
+  readonly signers: string[] = [];
+  /** As MinIO does, takes the prefix in a listing of uploads for a whole key. */
+  listsUploadsByKey = false;
+  /** Reads the body of a request. */
+  receive: (request: IncomingMessage) => Promise<Buffer> = buffer;
   /** A truthy result means that the fault has dealt with the request. */
-  fault: ((operation: string, response: ServerResponse, key: string) => unknown) | undefined;
+  fault: ((operation: string, response: ServerResponse, key: string, query: URLSearchParams) => unknown) | undefined;
 
-  /** Starts a server for the running test. */
-  static async start(): Promise<MockS3> {
+  /** Starts a server for the running test. With a certificate it serves HTTPS. */
+  static async start(tls?: { cert: string; key: string }): Promise<MockS3> {
     const s3 = new MockS3();
-    const server = createServer((request, response) => {
-      buffer(request).then(
+    const server = tls === undefined ? createServer() : https.createServer(tls);
+    server.on('request', (request: IncomingMessage, response: ServerResponse) => {
+      s3.receive(request).then(
         (body) => s3.#serve(request, body, response),
         () => response.destroy(),
       );
     });
     await once(server.listen(0, '127.0.0.1'), 'listening');
     onTestFinished(() => server.close().closeAllConnections());
-    s3.env.AWS_ENDPOINT_URL = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    s3.env.AWS_ENDPOINT_URL = `${tls === undefined ? 'http' : 'https'}://127.0.0.1:${(server.address() as AddressInfo).port}`;
     return s3;
   }
 
@@ -52,13 +60,18 @@ export class MockS3 {
     response.setHeader('date', now.toUTCString());
     const signedMs = Date.parse(String(headers['x-amz-date']).replace(/(....)(..)(.....)(..)/, '$1-$2-$3:$4:'));
     if (Math.abs(signedMs - now.getTime()) > 900_000) return refuse(response, 403, 'RequestTimeTooSkewed');
-    if (this.fault?.(operation, response, key)) return;
+    this.signers.push(/Credential=([^/]*)/.exec(headers.authorization!)![1]!);
+    if (this.fault?.(operation, response, key, query)) return;
     const id = query.get('uploadId') ?? randomUUID();
     switch (operation) {
       case 'GET list-type':
         return response.end(this.#page(query.get('prefix')!, Number(query.get('continuation-token'))));
       case 'GET uploads': {
-        const items = [...this.uploads].map(([id, { key }]) => tag('Upload', keyTag(key), tag('UploadId', id)));
+        const prefix = query.get('prefix') ?? '';
+        const isListed = (key: string) => (this.listsUploadsByKey && prefix ? key === prefix : key.startsWith(prefix));
+        const items = [...this.uploads]
+          .filter(([, { key }]) => isListed(key))
+          .map(([id, { key }]) => tag('Upload', keyTag(key), tag('UploadId', id)));
         return response.end(tag('ListMultipartUploadsResult', ...items));
       }
       case 'GET': {

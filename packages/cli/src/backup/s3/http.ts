@@ -1,10 +1,11 @@
 /** One HTTP exchange, which fails if the server falls silent. It follows no redirect. */
-import type { IncomingHttpHeaders, IncomingMessage, RequestOptions } from 'node:http';
+import type { ClientRequest, IncomingHttpHeaders, IncomingMessage, RequestOptions } from 'node:http';
 import http from 'node:http';
 import https from 'node:https';
 import { showDuration } from '@kvorum/common';
 
 const TEXT_BYTES_MAX = 8 * 1024 * 1024;
+const PIECE_BYTES = 64 * 1024;
 
 export interface Reply {
   readonly status: number;
@@ -23,7 +24,13 @@ export function exchange(
     const request = (url.protocol === 'https:' ? https : http).request(url, { ...options, timeout: silenceMs });
     request.on('error', reject);
     request.on('timeout', () => request.destroy(silence(silenceMs)));
+    // The end of a body waits in the system's buffers, where its progress is invisible. So the wait for the reply grows
+    // by the time that the body has taken so far.
+    const startedMs = performance.now();
+    const awaitReply = () => request.setTimeout(silenceMs + Math.floor(performance.now() - startedMs));
+    if (body !== undefined) request.on('finish', awaitReply);
     request.on('response', (response) => {
+      request.off('finish', awaitReply);
       request.setTimeout(0);
       // A server that refuses an upload early may never read the rest of it.
       response.on('close', () => {
@@ -31,7 +38,19 @@ export function exchange(
       });
       resolve({ status: response.statusCode ?? 0, headers: response.headers, body: bodyOf(response, silenceMs) });
     });
+    if (body !== undefined) request.setHeader('content-length', body.length);
+    sendInPieces(request, body);
+  });
+}
+
+/** A TLS socket counts a write as traffic only when the write is complete, so each write must be short. */
+function sendInPieces(request: ClientRequest, body: Uint8Array | undefined): void {
+  if (body === undefined || body.length <= PIECE_BYTES) {
     request.end(body);
+    return;
+  }
+  request.write(body.subarray(0, PIECE_BYTES), (error) => {
+    if (!error) sendInPieces(request, body.subarray(PIECE_BYTES));
   });
 }
 
