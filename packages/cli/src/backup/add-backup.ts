@@ -25,15 +25,22 @@ export async function addBackup(
     const warning = escapeControls(`${what}: ${detailOf(error)}`);
     if (!context.signal.aborted) context.print({ warning });
   };
-  const prune = async (): Promise<number | undefined> => {
-    if (keepMs === undefined) return 0;
-    return series.prune(keepMs, everyMs, context).catch((error: unknown) => warn('old backups were not pruned', error));
+  const prune = async (): Promise<{ pruned: number; hasFailed: boolean }> => {
+    const result = { pruned: 0, hasFailed: false };
+    const onFailure = (error: unknown): void => {
+      result.hasFailed = true;
+      warn('some old backups were not pruned', error);
+    };
+    const onDelete = (): void => {
+      result.pruned += 1;
+    };
+    if (keepMs !== undefined) await series.prune(keepMs, everyMs, { ...context, onDelete }, onFailure).catch(onFailure);
+    return result;
   };
+  const onLeftover = (error: unknown): void => warn('some unfinished uploads were not cleaned up', error);
 
   const latest = (await series.list())[0]?.sequence ?? 0;
-  await series
-    .discardLeftovers(latest)
-    .catch((error: unknown) => warn('unfinished uploads were not cleaned up', error));
+  await series.discardLeftovers(latest, onLeftover).catch(onLeftover);
   await refuseDuringRestore(context);
   const timeMs = Date.now();
   const name = newName({
@@ -51,14 +58,14 @@ export async function addBackup(
     await series.add(name, run.encode(checked(run.read(), onInstant, context)), () => delayMs, context);
   } catch (error) {
     // A failed backup ages no other one. Pruning now only lets a shortened --keep make room in a full place.
-    const pruned = context.signal.aborted ? 0 : await prune();
+    const pruned = context.signal.aborted ? 0 : (await prune()).pruned;
     if (pruned) context.print({ warning: `pruned ${counted(pruned, 'backup')} beyond --keep` });
     throw error;
   }
   const refusal = await run.record();
   if (refusal !== undefined) warn('the backup is stored, but "status" will not show it', refusal);
-  const pruned = await prune();
-  const status = pruned === undefined ? exitStatus.unknown : exitStatus.done;
+  const { pruned, hasFailed } = await prune();
+  const status = hasFailed ? exitStatus.unknown : exitStatus.done;
   return { name, report: { ...run.report(series.place.locate(name), pruned), status, hasWritten: true } };
 }
 

@@ -21,6 +21,8 @@ import { expiredAmong } from './retention.ts';
 const GOOD_BACKUPS_MIN = 3;
 
 type Observer = Pick<CommandContext, 'onProgress' | 'print'>;
+/** Is told the error of an item that was skipped. */
+type OnSkip = (error: unknown) => void;
 
 /** A backup was stored, but the place failed before it had a receipt. */
 export class UncheckedBackup extends KvorumError {
@@ -89,24 +91,35 @@ export class Series {
     }
   }
 
-  /** Returns the number of deleted backups. */
-  async prune(keepMs: number, everyMs: number | undefined, observer: Observer): Promise<number> {
+  /** A backup that cannot be read does not count as good. */
+  async prune(
+    keepMs: number,
+    everyMs: number | undefined,
+    observer: Observer & { onDelete(): void },
+    onSkip: OnSkip,
+  ): Promise<void> {
     const backups = await this.list();
     const expired = new Set(expiredAmong(backups, keepMs, everyMs));
-    if (expired.size === 0) return 0;
+    if (expired.size === 0) return;
     const doomed: string[] = [];
     let good = 0;
     for (const backup of backups) {
-      if (good < GOOD_BACKUPS_MIN) good += Number(await this.isGood(backup, observer));
-      else if (expired.has(backup)) doomed.push(backup.name);
+      if (good < GOOD_BACKUPS_MIN) {
+        const isGood = await this.isGood(backup, observer).catch((error: unknown) => this.#skip(error, onSkip));
+        if (isGood === true) good += 1;
+      } else if (expired.has(backup)) doomed.push(backup.name);
     }
     // The oldest goes first, and a receipt before its backup, so that the next run completes an interrupted one.
     for (const [index, name] of doomed.toReversed().entries()) {
       observer.onProgress(`pruning: ${index + 1} of ${doomed.length}`);
-      await this.place.remove(name + RECEIPT);
-      await this.place.remove(name);
+      try {
+        await this.place.remove(name + RECEIPT);
+        await this.place.remove(name);
+        observer.onDelete();
+      } catch (error) {
+        await this.#skip(error, onSkip);
+      }
     }
-    return doomed.length;
   }
 
   /**
@@ -114,16 +127,27 @@ export class Series {
    * an agent that keeps being killed would fill the place with them. So only the last two stay, and the first, which
    * keeps many agents from discarding each other's writes forever.
    */
-  async discardLeftovers(latestSequence: number): Promise<void> {
+  async discardLeftovers(latestSequence: number, onSkip: OnSkip): Promise<void> {
+    const doomed: UnfinishedWrite[] = [];
     const recent: UnfinishedWrite[] = [];
     for (const write of await this.place.listUnfinished()) {
       const { clusterId, sequence } = positionOf(write.name);
       if (clusterId !== this.clusterId) continue;
-      if (write.isStale || sequence < latestSequence) await write.discard();
+      if (write.isStale || sequence < latestSequence) doomed.push(write);
       else recent.push(write);
     }
     recent.sort((a, b) => (a.name < b.name ? -1 : 1));
-    for (const write of recent.slice(1, -2)) await write.discard();
+    for (const write of [...doomed, ...recent.slice(1, -2)])
+      await write.discard().catch((error: unknown) => this.#skip(error, onSkip));
+  }
+
+  /** Lets the work continue after one item has failed, unless it was cancelled or the whole store is unreachable. */
+  async #skip(error: unknown, onSkip: OnSkip): Promise<void> {
+    const code = error instanceof KvorumError ? error.code : undefined;
+    if (code === 'cancelled') throw error;
+    onSkip(error);
+    // During an outage the listing fails too, which spares each remaining item its timeouts.
+    if (code === 'unavailable') await this.place.list();
   }
 
   /** Returns the checksum of the stored bytes. */
