@@ -16,6 +16,8 @@ import { escapeControls } from '../text/terminal-text.ts';
 import { addBackup } from './add-backup.ts';
 import type { BackupSettings } from './backup-run.ts';
 import { detailOf } from './file-error.ts';
+import type { StoredBackup } from './names.ts';
+import { positionOf } from './names.ts';
 import { pause } from './pause.ts';
 import type { Place } from './place.ts';
 import { DiskOutage } from './place.ts';
@@ -36,6 +38,8 @@ export class Agent {
   #series: Series | undefined;
   /** The name of the last backup that this agent has stored or waited for. */
   #known: string | undefined;
+  /** The highest sequence number that the place had after the last turn. */
+  #sequence = 0;
   #hasStored = false;
   #failures = 0;
 
@@ -62,7 +66,9 @@ export class Agent {
     const series = this.#series;
     // The schedule is recorded first, so that the alert fires even if no backup ever succeeds.
     await recordBackup(client, { everyMs, signal });
-    const postponedMs = await this.#postponement(series);
+    const [latest] = await series.list();
+    this.#warnOfLoss(latest);
+    const postponedMs = await this.#postponement(series, latest);
     if (postponedMs > 0) return postponedMs;
     const { name, report } = await withSpinner(
       output,
@@ -72,16 +78,28 @@ export class Agent {
     );
     print(report);
     this.#known = name;
+    this.#sequence = positionOf(name).sequence;
     this.#hasStored = true;
     this.#failures = 0;
     return startedMs + everyMs - performance.now();
   }
 
+  /** Pruning never deletes the latest backup, so a lower sequence number means that something else has. */
+  #warnOfLoss(latest: StoredBackup | undefined): void {
+    const sequence = latest?.sequence ?? 0;
+    if (sequence < this.#sequence) {
+      const lost = latest === undefined ? 'the earlier backups' : `the backups after number ${sequence}`;
+      this.#context.print({
+        warning: `${lost} are gone from ${this.#place.locate('')}, and the agent did not delete them; it continues there`,
+      });
+    }
+    this.#sequence = sequence;
+  }
+
   /** Returns how long a recent backup of an earlier run or of another agent lets this agent wait. */
-  async #postponement(series: Series): Promise<number> {
+  async #postponement(series: Series, latest: StoredBackup | undefined): Promise<number> {
     const { everyMs, recipients } = this.#settings;
     const encrypts = recipients.length > 0;
-    const [latest] = await series.list();
     if (latest === undefined || latest.name === this.#known || latest.isEncrypted !== encrypts) return 0;
     const ageMs = Date.now() - latest.timeMs;
     if (ageMs < 0 || ageMs >= everyMs) return 0;

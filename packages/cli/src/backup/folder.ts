@@ -1,4 +1,10 @@
-/** A folder as a place for backups. The first write creates it. */
+/**
+ * A folder as a place for backups. The first write creates it, unless it has existed before.
+ *
+ * State: the device on which the folder was found, and the backups of its last listing.
+ * Invariant: a folder that has vanished or changed its device is not used. Its share may have been unmounted, and the
+ * backups would then go to the local disk.
+ */
 import type { Stats } from 'node:fs';
 import { createReadStream } from 'node:fs';
 import fs from 'node:fs/promises';
@@ -6,7 +12,7 @@ import path from 'node:path';
 import { writeNewFile } from '@kvorum/client/new-file';
 import { UsageError } from '../text/words.ts';
 import { explainFileError } from './file-error.ts';
-import { NAME_START, PART_NAME } from './names.ts';
+import { NAME_START, parseName, PART_NAME } from './names.ts';
 import type { Place, StoredFile, UnfinishedWrite } from './place.ts';
 import { DiskOutage, MissingFile } from './place.ts';
 
@@ -17,6 +23,15 @@ const SETUP_FAULTS = new Set(['EACCES', 'EPERM', 'EROFS', 'EEXIST', 'ENAMETOOLON
 export class Folder implements Place {
   readonly #directory: string;
   readonly #signal: AbortSignal;
+  #device: number | undefined;
+  #backups = new Set<string>();
+
+  /** Notes the folder's device at once, since the first backup may have to wait. A fault is left to the first use. */
+  static async open(directory: string, signal: AbortSignal): Promise<Folder> {
+    const folder = new Folder(directory, signal);
+    await folder.#checkDevice().catch(() => undefined);
+    return folder;
+  }
 
   constructor(directory: string, signal: AbortSignal) {
     this.#directory = directory.endsWith(path.sep) ? directory : directory + path.sep;
@@ -29,6 +44,7 @@ export class Folder implements Place {
 
   async list(): Promise<StoredFile[]> {
     const files = await this.#files((name) => name.startsWith(NAME_START));
+    this.#backups = new Set(files.map(([name]) => name).filter(parseName));
     return files.map(([name, { size, ctimeMs }]) => ({ name, stamp: `${size} ${ctimeMs}` }));
   }
 
@@ -52,8 +68,13 @@ export class Folder implements Place {
 
   async write(name: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     try {
-      await fs.mkdir(this.#directory, { recursive: true, mode: 0o700 });
-      await writeNewFile(this.locate(name), chunks);
+      if (this.#device === undefined) await fs.mkdir(this.#directory, { recursive: true, mode: 0o700 });
+      await this.#checkDevice();
+      // If the folder vanishes during the write, that is the cause to report.
+      await writeNewFile(this.locate(name), chunks).catch(async (error: unknown) => {
+        await this.#checkDevice();
+        throw error;
+      });
     } catch (error) {
       throw explain(error, `cannot write to ${this.#directory}`);
     }
@@ -61,16 +82,32 @@ export class Folder implements Place {
 
   async remove(name: string): Promise<void> {
     try {
+      await this.#checkDevice();
       await fs.unlink(this.locate(name)).catch(ignoreMissing);
     } catch (error) {
       throw explain(error, `cannot delete ${this.locate(name)}`);
     }
   }
 
+  async #checkDevice(): Promise<void> {
+    const device = (await fs.stat(this.#directory).catch(ignoreMissing))?.dev;
+    this.#device ??= device;
+    if (device === this.#device) return;
+    // A share that is mounted again may get another device number. Its backups identify it.
+    if (device === undefined || !(await fs.readdir(this.#directory)).some((name) => this.#backups.has(name))) {
+      const change = device === undefined ? 'has vanished' : 'is now on another device';
+      throw new DiskOutage(
+        `the folder ${this.#directory} ${change}; mount its file system again, or restart the backup to use the path as it is`,
+      );
+    }
+    this.#device = device;
+  }
+
   /** Lists only regular files. Another agent may delete some meanwhile. */
   async #files(isWanted: (name: string) => boolean): Promise<[string, Stats][]> {
     const files: [string, Stats][] = [];
     try {
+      await this.#checkDevice();
       const names = (await fs.readdir(this.#directory).catch(ignoreMissing)) ?? [];
       for (const name of names.filter(isWanted)) {
         const stats = await fs.lstat(this.locate(name)).catch(ignoreMissing);
@@ -89,7 +126,7 @@ function ignoreMissing(error: NodeJS.ErrnoException): undefined {
 
 function explain(error: unknown, what: string): unknown {
   const explained = explainFileError(error, what);
-  if (!(explained instanceof UsageError)) return explained;
+  if (!(explained instanceof UsageError) || explained instanceof DiskOutage) return explained;
   const { code = '' } = error as NodeJS.ErrnoException;
   if (code === 'ENOENT') return new MissingFile(explained.message);
   if (code === 'ENOTDIR') return new UsageError(`${what}: it is not a folder`);
