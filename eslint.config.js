@@ -59,6 +59,7 @@ const messageReads = [
 
 /** Files that read the messages of Node.js, a library, a Redis server or an adapter under test. */
 const foreignMessageReaders = [
+  'packages/cli/src/backup/s3/credential-error.ts',
   'packages/cli/src/transfer/{json-walker.ts,redis/**}',
   'packages/client/src/{deprecated-cli,adapters/dial-trouble,adapters/tls-trouble}.ts',
   'packages/kvorum/src/syntax-errors.ts',

@@ -4,6 +4,7 @@
 #   kubectl apply --namespace "$NAMESPACE" -f deploy/kubernetes/backup-volume.yaml
 # For S3, put the AWS_* variables in a file:
 #   kubectl create secret generic kvorum-backup-s3 --namespace "$NAMESPACE" --from-env-file=certs/backup.env
+# With an IAM role for the pod's service account, leave out the keys and add a serviceAccountName below.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -15,11 +15,12 @@ import type { Choice } from './choose-backup.ts';
 import { chooseBackup } from './choose-backup.ts';
 import { detailOf } from './file-error.ts';
 import { backupsAmong } from './names.ts';
-import { isPlace, isS3Url, openPlace } from './open-place.ts';
+import type { PlaceOptions } from './open-place.ts';
+import { instanceRoleFlag, isPlace, isS3Url, openPlace, parsePlaceOptions } from './open-place.ts';
 import { MissingFile } from './place.ts';
 import { withProgress } from './progress.ts';
 
-export interface Source extends Choice {
+export interface Source extends Choice, PlaceOptions {
   /** A file, a place, an object in S3, or "-" for standard input. */
   readonly file: string;
   readonly identityFiles?: readonly string[] | undefined;
@@ -41,15 +42,23 @@ export const sourceFlags: readonly FlagSpec[] = [
     summary: 'choose the last backup before a time, such as 2h or 2030-01-31T09:00:00Z',
   },
   { name: '--cluster-id', value: 'ID', summary: 'choose among the backups of this cluster' },
+  instanceRoleFlag,
 ];
 
-export function parseSource({ flags, flagValues }: Given, word: Word): Source {
+export function parseSource(given: Given, word: Word): Source {
+  const { flags, flagValues } = given;
   const file = fileNameOf(word);
   const identityFiles = flagValues.get('--identity')?.map(fileNameOf);
   if (file === '-' && identityFiles?.includes('-'))
     throw new UsageError('standard input cannot carry both the backup and --identity; name a file for one of them');
   const before = flags.get('--before');
-  return { file, identityFiles, clusterId: flags.get('--cluster-id')?.text, beforeMs: before && parseTime(before) };
+  return {
+    file,
+    identityFiles,
+    clusterId: flags.get('--cluster-id')?.text,
+    beforeMs: before && parseTime(before),
+    ...parsePlaceOptions(given),
+  };
 }
 
 function parseTime({ text }: Word): number {
@@ -113,9 +122,9 @@ async function find(source: Source, context: CommandContext): Promise<Found> {
       );
     return { file };
   }
-  const place = await openPlace(file, context);
+  const place = await openPlace(file, source, context);
   const backups = backupsAmong(await place.list());
-  const object = backups.length === 0 && !hasChoice ? await findObject(file, context) : undefined;
+  const object = backups.length === 0 && !hasChoice ? await findObject(source, context) : undefined;
   if (object !== undefined) return object;
   const { name, clusterId, timeMs } = await chooseBackup(file, place, backups, source, context);
   const hasPrevious = backups.some((other) => other.clusterId === clusterId && other.timeMs < timeMs);
@@ -125,10 +134,11 @@ async function find(source: Source, context: CommandContext): Promise<Found> {
 }
 
 /** Undefined unless the URL names an object in S3. */
-async function findObject(url: string, context: CommandContext): Promise<Found | undefined> {
+async function findObject(source: Source, context: CommandContext): Promise<Found | undefined> {
+  const url = source.file;
   const [, parent, name] = /^(s3:\/\/.+\/)([^/]+)$/i.exec(url) ?? [];
   if (parent === undefined || name === undefined) return undefined;
-  const place = await openPlace(parent, context);
+  const place = await openPlace(parent, source, context);
   const reader = new ByteReader(place.read(name));
   try {
     // Some stores present a folder as an empty object.

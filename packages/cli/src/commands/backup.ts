@@ -11,7 +11,8 @@ import { Agent } from '../backup/agent.ts';
 import type { BackupSettings } from '../backup/backup-run.ts';
 import { BackupRun } from '../backup/backup-run.ts';
 import { explainFileError } from '../backup/file-error.ts';
-import { isPlace, openPlace } from '../backup/open-place.ts';
+import type { PlaceOptions } from '../backup/open-place.ts';
+import { instanceRoleFlag, isPlace, openPlace, parsePlaceOptions } from '../backup/open-place.ts';
 import { Series } from '../backup/series.ts';
 import type { CommandContext } from '../command.ts';
 import { defineCommand, layoutOf } from '../command.ts';
@@ -47,6 +48,7 @@ const backup = defineCommand({
     { name: '--snapshot', summary: 'fail also on a cluster that has no snapshots' },
     { name: '--allow-per-partition', summary: 'if the snapshot fails, save the partitions one by one, and warn' },
     { name: '--no-tokens', summary: 'leave out the tokens and revocations' },
+    instanceRoleFlag,
   ],
   example: 'backup friday.kvorum',
   details: [
@@ -57,16 +59,17 @@ const backup = defineCommand({
     'An admin’s backup of a secured cluster also holds the hashes of the tokens, and the revocations.',
     'With "-" as FILE the backup goes to standard output: kvorum client backup - | gzip > friday.kvorum.gz',
     'FILE may be a folder or s3://BUCKET/PATH, where each backup gets a new name and is read back: backup backups/ --every 1h --keep 7d',
-    'S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL.',
+    'S3 needs AWS_REGION or AWS_ENDPOINT_URL. It takes the first of these credentials: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY,',
+    'AWS_PROFILE, AWS_WEB_IDENTITY_TOKEN_FILE, a container’s credential endpoint, and --instance-role.',
   ],
   ifUnknown: ownDetail,
-  parse: (given, file) => ({ ...parseBackup(given, file), ...parseSnapshot(given) }),
+  parse: (given, file) => ({ ...parseBackup(given, file), ...parseSnapshot(given), ...parsePlaceOptions(given) }),
   run: saveBackup,
 });
 
 export const backupCommands = [backup, restore, verify];
 
-interface BackupCommand extends Omit<BackupSettings, 'recipients'> {
+interface BackupCommand extends Omit<BackupSettings, 'recipients'>, PlaceOptions {
   /** A file, a place, or "-" for standard output. */
   readonly file: string;
   /** Public keys, and files of them. */
@@ -101,7 +104,7 @@ async function saveBackup(command: BackupCommand, context: CommandContext): Prom
   const { file, everyMs, keepMs, recipientValues = [] } = command;
   const settings = { ...command, recipients: await readRecipients(recipientValues, context) };
   if (everyMs === undefined && keepMs === undefined && !(await isPlace(file))) return saveFile(file, settings, context);
-  const place = await openPlace(file, context);
+  const place = await openPlace(file, command, context);
   if (everyMs !== undefined) {
     await new Agent(place, { ...settings, everyMs }, context).run();
     return { status: exitStatus.interrupted };

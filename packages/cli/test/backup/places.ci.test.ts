@@ -9,7 +9,8 @@ import { Decrypter, Encrypter, generateIdentity, identityToRecipient } from 'age
 import fc from 'fast-check';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { KvorumError, verifyBackup } from '@kvorum/client';
-import { newClient, useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { newClient, refuseConnections, useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { MockCredentials } from '@kvorum/test-support/cli/mock-credentials';
 import { MockS3, refuse } from '@kvorum/test-support/cli/mock-s3';
 import { fixturePath } from '@kvorum/test-support/fixture';
 import { systemError } from '@kvorum/test-support/system-error';
@@ -126,7 +127,48 @@ describe('encryption', () => {
   });
 });
 
+/** Makes a file behave as an immutable one. */
+function failUnlink(file: string): void {
+  const { unlink } = fs.promises;
+  vi.spyOn(fs.promises, 'unlink').mockImplementation((path) =>
+    path === file ? Promise.reject(systemError('EPERM', 'unlink')) : unlink(path),
+  );
+}
+
 describe('pruning', () => {
+  test.each(['', '.checked'])('skips only the backup whose file "*%s" cannot be deleted', async (ending) => {
+    const folder = await folderWith(-6, -5, -4, -3, -2, -1);
+    const stuck = join(folder, backupsIn(folder)[0]! + ending);
+    failUnlink(stuck);
+    expect(await run(['backup', folder, '--keep', '1s'])).toEqual({
+      status: 4,
+      out: expect.stringContaining('pruned 3 backups'),
+      err: expect.stringContaining(`cannot delete ${stuck}: permission denied`),
+    });
+    expect(sequencesIn(folder)).toEqual([1, 5, 6, 7]);
+  });
+
+  test('continues past a backup that cannot be checked, which does not count as good', async () => {
+    const folder = await folderWith(-6, -5, -4, -3, -2, -1);
+    const receipt = join(folder, `${backupsIn(folder)[5]!}.checked`);
+    fs.rmSync(receipt);
+    fs.mkdirSync(receipt);
+    expect(await run(['backup', folder, '--keep', '1s'])).toMatchObject({
+      status: 4,
+      err: expect.stringContaining(receipt),
+    });
+    expect(sequencesIn(folder)).toEqual([4, 5, 6, 7]);
+  });
+
+  test('skips only the leftover that cannot be deleted', async () => {
+    const folder = await folderWith(-3, -2, -1);
+    const parts = [1, 2].map((sequence) => join(folder, `${nameOf(sequence).slice(0, 50)}.part-0123456789abcdef`));
+    for (const part of parts) fs.writeFileSync(part, '');
+    failUnlink(parts[0]!);
+    expect(await run(['backup', folder])).toMatchObject({ status: 0, err: expect.stringContaining(parts[0]!) });
+    expect(parts.map((part) => fs.existsSync(part))).toEqual([true, false]);
+  });
+
   test('deletes old backups and leftovers, but no foreign file and no running write', async () => {
     const folder = await folderWith(-6, -5, -4, -3, -2, -1);
     const part = (sequence: number) => `${nameOf(sequence).slice(0, 50)}.part-0123456789abcdef`;
@@ -345,6 +387,57 @@ describe('the agent', () => {
     expect(sequencesIn(folder)).toEqual([1, 2]);
   });
 
+  test('creates its folder at the start, but fails while the folder has vanished', async () => {
+    const [share, unmounted] = ['share', 'unmounted'].map((name) => join(temporaryDirectory(), name));
+    const folder = join(share, 'backups');
+    const { turn, streams } = startAgent(folder);
+    await turn();
+    fs.renameSync(share, unmounted);
+    expect([await turn(), await turn(), fs.existsSync(share)]).toEqual([0, 0, false]);
+    expect(streams.err).toMatch(/^(backup failed: the folder \S+ has vanished.*\n){2}$/);
+    fs.renameSync(unmounted, share);
+    expect([await turn(), sequencesIn(folder)]).toEqual([60, [1, 2]]);
+  });
+
+  test('does not create a folder again that vanishes before the first backup', async () => {
+    const folder = temporaryDirectory();
+    refuseConnections(cluster().client);
+    const { turn, streams } = startAgent(folder);
+    await turn();
+    for (const spy of [vi.spyOn(cluster().client, 'layout', 'get'), vi.mocked(cluster().client.ready)])
+      spy.mockRestore();
+    fs.rmdirSync(folder);
+    await turn();
+    expect([streams.err, fs.existsSync(folder)]).toEqual([expect.stringContaining('has vanished'), false]);
+  });
+
+  test('fails on the bare mount point, and continues when its backups return on any device', async () => {
+    const [folder, unmounted] = ['share', 'unmounted'].map((name) => join(temporaryDirectory(), name));
+    const { stat } = fs.promises;
+    let dev = 1;
+    vi.spyOn(fs.promises, 'stat').mockImplementation(async (path) => Object.assign(await stat(path), { dev }));
+    const { turn, streams } = startAgent(folder);
+    await turn();
+    fs.renameSync(folder, unmounted);
+    fs.mkdirSync(folder);
+    dev = 2;
+    expect([await turn(), fs.readdirSync(folder)]).toEqual([0, []]);
+    expect(streams.err).toContain('is now on another device');
+    fs.rmdirSync(folder);
+    fs.renameSync(unmounted, folder);
+    dev = 3;
+    expect([await turn(), sequencesIn(folder)]).toEqual([60, [1, 2]]);
+  });
+
+  test('warns once and continues if only its backups are gone', async () => {
+    const folder = temporaryDirectory();
+    const { turn, streams } = startAgent(folder);
+    await turn();
+    for (const name of fs.readdirSync(folder)) fs.rmSync(join(folder, name));
+    expect([await turn(), await turn(), sequencesIn(folder)]).toEqual([60, 60, [1, 2]]);
+    expect(streams.err).toMatch(/^the earlier backups are gone from .*\n$/);
+  });
+
   test('logs the progress of a long backup', async () => {
     slowBackups();
     const { turn, streams } = startAgent(temporaryDirectory());
@@ -395,6 +488,8 @@ describe('S3', () => {
     [403, 'AccessDenied', 5, 'check AWS_ACCESS_KEY_ID', ['--every', '1h']],
     [404, 'NoSuchBucket', 1, 'create the bucket', ['--every', '1h']],
     [307, 'TemporaryRedirect', 1, 'redirects are not followed', []],
+    [400, 'EntityTooLarge', 1, 'too large for the store', []],
+    [413, '', 1, 'too large for the store', []],
     [507, 'XMinioStorageFull', 2, 'the store is full', []],
   ])('%i %s gives status %i, a remedy and no secret', async (http, code, status, remedy, flags) => {
     const { s3, command } = await setUp();
@@ -402,6 +497,49 @@ describe('S3', () => {
     const ran = await command('backup', PLACE, ...flags);
     expect(ran).toMatchObject({ status, err: expect.stringContaining(remedy) });
     expect(ran.err).not.toContain('the-token');
+  });
+
+  test('an upload or a backup that the store will not delete is skipped alone', async () => {
+    const { s3, command } = await setUp();
+    for (let count = 0; count < 5; count += 1) await command('backup', PLACE);
+    const [locked, ...later] = [...s3.objects.keys()].filter((key) => key.endsWith('.backup'));
+    s3.uploads.set('locked', { key: locked!, parts: [] }).set('free', { key: later[0]!, parts: [] });
+    s3.fault = (operation, response, key) =>
+      operation.startsWith('DELETE') && key === locked && refuse(response, 403, 'AccessDenied');
+    vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 60_000);
+    const { status, out, err } = await command('backup', PLACE, '--keep', '1s', '--json');
+    expect([status, JSON.parse(out).pruned, [...s3.uploads.keys()]]).toEqual([4, 2, ['locked']]);
+    expect(err).toMatch(/not cleaned up: cannot delete .*\n.*not pruned: cannot delete .*\n$/);
+  });
+
+  test('pruning stops when the whole store fails', async () => {
+    const { s3, command } = await setUp();
+    for (let count = 0; count < 5; count += 1) await command('backup', PLACE);
+    const tried = new Set<string>();
+    s3.fault = (operation, response, key) => {
+      if (operation === 'DELETE') tried.add(key);
+      return tried.size > 0 && refuse(response, 503, 'ServiceUnavailable');
+    };
+    vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 60_000);
+    expect([(await command('backup', PLACE, '--keep', '1s')).status, tried.size]).toEqual([4, 1]);
+  });
+
+  test('backup, verify and both kinds of restore use an instance role, but only with the flag', async () => {
+    const { s3 } = await setUp();
+    const aws = await MockCredentials.start(s3);
+    const options = { env: aws.useInProcess({}), client: await newClient() };
+    expect(await run(['backup', PLACE], options)).toMatchObject({
+      status: 5,
+      err: expect.stringContaining('--instance-role'),
+    });
+    expect(aws.requests).toEqual([]);
+    const { file } = JSON.parse((await run(['backup', PLACE, '--json', '--instance-role'], { env: options.env })).out);
+    for (const words of [
+      ['verify', file],
+      ['restore', PLACE],
+      ['restore', PLACE, '--prefix', 'a'],
+    ])
+      expect(await run([...words, '--instance-role'], options)).toMatchObject({ status: 0 });
   });
 
   test('an object that the store truncates is deleted, and the backup fails', async () => {
@@ -422,7 +560,7 @@ describe('S3', () => {
 
   test('an upload is aborted after an error with status 200, and after a signal', async () => {
     const { s3, stop, bucket } = await setUp();
-    const write = () => bucket().write('large', Readable.from([Buffer.alloc(8 * 2 ** 20 + 1)]));
+    const write = () => bucket().write('large', Readable.from([Buffer.alloc(24 * 2 ** 20 + 1)]));
     s3.fault = (operation, response) => operation === 'POST uploadId' && refuse(response, 200, 'InternalError');
     await expect(write()).rejects.toThrow('InternalError');
     s3.fault = (operation) => operation === 'PUT uploadId' && stop.abort();

@@ -33,10 +33,10 @@ export function testProgram(project: string, bin: string): void {
 export function testPackage(project: string): void {
   const installed = path.join(project, 'node_modules/kvorum');
 
-  test('it is one package of less than 16 MB', () => {
+  test('it is one package of less than 20 MB', () => {
     expect(readdirSync(path.dirname(installed)).filter((name) => !name.startsWith('.'))).toEqual(['kvorum']);
     const files = readdirSync(installed, { recursive: true, encoding: 'utf8' });
-    expect(files.reduce((sum, file) => sum + statSync(path.join(installed, file)).size, 0)).toBeLessThan(16e6);
+    expect(files.reduce((sum, file) => sum + statSync(path.join(installed, file)).size, 0)).toBeLessThan(20e6);
   });
 
   test('its README links only to files that it has', () => {

@@ -62,7 +62,7 @@ it('an encrypted backup in several parts is opened by age, and restored from the
   const [key, data, sealed, plain] = ['key', 'data.jsonl', 'sealed', 'plain'].map((name) => bench.directory(name));
   execFileSync('age-keygen', ['-o', key], { stdio: 'ignore' });
   const recipient = execFileSync('age-keygen', ['-y', key], { encoding: 'utf8' }).trim();
-  const entries = Array.from({ length: 600 }, (_, n) => ({
+  const entries = Array.from({ length: 900 }, (_, n) => ({
     key: `k${n}`,
     value: `-${randomBytes(30_000).toString('hex')}`,
   }));
@@ -82,10 +82,10 @@ it('an encrypted backup in several parts is opened by age, and restored from the
   execFileSync('age', ['--decrypt', '-i', key, '-o', plain, sealed]);
   execFileSync('age', ['-r', recipient, '-o', sealed, plain]);
   for (const source of [plain, sealed, file])
-    expect(await run('verify', source, '--identity', key)).toMatch(/^OK 600 keys/);
+    expect(await run('verify', source, '--identity', key)).toMatch(/^OK 900 keys/);
   await serve('restored');
-  expect(await run('restore', place, '--identity', key)).toMatch(/^OK 600 keys/);
-  expect(await run('get', 'k599')).toBe(`${entries[599].value}\n`);
+  expect(await run('restore', place, '--identity', key)).toMatch(/^OK 900 keys/);
+  expect(await run('get', 'k899')).toBe(`${entries[899].value}\n`);
 }, 120_000);
 
 it('the agent prunes, survives an outage, and exits if the cluster is replaced or on SIGTERM', async () => {

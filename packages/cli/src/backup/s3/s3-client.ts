@@ -8,12 +8,15 @@ import { AwsV4Signer } from 'aws4fetch';
 import { KvorumError } from '@kvorum/common';
 import { pause } from '../pause.ts';
 import { MissingFile } from '../place.ts';
+import { CredentialCache } from './credential-cache.ts';
+import type { CredentialSource } from './credential-source.ts';
 import type { Reply } from './http.ts';
 import { exchange, textOf } from './http.ts';
+import type { Attempt } from './refusal.ts';
 import { refusalOf } from './refusal.ts';
 import type { S3Settings } from './settings.ts';
 import type { Xml } from './xml.ts';
-import { elementsOf, parseReply } from './xml.ts';
+import { elementsOf, fieldOf, parseReply } from './xml.ts';
 
 const ATTEMPTS_MAX = 4;
 /** A store may be silent for this many times --timeout, since it is farther away than the cluster. */
@@ -45,11 +48,15 @@ export interface S3Request {
 export class S3Client {
   readonly #settings: S3Settings;
   readonly #patience: Patience;
+  readonly #silenceMs: number;
+  readonly #credentials: CredentialCache;
   #clockOffsetMs = 0;
 
-  constructor(settings: S3Settings, patience: Patience) {
+  constructor(settings: S3Settings, source: CredentialSource, patience: Patience) {
     this.#settings = settings;
     this.#patience = patience;
+    this.#silenceMs = Math.min(SILENCE_TIMEOUTS * patience.timeoutMs, SILENCE_MS_MAX);
+    this.#credentials = new CredentialCache(source, this.#silenceMs, () => this.storeTimeMs);
   }
 
   get storeTimeMs(): number {
@@ -81,7 +88,7 @@ export class S3Client {
       const headers = offset === 0 ? {} : { range: `bytes=${offset}-`, 'if-match': etag ?? '*' };
       const request: S3Request = { method: 'GET', name, headers };
       try {
-        const reply = await this.#send(request);
+        const { reply } = await this.#send(request);
         etag = reply.headers.etag;
         const ignoresRange = offset > 0 && reply.status !== 206;
         for await (const chunk of reply.body) {
@@ -98,19 +105,21 @@ export class S3Client {
   }
 
   async #callOnce(request: S3Request): Promise<{ xml: Xml; etag: string }> {
-    const reply = await this.#send(request);
+    const { reply, attempt } = await this.#send(request);
     const xml = parseReply(await textOf(reply));
     // The completion of an upload can fail after its status 200 was sent.
-    if (elementsOf(xml, 'Error').length > 0) throw refusalOf(this.#failed(request), reply, xml, this.#settings);
+    if (elementsOf(xml, 'Error').length > 0) throw refusalOf(attempt, reply, xml);
     if (request.result !== undefined && elementsOf(xml, request.result).length === 0)
       throw new Error('the reply is not that of an S3 server; check AWS_ENDPOINT_URL');
     return { xml, etag: reply.headers.etag ?? '' };
   }
 
-  /** Rejects unless the status means success. */
-  async #send(request: S3Request, mayCorrectClock = true): Promise<Reply> {
+  /** Rejects unless the status means success. Sends once more after correcting the clock or the credentials. */
+  async #send(request: S3Request, maySendAgain = true): Promise<{ reply: Reply; attempt: Attempt }> {
     const { method, body, signal = this.#patience.signal } = request;
-    const { credentials, region } = this.#settings;
+    const { region } = this.#settings;
+    const credentials = await this.#credentials.get(signal);
+    const attempt = { what: this.#failed(request), method, region, credentials, source: this.#credentials.source.name };
     const usedOffsetMs = this.#clockOffsetMs;
     const { url, headers } = await new AwsV4Signer({
       ...credentials,
@@ -122,15 +131,19 @@ export class S3Client {
       headers: { ...request.headers, ...(body && { 'content-md5': createHash('md5').update(body).digest('base64') }) },
       datetime: new Date(this.storeTimeMs).toISOString().replaceAll(/[-:]|\.\d+/g, ''),
     }).sign();
-    const silenceMs = Math.min(SILENCE_TIMEOUTS * this.#patience.timeoutMs, SILENCE_MS_MAX);
-    const reply = await exchange(url, { method, headers: Object.fromEntries(headers), signal }, body, silenceMs);
+    const reply = await exchange(url, { method, headers: Object.fromEntries(headers), signal }, body, this.#silenceMs);
     const storeTimeMs = Date.parse(reply.headers.date ?? '');
     if (!Number.isNaN(storeTimeMs)) this.#clockOffsetMs = storeTimeMs - Date.now();
-    if (reply.status < 300) return reply;
+    if (reply.status < 300) return { reply, attempt };
     const xml = parseReply(await textOf(reply));
-    if (mayCorrectClock && Math.abs(this.#clockOffsetMs - usedOffsetMs) > SKEW_MS_MAX)
-      return this.#send(request, false);
-    throw refusalOf(this.#failed(request), reply, xml, this.#settings);
+    const refusal = refusalOf(attempt, reply, xml);
+    if (!maySendAgain) throw refusal;
+    if (Math.abs(this.#clockOffsetMs - usedOffsetMs) > SKEW_MS_MAX) return this.#send(request, false);
+    // AccessDenied is about permissions, which new credentials would lack too.
+    const areInvalid =
+      refusal instanceof KvorumError && refusal.code === 'forbidden' && fieldOf(xml, 'Code') !== 'AccessDenied';
+    if (areInvalid && (await this.#credentials.replace(credentials, signal))) return this.#send(request, false);
+    throw refusal;
   }
 
   /** Waits for the next attempt, or throws if there is to be none. */

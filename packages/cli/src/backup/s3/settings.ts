@@ -1,8 +1,7 @@
 /**
- * Reads an s3:// URL and the AWS_* variables, which are the only source of credentials.
+ * Reads an s3:// URL and the AWS_* variables that locate the bucket.
  * Invariant: no message quotes a value, because a misplaced secret may be in it.
  */
-import { KvorumError } from '@kvorum/common';
 import type { Environment } from '../../text/style.ts';
 import { UsageError } from '../../text/words.ts';
 
@@ -14,11 +13,6 @@ export interface S3Settings {
   /** Is empty or ends with "/". */
   readonly prefix: string;
   readonly region: string;
-  readonly credentials: {
-    readonly accessKeyId: string;
-    readonly secretAccessKey: string;
-    readonly sessionToken?: string;
-  };
 }
 
 /** The path is taken literally, without percent-decoding. */
@@ -36,20 +30,7 @@ export function readS3Settings(url: string, env: Environment): S3Settings {
   const region = variable(env, 'AWS_REGION') ?? variable(env, 'AWS_DEFAULT_REGION') ?? 'us-east-1';
   if (!/^[\w-]+$/.test(region)) throw new UsageError('AWS_REGION must name a region, such as eu-north-1');
   const bucketUrl = bucketUrlOf(bucket, region, env);
-  return { location: `s3://${bucket}/${prefix}`, bucketUrl, prefix, region, credentials: credentialsOf(env) };
-}
-
-function credentialsOf(env: Environment): S3Settings['credentials'] {
-  const accessKeyId = variable(env, 'AWS_ACCESS_KEY_ID');
-  const secretAccessKey = variable(env, 'AWS_SECRET_ACCESS_KEY');
-  const sessionToken = variable(env, 'AWS_SESSION_TOKEN');
-  if (accessKeyId === undefined || secretAccessKey === undefined) {
-    throw new KvorumError(
-      'forbidden',
-      'S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment; profiles and instance roles are not used',
-    );
-  }
-  return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) };
+  return { location: `s3://${bucket}/${prefix}`, bucketUrl, prefix, region };
 }
 
 function bucketUrlOf(bucket: string, region: string, env: Environment): string {
@@ -65,7 +46,7 @@ function bucketUrlOf(bucket: string, region: string, env: Environment): string {
 }
 
 /** A value that came from a file often ends with a line break. */
-function variable(env: Environment, name: string): string | undefined {
+export function variable(env: Environment, name: string): string | undefined {
   const value = env[name]?.trim() ?? '';
   if (/[^ -~]/.test(value)) throw new UsageError(`${name} holds a line break or a character outside ASCII`);
   return value === '' ? undefined : value;

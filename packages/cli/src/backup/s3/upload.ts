@@ -1,12 +1,14 @@
 /** Uploads a stream of unknown length through a few reused buffers. An upload that fails is aborted. */
+import { KvorumError } from '@kvorum/common';
 import { ByteReader } from '../byte-reader.ts';
 import type { S3Client } from './s3-client.ts';
 import { escapeXml, fieldOf } from './xml.ts';
 
-const PART_BYTES = 8 * 1024 * 1024;
-/** S3 allows 10,000 parts, so the parts grow by `PART_BYTES` after each run of this many. */
-const PARTS_PER_SIZE = 2000;
-const BUFFERS = 3;
+/** Cloudflare R2 requires that all parts but the last have the same size. */
+const PART_BYTES = 24 * 1024 * 1024;
+/** The limit of S3. */
+const PARTS_MAX = 10_000;
+const BUFFERS = 2;
 const ABORT_TIMEOUT_MS = 3000;
 
 export async function upload(client: S3Client, name: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
@@ -38,10 +40,9 @@ async function uploadInParts(client: S3Client, name: string, first: Buffer, read
   try {
     send(first);
     while (!(await reader.isAtEnd())) {
+      if (parts.length === PARTS_MAX) throw tooLarge();
       await parts.at(-BUFFERS);
-      const free = buffers[parts.length % BUFFERS];
-      const bytes = PART_BYTES * (1 + Math.floor(parts.length / PARTS_PER_SIZE));
-      send(await reader.fill(free?.length === bytes ? free : Buffer.allocUnsafe(bytes)));
+      send(await reader.fill(buffers[parts.length % BUFFERS] ?? Buffer.allocUnsafe(PART_BYTES)));
     }
     const body = Buffer.from(
       `<CompleteMultipartUpload>${(await Promise.all(parts)).join('')}</CompleteMultipartUpload>`,
@@ -64,4 +65,13 @@ async function uploadInParts(client: S3Client, name: string, first: Buffer, read
     await client.call({ method: 'DELETE', name, query, signal }).catch(() => undefined);
     throw error;
   }
+}
+
+function tooLarge(): KvorumError {
+  const gibibytes = Math.floor((PARTS_MAX * PART_BYTES) / 2 ** 30);
+  return new KvorumError(
+    'bad-request',
+    `the backup is larger than ${gibibytes} GiB, which fill the ${PARTS_MAX} parts of an S3 upload; ` +
+      'use a folder, or pipe "backup -" to another program',
+  );
 }
