@@ -115,6 +115,7 @@ export { BACKUP_RECORD_GROUP } from './key-value/record-backup.ts';
 export type { BackupStatus, RevertReach } from './status.ts';
 export { definitionOfAnswer, isAnswer } from './key-value/queries.ts';
 export { keyAfter } from './key-value/records.ts';
+export { isSlackCheck, SLACK_ID_START } from './key-value/slack-check.ts';
 export type { Steps } from './key-value/transactions.ts';
 export { extendedOverheadOf, groupsOfSteps } from './key-value/transactions.ts';
 export type {

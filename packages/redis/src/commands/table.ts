@@ -50,6 +50,8 @@ export const dataCommands: ReadonlyMap<string, Command> = new Map(
   Object.values(dataCommandGroups).flatMap((group) => Object.entries(group)),
 );
 
+const names = new Map(Array.from(dataCommands, ([name, command]) => [command, name]));
+
 /** Whether the data command reads or writes the selected database. */
 export function usesDatabase(name: string): boolean {
   return !Object.hasOwn(keylessCommands, name) && !Object.hasOwn(publishCommands, name);
@@ -58,5 +60,7 @@ export function usesDatabase(name: string): boolean {
 export function runCommand(draft: Draft, command: Command, args: Arguments): Reply {
   const keys = command.keys(args).map((name) => draft.keyOf(name));
   if (keys.length > 1 && command.isBlind?.(args) !== true) draft.prefetch(keys);
-  return command.run(draft, args);
+  const reply = command.run(draft, args);
+  if (command.writes) draft.consumerTest?.note(draft.step, names.get(command) as string, args, reply);
+  return reply;
 }

@@ -50,6 +50,8 @@ export interface DraftHost {
   readonly resultBytesMax: number;
   readonly keysMax: number;
   readonly staged?: StagedNames | undefined;
+  /** Whether a quota has lately refused the caller, so that the draft finds out whether it may use the slack. */
+  readonly isAtQuota?: boolean;
   /** The latest text of some pages, by key. */
   readonly pageCache: { get(key: string): string | undefined; set(key: string, text: string): unknown };
   /** Returns once `reads` has these keys and queries. Otherwise it throws, and the draft is of no further use. */

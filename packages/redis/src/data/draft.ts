@@ -11,6 +11,7 @@ import { VALUE_BYTES_MAX } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail } from '../resp/reply.ts';
 import { bytesOf } from '../resp/request-parser.ts';
+import { ConsumerTest } from './consumer-test.ts';
 import { cursorOf } from './cursor.ts';
 import type { Change, DraftHost, Stored, Ttl } from './draft-host.ts';
 import { checkKeyCount, requireHiddenKeys } from './draft-host.ts';
@@ -20,6 +21,7 @@ import { LongText } from './long-text.ts';
 import type { ChannelKind } from './names.ts';
 import { checkChannel, databasePrefix, isHiddenKey, queryOf, receiversQuery, usableKeyOf } from './names.ts';
 import { headKeyOf } from './pages.ts';
+import { userSizeOf } from './user-size.ts';
 import type { Collection, Value, Values, ValueType } from './value.ts';
 import { decodeLink, emptyCollection, sizeOf, typeOf } from './value.ts';
 import { needsChunks, Writes } from './writes.ts';
@@ -59,6 +61,8 @@ export class Draft {
   readonly cursors = new Map<string, string>();
   /** If set, collects each key and each query for receivers that the commands look at. */
   trace: Set<string> | undefined;
+  /** Undefined unless the caller is at a quota. */
+  readonly consumerTest: ConsumerTest | undefined;
   readonly #touched = new Set<string>();
   readonly #writes: Writes;
   /** The current values of the keys that were decoded or written. */
@@ -72,6 +76,7 @@ export class Draft {
 
   constructor(host: DraftHost) {
     this.host = host;
+    this.consumerTest = host.isAtQuota === true ? new ConsumerTest() : undefined;
     this.#writes = new Writes(host);
   }
 
@@ -240,6 +245,17 @@ export class Draft {
   positionAt(name: string, cursor: string): string | undefined {
     const position = this.cursors.get(cursor) ?? this.#read(queryOf('cursor', cursor))?.value;
     return position !== undefined && cursorOf(this.keyOf(name), position) === cursor ? position : undefined;
+  }
+
+  /** Whether the changes may use the slack of a full quota: they are a consumer's, or they make no value larger. */
+  mayUseSlack(): boolean {
+    if (this.consumerTest === undefined) return false;
+    if (this.consumerTest.hasPassed) return true;
+    const written = [...this.#changed.keys()].filter((key) => this.#values.get(key) !== undefined);
+    // Commands have changed the decoded values in place. The commit need not check what only this draft reads.
+    const before = new Draft(this.host);
+    before.prefetch(written);
+    return written.every((key) => userSizeOf(this.#values.get(key)) <= userSizeOf(before.#decode(key)));
   }
 
   /** Ends the draft, and returns the changes to commit. Throws `too-large`. */

@@ -273,11 +273,11 @@ function keepsOrder(collection: Collection): boolean {
 }
 
 /** An unused id whose attachments lie in the partition of the key. */
-export function newIdBeside(key: string, layout: Shape): string {
-  return attachmentIdBeside(toBytes(key), randomText(ATTACHMENT_ID_BYTES), (each) => groupOf(each, layout));
+export function newIdBeside(key: string, layout: Shape, start = ''): string {
+  return attachmentIdBeside(toBytes(key), start + randomText(ATTACHMENT_ID_BYTES), (each) => groupOf(each, layout));
 }
 
-function groupOf(key: Uint8Array, layout: Shape): number {
+export function groupOf(key: Uint8Array, layout: Shape): number {
   return groupOfHash(keyHash(layout, key), layout.partitions);
 }
 

@@ -19,6 +19,11 @@ export function isExpected(cause: unknown): cause is KvorumError | ReplyError {
   return cause instanceof KvorumError || cause instanceof ReplyError;
 }
 
+/** Whether a quota has refused a write, which has had no effect. */
+export function isOverQuota(cause: unknown): boolean {
+  return cause instanceof KvorumError && cause.reason === 'quota' && cause.outcome === 'not-applied';
+}
+
 /** Returns the encoded reply, which is the same in both protocol versions. */
 export function failureReply(cause: unknown, writes: boolean): string {
   const text = cause instanceof ReplyError ? cause.message : failureText(cause, writes);

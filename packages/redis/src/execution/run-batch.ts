@@ -37,6 +37,7 @@ export interface Done {
   readonly filled: ReadonlyMap<string, number>;
   readonly groupReads: readonly GroupRead[];
   readonly hasReportedOverdue: boolean;
+  readonly mayUseSlack: boolean;
 }
 
 /** An outcome that ends the attempt. Without `used`, any key that was read may be the cause. */
@@ -120,6 +121,7 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
     return {
       type: 'done',
       replies,
+      mayUseSlack: draft.mayUseSlack(),
       changes: draft.changes(),
       used: [...draft.used],
       cursors,

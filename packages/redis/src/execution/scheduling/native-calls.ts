@@ -16,7 +16,7 @@ import { needsChunks } from '../../data/writes.ts';
 import { BATCH_KEYS_MAX, REQUEST_BYTES_MAX } from '../../limits.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { error, fromBytes, OK, toBytes } from '../../resp/reply.ts';
-import { failAfterDeleting } from '../failures.ts';
+import { failAfterDeleting, isOverQuota } from '../failures.ts';
 import type { TransactionHost } from '../transaction/attempt.ts';
 import type { LargeRequests } from './large-requests.ts';
 
@@ -61,8 +61,15 @@ export function callNatively(host: Host, request: Request): Promise<Reply | unde
   return call(store.client, argumentsOf(wordsWithStoredKey));
 }
 
-function set(client: Client, [key, value]: Arguments): Promise<Reply> {
-  return client.put(toBytes(key), toBytes(encodeValue(value))).then(() => OK);
+function set(client: Client, [key, value]: Arguments): Promise<Reply | undefined> {
+  return client.put(toBytes(key), toBytes(encodeValue(value))).then(
+    () => OK,
+    (cause: unknown) => {
+      // The key may link to a larger value, which only a transaction sees.
+      if (isOverQuota(cause)) return undefined;
+      throw cause;
+    },
+  );
 }
 
 async function get(client: Client, [key]: Arguments): Promise<Reply | undefined> {

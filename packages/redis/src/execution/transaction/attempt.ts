@@ -10,6 +10,7 @@
  *    node waits.
  * 6. A large request commits in parts only if `formOf` says so, or the cluster has refused it as one command.
  * 7. The chunks of long values are staged before an undivided commit (staging.ts).
+ * 8. If the caller is at a quota, a commit that may use its slack asks for that.
  *
  * State: what was read and changed. Invariant: only an outcome `done` or an error with an unknown outcome can have
  * written.
@@ -31,6 +32,7 @@ import type { Runners } from '../threads/runners.ts';
 import type { Claims, Conflict } from './claims.ts';
 import type { Reader } from './reader.ts';
 import type { Residents } from './residents.ts';
+import { slackKeysOf } from './slack-checks.ts';
 import type { Remainder } from './staging.ts';
 import { needsStaging, Staging, withoutChunks } from './staging.ts';
 import type { Store } from './store.ts';
@@ -55,6 +57,7 @@ export type Outcome =
 
 export class Attempt {
   readonly reader: Reader;
+  readonly isAtQuota: boolean;
   /** What the attempt has tried to commit. */
   changes: readonly Change[] = [];
   /**
@@ -73,6 +76,7 @@ export class Attempt {
     this.#steps = steps;
     this.#claims = claims;
     this.reader = reader;
+    this.isAtQuota = host.store.isAtQuota;
     this.needsParts = previous?.needsParts ?? false;
     this.staging = previous?.staging;
   }
@@ -101,7 +105,8 @@ export class Attempt {
     });
     await this.reader.load([...needs], this.#claims.lock.lastPages);
     const layout = store.services.cluster.shape ?? (await store.services.cluster.ready());
-    const batch = { steps: this.#steps, nowMs: Date.now(), clock, layout, staged: this.staging?.names };
+    const { isAtQuota } = this;
+    const batch = { steps: this.#steps, nowMs: Date.now(), clock, layout, staged: this.staging?.names, isAtQuota };
     const ending = await runners.run(store.account, batch, this.reader, deadlineMs).catch((cause: unknown) => {
       if (cause instanceof KvorumError && cause.code === 'busy' && performance.now() > deadlineMs)
         this.throwIfManyKeys();
@@ -121,10 +126,12 @@ export class Attempt {
     const { values, expectedAbsent } = this.reader;
     this.changes = changes;
     for (const { key } of changes) residents.drop(key);
+    const slackKeys = slackKeysOf(done, layout);
+    const checked = used.concat(slackKeys);
     let changed: string[] | undefined;
     try {
-      changed = await this.#commitUndivided(done, layout);
-      if (changed === undefined) changed = await store.commitLarge(used, values, changes);
+      changed = await this.#commitUndivided(done, checked, layout);
+      if (changed === undefined) changed = await store.commitLarge(checked, values, changes);
     } catch (cause) {
       if (!(cause instanceof KvorumError) || cause.outcome !== 'not-applied') this.staging?.onLinked(changes);
       throw cause;
@@ -137,7 +144,7 @@ export class Attempt {
     metrics.commits.conflict.add(1);
     this.#claims.release();
     // Lost chunks are left out of the conflict, because reserving one would block the write that stages it again.
-    changed = changed.filter((key) => idOfChunk(key) === undefined);
+    changed = changed.filter((key) => idOfChunk(key) === undefined && !slackKeys.includes(key));
     // A key that was wrongly expected to be absent is no evidence of a competing writer.
     if (changed.every((key) => expectedAbsent.has(key))) return { type: 'conflict', changed, used, written: undefined };
     // Pages and messages need no reservation: every writer of a page also writes its head, and no two transactions
@@ -147,19 +154,19 @@ export class Attempt {
   }
 
   /** Returns the keys that have changed, or undefined if the commit needs parts (rule 6). */
-  async #commitUndivided(done: Done, layout: Shape): Promise<string[] | undefined> {
+  async #commitUndivided(done: Done, checked: readonly string[], layout: Shape): Promise<string[] | undefined> {
     const { store, runners, residents } = this.#host;
-    const { used, changes } = done;
+    const { changes } = done;
     const { values, expectedAbsent } = this.reader;
     const mayDivide = runners.limits.isLarge && supports(layout, 'largeTransactions');
     const isStaged = needsStaging(changes);
     if (mayDivide) {
       if (this.needsParts) return undefined;
       const sentChanges = isStaged ? withoutChunks(changes) : changes;
-      if (isMultiPart(used, sentChanges)) return undefined;
+      if (isMultiPart(checked, sentChanges)) return undefined;
     }
     const remainder = isStaged ? await this.#stage(done) : { changes, versions: [] };
-    const readVersions = used.map((key) => [key, values.get(key)?.version ?? 0] as const);
+    const readVersions = checked.map((key) => [key, values.get(key)?.version ?? 0] as const);
     const versions = readVersions.concat(remainder.versions);
     const { reservation, lock, mayYield } = this.#claims;
     const onCommitted = (committed: Committed): void => {

@@ -72,8 +72,8 @@ export class Staging {
       }
     } catch (cause) {
       const lacksSpace = cause instanceof KvorumError && isSpaceRefusal(cause);
-      if (!lacksSpace || !changes.some(isChunkDelete)) throw cause;
-      // A quota offsets the deleted chunks against the new ones only within one transaction.
+      if (!lacksSpace || !(done.mayUseSlack || changes.some(isChunkDelete))) throw cause;
+      // Only the commit can offset the deleted chunks against the new ones, or ask for a quota's slack.
       return this.#leaveToCommit(changes);
     }
     const versions = Array.from(

@@ -30,6 +30,8 @@ const LOCKED_KEYS_MAX = 1024;
 const LOCKING_MS = 600_000;
 const LOCKS_MAX = 64;
 const LISTINGS_MAX = 8;
+/** How long a caller counts as being at a quota after a refusal. */
+const AT_QUOTA_MS = 10_000;
 
 /** Runs a session command for a script, with the rights of the client. */
 export type CommandAnswerer = (client: Client, words: readonly string[]) => Promise<Reply>;
@@ -55,6 +57,7 @@ export class Store {
   readonly lockedKeys = new LRUCache<string, true>({ max: LOCKED_KEYS_MAX, ttl: LOCKING_MS });
   /** `ScriptLock.lastPages`, by lock. */
   readonly lockedPages = new LRUCache<string, readonly string[]>({ max: LOCKS_MAX });
+  #quotaRefusalMs = -Infinity;
 
   constructor(
     client: Client,
@@ -69,6 +72,15 @@ export class Store {
     this.budget = budget;
     this.client = client;
     this.parts = transactionPartsOf(client);
+  }
+
+  /** Whether a quota has lately refused one of the caller's transactions. */
+  get isAtQuota(): boolean {
+    return performance.now() - this.#quotaRefusalMs < AT_QUOTA_MS;
+  }
+
+  noteQuotaRefusal(): void {
+    this.#quotaRefusalMs = performance.now();
   }
 
   /** Reads each key at some time during the call. Rejects with `too-large`. */

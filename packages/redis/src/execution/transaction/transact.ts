@@ -10,6 +10,7 @@
  *    starts again.
  * 6. If it is still too large, it fails as `Oversized`, and runs again as a large request. So does one with many keys
  *    that runs out of time or memory, or keeps conflicting.
+ * 7. An attempt that a quota has refused runs again, unless it has already found out whether it may use the slack.
  *
  * Invariant: the steps run again only after an attempt that certainly wrote nothing.
  */
@@ -25,6 +26,7 @@ import { LARGE_RETRY_MS_MAX, RETRY_MS_MAX } from '../../limits.ts';
 import { encodeReply } from '../../resp/encode-reply.ts';
 import { error } from '../../resp/reply.ts';
 import { ignoreOutage } from '../../services/own-cluster.ts';
+import { isOverQuota } from '../failures.ts';
 import type { Done } from '../run-batch.ts';
 import type { Outcome, TransactionHost } from './attempt.ts';
 import { Attempt, isTooLarge, Oversized } from './attempt.ts';
@@ -133,7 +135,17 @@ class Transaction {
     // A large request does not prefetch the keys of its last attempt, because a large script may need few of them after
     // a conflict.
     const expected = this.#limits.isLarge ? [] : used;
-    return attempt.run(expected, this.#deadlineMs).catch((cause: unknown) => this.#makeSmaller(attempt, cause));
+    return attempt.run(expected, this.#deadlineMs).catch((cause: unknown) => this.#onFailure(attempt, cause));
+  }
+
+  /** Revises an attempt that has failed, by rule 5 or 7. Rethrows if neither applies. */
+  async #onFailure(attempt: Attempt, cause: unknown): Promise<Outcome> {
+    if (!isOverQuota(cause)) return this.#makeSmaller(attempt, cause);
+    this.#host.store.noteQuotaRefusal();
+    if (attempt.isAtQuota) throw cause;
+    this.#claims.release();
+    this.#restartDeadline();
+    return { type: 'revised', steps: this.#steps };
   }
 
   async #acquireClaims(used: readonly string[]): Promise<void> {

@@ -10,8 +10,11 @@
  * 4. Growth is refused only by a recent exact survey. Otherwise it waits for the next survey.
  * 5. A survey that lacks a group is discarded for a while. After that, a group that does not answer counts as its even
  *    share of the limit, or as its last figure if that is more. Growth that needs this share is `blocked`.
+ * 6. For a write that uses the slack, the limit is higher by half of the slack. The allowances take the other half.
+ * 7. If a limit is set below the use, the slack begins at the lowest use since. A node that starts later does not know
+ *    that use, and its slack begins at the limit, so that no restart raises the bound.
  *
- * State: the last survey, the last figure of each group, and the growth that was admitted since.
+ * State: the last survey, the last figure of each group, the growth that was admitted since, and the use of rule 7.
  */
 import type { GroupId } from '@kvorum/common';
 import type { GroupUse, Quota, QuotaStatus, Use } from '@kvorum/common/internal';
@@ -37,12 +40,9 @@ export interface Survey {
 export type Verdict = 'admit' | 'wait' | 'wait-for-exact' | 'blocked' | Refused;
 
 const MEASURES = ['bytes', 'keys'] as const;
-/**
- * The allowances of all groups add up to this share of the limit. Under a small limit they take half of the room, up to
- * `OVERSHOOT_MIN`.
- */
-const OVERSHOOT_SHARE = 1 / 10;
-const OVERSHOOT_MIN: Use = { bytes: 8 * 2 ** 20, keys: 10_000 };
+/** The slack, by which the use may exceed its limit: this share of the limit, or `SLACK_MIN` if that is more. */
+const SLACK_SHARE = 1 / 10;
+const SLACK_MIN: Use = { bytes: 8 * 2 ** 20, keys: 10_000 };
 /** The time after its end for which an exact survey also refuses new writes, so that retries cause few flushes. */
 const REFUSES_FOR_MS = 500;
 /** How long incomplete surveys are discarded: longer than an election takes. */
@@ -64,7 +64,7 @@ class Ledger {
 
 export class QuotaAccount {
   readonly prefix: string;
-  quota: Quota;
+  #quota: Quota;
   readonly #all = new Ledger();
   readonly #ledgers = new Map<GroupId, Ledger>();
   readonly #lastFigures = new Map<GroupId, Use>();
@@ -75,29 +75,39 @@ export class QuotaAccount {
   #incompleteSinceMs: number | undefined;
   /** Whether all groups answered the last survey, but one had not finished its first count. */
   #wasCounting = false;
+  #lowestUse = noUse();
+  /** Whether the limits have changed, and no exact survey of all groups has found the use of rule 7 yet. */
+  hasNewLimits: boolean;
 
-  constructor(quota: Quota) {
+  constructor(quota: Quota, isNew = false) {
     this.prefix = quota.prefix;
-    this.quota = quota;
+    this.#quota = quota;
+    this.hasNewLimits = isNew;
   }
 
   get status(): QuotaStatus {
     const use = [...this.#lastFigures.values()].reduce((sum, figure) => addUse(sum, figure), noUse());
-    return { ...this.quota, ...use, isEstimate: this.#survey === undefined || this.#incompleteSinceMs !== undefined };
+    return { ...this.#quota, ...use, isEstimate: this.#survey === undefined || this.#incompleteSinceMs !== undefined };
+  }
+
+  setQuota(quota: Quota): void {
+    this.hasNewLimits ||= quota.bytesMax !== this.#quota.bytesMax || quota.keysMax !== this.#quota.keysMax;
+    this.#quota = quota;
   }
 
   /**
    * Decides whether the growth fits the quota. `prepared` is what the write's own intents add, which a survey since its
    * arrival has found pending.
    */
-  judge(group: GroupId, ballot: number, growth: Use, arrivedMs: number, prepared?: Use): Verdict {
+  judge(group: GroupId, ballot: number, growth: Use, arrivedMs: number, prepared?: Use, usesSlack = false): Verdict {
     const survey = this.#survey;
     const { stored, pending, unflushed, assumed } = this.#found;
     let verdict: Verdict = 'admit';
     for (const measure of MEASURES) {
       if (growth[measure] === 0 || this.#limitOf(measure) === Infinity) continue;
       if (survey === undefined) return 'wait';
-      const room = this.#limitOf(measure) - stored[measure] - growth[measure];
+      const limit = usesSlack ? this.#limitWithSlack(measure) : this.#limitOf(measure);
+      const room = limit - stored[measure] - growth[measure];
       // Intents may have aborted since, so they count only against writes that were waiting already.
       const isLater = survey.startMs >= arrivedMs;
       const others = pending[measure] - (isLater ? Math.min(pending[measure], prepared?.[measure] ?? 0) : 0);
@@ -159,19 +169,39 @@ export class QuotaAccount {
     this.#survey = survey;
     this.#found = found;
     this.#surveyEndMs = nowMs;
+    if (isComplete) this.#noteUse(found.stored, survey.flushed.size === survey.partitions);
     this.#wasCounting = !isComplete && survey.answers.size === survey.partitions;
     for (const ledger of [this.#all, ...this.#ledgers.values()]) ledger.spent = addUse(noUse(), ledger.spentNext);
   }
 
-  #limitOf(measure: keyof Use): number {
-    return (measure === 'bytes' ? this.quota.bytesMax : this.quota.keysMax) ?? Infinity;
+  /** Rule 7. */
+  #noteUse(use: Use, isExact: boolean): void {
+    if (this.hasNewLimits && isExact) {
+      this.#lowestUse = { ...use };
+      this.hasNewLimits = false;
+    }
+    for (const measure of MEASURES) this.#lowestUse[measure] = Math.min(this.#lowestUse[measure], use[measure]);
   }
 
-  /** The part of its allowance that the group has spent. */
+  #limitOf(measure: keyof Use): number {
+    return (measure === 'bytes' ? this.#quota.bytesMax : this.#quota.keysMax) ?? Infinity;
+  }
+
+  /** Rule 6. */
+  #limitWithSlack(measure: keyof Use): number {
+    const limit = this.#limitOf(measure);
+    return Math.max(limit, this.#lowestUse[measure]) + Math.max(SLACK_SHARE * limit, SLACK_MIN[measure]) / 2;
+  }
+
+  /**
+   * The part of its allowance that the group has spent. Under a small limit, the allowances of all groups take at most
+   * half of the room.
+   */
   #spentShare(group: GroupId, measure: keyof Use): number {
     const limit = this.#limitOf(measure);
-    const room = limit - this.#found.stored[measure];
-    const allowances = Math.max(OVERSHOOT_SHARE * limit, Math.min(OVERSHOOT_MIN[measure], room / 2));
+    const stored = this.#found.stored[measure];
+    const room = (stored < limit ? limit : this.#limitWithSlack(measure)) - stored;
+    const allowances = Math.max(SLACK_SHARE * limit, Math.min(SLACK_MIN[measure], room)) / 2;
     return (this.#ledgerOf(group).spent[measure] * (this.#survey?.partitions ?? 1)) / allowances;
   }
 

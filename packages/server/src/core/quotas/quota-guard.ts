@@ -13,13 +13,14 @@
  * 6. While a new quota is being counted, a write that fits still waits for a survey that begins after it. The count may
  *    have ended since the last survey, and the full count must apply once `setQuota()` has returned. If the new survey
  *    is slow, the write is admitted by the last one.
+ * 7. A transaction with a slack check may use the slack if it is alone in its request. Clients split a refused batch.
  *
  * State: the writes that wait, the keys of rule 3, and the counts of rule 5.
  */
 import type { CancelTimer, Command, ExecuteRequest, GroupReply, GroupRequest, Version } from '@kvorum/common';
 import { bytesToMapKey, CommandCursor, METADATA_GROUP, unwrapped } from '@kvorum/common';
 import type { GroupUse, QuotaStatus, Use } from '@kvorum/common/internal';
-import { addUse, isHidden, noUse } from '@kvorum/common/internal';
+import { addUse, isHidden, isSlackCheck, noUse } from '@kvorum/common/internal';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { soleCommand, soleOutcome } from '../sole-command.ts';
 import { notLeader, refusal } from '../replies.ts';
@@ -198,8 +199,10 @@ export class QuotaGuard {
     const growth = new Growth(this.#surveyor.accounts, () => tables.keys.without(undefined), this.#moves);
     let isOffset = false;
     let isCold = false;
+    let usesSlack = request.asksForSlack === true;
     const { intentUses } = request;
     const add = (command: Command): void => {
+      usesSlack ||= request.commands.length === 1 && 'checks' in command && command.checks.some(isSlackCheck);
       const writes = this.#isRestore(command, request, tables.restoreVersion) ? [] : writesOf(command);
       if (command.type === 'prepare' && command.kind !== undefined)
         return growth.addOffsetting(command.kind === 'netted' && command.home === request.group ? [] : writes);
@@ -225,7 +228,7 @@ export class QuotaGuard {
     for (const [account, use] of growth.byQuota) {
       const arePending = intentUses !== undefined && soleCommand(request)?.type !== 'decide-parts';
       const prepared = intentUses && sumOf(arePending ? intentUses : [], account, 'pending');
-      const own = account.judge(request.group, replica.term.number, use, arrivedMs, prepared);
+      const own = account.judge(request.group, replica.term.number, use, arrivedMs, prepared, usesSlack);
       if (typeof own === 'object' || own === 'blocked') return { verdict: own, growth };
       if (verdict === 'admit' || own === 'wait-for-exact') verdict = own;
       const grows = use.keys > 0 || use.bytes > 0;

@@ -30,6 +30,7 @@ export class Surveyor {
   readonly #host: QuotaHost;
   readonly #onSurvey: (survey: Survey) => void;
   #quotas: readonly Quota[] | undefined;
+  #quotasAtStart: readonly Quota[] | undefined;
   #accounts = new PrefixIndex<QuotaAccount>([]);
   #inFlight: Survey | undefined;
   /** The heartbeat rounds since the last survey began. */
@@ -44,9 +45,15 @@ export class Surveyor {
 
   get accounts(): PrefixIndex<QuotaAccount> {
     const { quotas } = this.#host.layout();
+    this.#quotasAtStart ??= quotas ?? [];
     if (quotas === this.#quotas) return this.#accounts;
     const known = new Map(this.#accounts.all.map((account) => [account.prefix, account]));
-    const accountOf = (quota: Quota) => Object.assign(known.get(quota.prefix) ?? new QuotaAccount(quota), { quota });
+    const accountOf = (quota: Quota): QuotaAccount => {
+      const account = known.get(quota.prefix);
+      if (account === undefined) return new QuotaAccount(quota, quotas !== this.#quotasAtStart);
+      account.setQuota(quota);
+      return account;
+    };
     [this.#quotas, this.#rounds] = [quotas, this.#inFlight === undefined ? Infinity : this.#rounds];
     return (this.#accounts = new PrefixIndex(quotas?.map(accountOf) ?? []));
   }
@@ -55,7 +62,8 @@ export class Surveyor {
     if (this.accounts.all.length === 0) return;
     this.#rounds += 1;
     if (this.#inFlight !== undefined && this.#rounds > TIMEOUT_ROUNDS) this.#end(this.#inFlight);
-    if (this.#rounds >= Math.max(INTERVAL_ROUNDS_MIN, this.#host.layout().groups.length)) this.start(false);
+    if (this.#rounds >= Math.max(INTERVAL_ROUNDS_MIN, this.#host.layout().groups.length))
+      this.start(this.accounts.all.some(({ hasNewLimits }) => hasNewLimits));
   }
 
   stop(): void {

@@ -7,9 +7,11 @@ import { NO_KEY } from '@kvorum/common';
 import type { GroupUse, IntentId } from '@kvorum/common/internal';
 import type { TransactionHost } from './transaction-host.ts';
 
-/** The request of a `decide`. It never leaves its node, so `intentUses` is not encoded. */
+/** The request of a `decide`. It never leaves its node, so the further fields are not encoded. */
 export interface DecideRequest extends ExecuteRequest {
   readonly intentUses?: readonly GroupUse[] | undefined;
+  /** Whether a part of a large transaction had a slack check. */
+  readonly asksForSlack?: boolean;
 }
 
 export function askIntentUses(

@@ -9,7 +9,7 @@
 import type { CommandResult, ExecuteRequest, GroupId, GroupReply, Problem, Served, Version } from '@kvorum/common';
 import { encodeCommands, groupOfKey, NO_KEY } from '@kvorum/common';
 import type { EndPartsCommand, GroupUse, IntentId, PartCommand } from '@kvorum/common/internal';
-import { showSize, widthLimitsOf } from '@kvorum/common/internal';
+import { isSlackCheck, showSize, widthLimitsOf } from '@kvorum/common/internal';
 import { mark } from '../marks.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { nodeRequest, soleCommand, soleOutcome } from '../sole-command.ts';
@@ -37,6 +37,7 @@ export class LargeCoordination {
   #served: Served | undefined;
   #bytes = 0;
   #timeMs = 0;
+  #asksForSlack = false;
   /** The latest part that has a result, for a client that repeats it. */
   #answered: { readonly number: number; readonly reply: GroupReply } | undefined;
   #running: { readonly name: string; readonly waiters: Waiter[] } | undefined;
@@ -134,6 +135,7 @@ export class LargeCoordination {
       if (vote.outcome.type === 'committed') {
         this.#intents.push(vote.intent);
         this.#owners.add(part);
+        this.#asksForSlack ||= checks.some(isSlackCheck);
         [this.#bytes, this.#timeMs] = [bytes, Math.max(this.#timeMs, vote.timeMs ?? 0)];
         // A client takes the version of a result for a revision of home.
         return this.#answer(number, { ...verdict, outcome: { ...vote.outcome, version: base } });
@@ -172,7 +174,7 @@ export class LargeCoordination {
     const command = { type: 'decide-parts', key: NO_KEY, base: this.base, timeMs: this.#timeMs, intents } as const;
     const commands = encodeCommands([{ sequence: soleCommand(request)?.sequence ?? 0, command }]);
     const after = Math.max(request.after, ...intents.map(({ revision }) => revision));
-    const decide: DecideRequest = { ...request, after, commands, intentUses };
+    const decide: DecideRequest = { ...request, after, commands, intentUses, asksForSlack: this.#asksForSlack };
     this.#dependencies.host.admit(this.#home, decide, { reply: (reply) => this.#onDecided(reply) });
   }
 

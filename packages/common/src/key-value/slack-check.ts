@@ -1,0 +1,17 @@
+/**
+ * The check with which a transaction asks for the slack of a full quota. docs/internals/quotas.md has the rules.
+ * Stateless.
+ *
+ * It expects an attachment to be absent that nobody writes. So it always holds, any token may send it, and a node of
+ * release 0.6 takes it for an ordinary check.
+ */
+import { attachmentIdOf } from './hidden-keys.ts';
+import type { TransactionCheck } from './transactions.ts';
+
+/** The start of the attachment id in a slack check, after its brace. No random id has a `!`. @internal */
+export const SLACK_ID_START = '!slack';
+
+/** @internal */
+export function isSlackCheck({ key }: Pick<TransactionCheck, 'key'>): boolean {
+  return attachmentIdOf(key)?.startsWith(SLACK_ID_START, 1) === true;
+}
