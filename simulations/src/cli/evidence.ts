@@ -5,7 +5,7 @@ import { count, duration, several, speed } from './figures.ts';
 import { formatRanges } from './number-ranges.ts';
 import { markdownTable } from './markdown-table.ts';
 import type { ScenarioTally, Tally } from './tally.ts';
-import { extremeRows, failedSeeds, marksNeverHit, totalOf } from './tally.ts';
+import { extremeRows, failedSeeds, faultsNeverFired, marksNeverHit, totalOf } from './tally.ts';
 
 export interface EvidenceFacts {
   /** YYYY-MM-DD */
@@ -44,6 +44,7 @@ export function evidenceSection(facts: EvidenceFacts): string {
       `- Unknown verdicts: ${count(total.unknownVerdicts)}.`,
       `- Runs repeated: ${count(total.repeated)}, of which ${count(total.repeatedAlike)} gave the same trace hash again.`,
       `- Faults by kind: ${pairs(tally.faults)}.`,
+      `- Faults that never took effect: ${listed(faultsNeverFired(tally))}.`,
       `- Events counted: ${pairs(tally.counts)}.`,
       `- Coverage marks: ${marks(tally)}`,
     ],
@@ -91,11 +92,14 @@ function failures(tally: Tally): string {
 
 function marks(tally: Tally): string {
   if (Object.keys(tally.marks).length === 0) return 'none were counted.';
-  const never = marksNeverHit(tally);
-  return `${pairs(tally.marks)}; never hit: ${never.length === 0 ? 'none' : never.join(', ')}.`;
+  return `${pairs(tally.marks)}; never hit: ${listed(marksNeverHit(tally))}.`;
+}
+
+function listed(names: readonly string[]): string {
+  return names.length === 0 ? 'none' : names.join(', ');
 }
 
 function pairs(values: Readonly<Record<string, number>>): string {
   const names = Object.keys(values).sort();
-  return names.length === 0 ? 'none' : names.map((name) => `${name} ${count(values[name] ?? 0)}`).join(', ');
+  return listed(names.map((name) => `${name} ${count(values[name] ?? 0)}`));
 }

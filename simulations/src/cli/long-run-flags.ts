@@ -90,7 +90,10 @@ export function readLongRunFlags(command: Command, argv: readonly string[]): Lon
  */
 const CHAOS_SHARE = 20;
 
-/** Shares of the seeds, each from the first one on; the first scenarios have one more if it does not come out even. */
+/**
+ * Shares of the seeds, each from the first one on; the first scenarios have one more if it does not come out even. A
+ * scenario without seeds keeps its batch, because a command that omits it would share the seeds differently.
+ */
 function spread(
   scenarios: readonly Scenario[],
   firstSeed: number,
@@ -101,14 +104,12 @@ function spread(
   const shares = scenarios.reduce((sum, scenario) => sum + shareOf(scenario), 0);
   let taken = 0;
   const upToHere = (): number => Math.ceil((seeds * taken) / shares);
-  return scenarios
-    .map((scenario) => {
-      const before = upToHere();
-      taken += shareOf(scenario);
-      const options = { seconds: seconds ?? scenario.seconds };
-      return { scenario: scenario.name, firstSeed, seeds: upToHere() - before, options };
-    })
-    .filter((batch) => runsOf([batch]) > 0);
+  return scenarios.map((scenario) => {
+    const before = upToHere();
+    taken += shareOf(scenario);
+    const options = { seconds: seconds ?? scenario.seconds };
+    return { scenario: scenario.name, firstSeed, seeds: upToHere() - before, options };
+  });
 }
 
 function isChaos(name: string): boolean {
@@ -120,8 +121,9 @@ export function longRunText({ batches, steer }: LongRunPlan, scenarios: readonly
   const flags = [`--seeds ${runsOf(batches)}`, `--scenarios ${batches.map((batch) => batch.scenario).join(',')}`];
   const [batch] = batches;
   if (batch !== undefined && batch.firstSeed !== 1) flags.push(`--first-seed ${batch.firstSeed}`);
-  const usual = scenarios.find(({ name }) => name === batch?.scenario)?.seconds;
-  if (batch !== undefined && batch.options.seconds !== usual) flags.push(`--seconds ${batch.options.seconds}`);
+  const usualSeconds = new Map(scenarios.map(({ name, seconds }) => [name, seconds]));
+  const overridden = batches.find(({ scenario, options }) => options.seconds !== usualSeconds.get(scenario));
+  if (overridden !== undefined) flags.push(`--seconds ${overridden.options.seconds}`);
   if (steer) flags.push('--steer');
   return `npm run simulate:long -- ${flags.join(' ')}`;
 }

@@ -1,5 +1,6 @@
 /**
- * What `npm run simulate:long` does; returns the exit status.
+ * What `npm run simulate:long` does. Only a failed run makes its exit status 1. What the runs never reached depends on
+ * the chosen scenarios and seeds, so the report merely lists it; `npm run simulate:coverage` requires coverage.
  */
 import { appendFileSync, existsSync, mkdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -22,7 +23,7 @@ import type { Source } from './source-version.ts';
 import { sameSource, sourceText } from './source.ts';
 import { Steering } from './steering.ts';
 import { summaryText } from './summary.ts';
-import { emptyTally, faultsNeverFired, marksNeverHit } from './tally.ts';
+import { emptyTally } from './tally.ts';
 
 export const REPEAT_PERCENT = 5;
 const SAVE_PAUSE_MS = 5000;
@@ -78,11 +79,7 @@ export async function longRun(flags: LongRunFlags, surroundings: LongRunSurround
   }
   append(state, surroundings);
   removeState(stateFile);
-  const marks = marksNeverHit(state.tally);
-  if (marks.length > 0) output.print([`FAILED: ${several(marks.length, 'coverage mark')} never hit`]);
-  const faults = faultsNeverFired(state.tally);
-  if (faults.length > 0) output.print([`FAILED: of some kinds of faults none fired: ${faults.join(', ')}`]);
-  return log.allPassed && marks.length + faults.length === 0 ? 0 : 1;
+  return log.allPassed ? 0 : 1;
 }
 
 function* remaining(

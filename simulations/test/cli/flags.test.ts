@@ -14,6 +14,7 @@ const scenarios = [
   ...['formation', 'chaos-3', 'chaos-5'].map(scenarioNamed),
   {
     ...scenarioNamed('leader-crash'),
+    seconds: 10,
     unsuited: ({ name }: { name: string }) => (name === 'abd' ? 'nobody leads' : undefined),
   },
 ];
@@ -190,6 +191,13 @@ describe('simulate:long', () => {
     const plan = read(line);
     expect(plan).toMatchObject({ steer: true, batches: [{ firstSeed: 1001, seeds: 10 }] });
     expect(longRunText(plan, scenarios)).toBe(`npm run simulate:long -- ${line}`);
+  });
+
+  it.each([
+    '--seeds 4 --scenarios leader-crash,chaos-3 --seconds 10',
+    '--seeds 21 --scenarios formation,leader-crash,chaos-3,chaos-5',
+  ])('prints a command that repeats "%s"', (line) => {
+    expect(longRunText(read(line), scenarios)).toBe(`npm run simulate:long -- ${line}`);
   });
 
   it('gives chaos twenty times the seeds of the others', () => {

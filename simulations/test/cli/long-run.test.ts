@@ -112,6 +112,12 @@ describe('a long run', () => {
     expect(evidence()).toContain('- Failures: chaos-3, 1 seed (33); chaos-5, 1 seed (33).');
   });
 
+  it('exits with status 0 if all runs pass, and lists the faults that never took effect', async () => {
+    const passing = batches.map((batch) => ({ ...batch, seeds: 2 }));
+    expect((await ran(Infinity, { batches: passing })).status).toBe(0);
+    expect(evidence()).toMatch(/^- Faults that never took effect: .*slow-disk/m);
+  });
+
   it('repeats one run in twenty to check determinism', async () => {
     await ran(Infinity);
     expect(evidence()).toContain('- Runs repeated: 4, of which 4 gave the same trace hash again.');
