@@ -1,6 +1,7 @@
 /** Replays the decided logs through the model, and has the checkers compare the applications' histories with it. */
 import type { LeaseId } from '@kvorum/common';
-import { formatLeaseId, homeOfLease } from '@kvorum/common';
+import { defaultTimings, formatLeaseId, homeOfLease } from '@kvorum/common';
+import { FORGET_ROUNDS, STALE_ROUNDS } from '@kvorum/server/core/internal';
 import type { CalmPeriod, LogMoment, Purge, Transaction } from '../checkers/index.ts';
 import {
   erasureComplaints,
@@ -28,6 +29,12 @@ import type { LogRecorder } from './log-recorder.ts';
 import type { Run } from './run.ts';
 
 type Models = ReadonlyMap<number, GroupModel>;
+
+/**
+ * The heartbeat rounds until an idle cluster has no commit record: a lost `finish` times out, the record becomes stale,
+ * and it is forgotten after the repeated `finish`. Each of these waits may miss the round in which it begins.
+ */
+const CLEANUP_ROUNDS = defaultTimings.forwardRoundsMax + STALE_ROUNDS + FORGET_ROUNDS + 3;
 
 export function judgeCoordination(
   run: Run,
@@ -88,7 +95,13 @@ export function modelsOf(run: Run, logs: LogRecorder): Models {
   return new Map(groups.map((group) => [group, replay(logs.entriesOf(group), run.limits)]));
 }
 
-/** The cluster must have been idle for a while. */
+/** Runs an idle cluster for `leastMs`, and longer while its heartbeat rounds leave it time to clean up transactions. */
+export function settle({ world, longestRoundMs }: Run, leastMs: number): void {
+  world.runFor(leastMs);
+  world.runUntil(() => !hasOpenTransactions(world), CLEANUP_ROUNDS * longestRoundMs - leastMs, 50);
+}
+
+/** The cluster must have settled. */
 export function transactionComplaints(history: readonly Transaction[], models: Models): string[] {
   const changes = [...models.values()].flatMap((model) => model.changes);
   const intents = new Map([...models].map(([group, model]) => [group, model.intents]));

@@ -4,6 +4,7 @@
  */
 import type { ClusterChange, Layout } from '@kvorum/common';
 import { METADATA_PROTOCOL, nodeName } from '@kvorum/common';
+import { SYNC_WINDOW_MS } from '@kvorum/server/core/internal';
 import { placementComplaints } from '../checkers/index.ts';
 import type { RoutineChange } from '../faults/operator.ts';
 import { RECOVERY_JUMP } from '../run/configurations.ts';
@@ -18,6 +19,8 @@ const ACCEPTED_MS_MAX = 8000;
 export const COMPLETE_MS_MAX = 30_000;
 /** Removed replicas are deleted, and leadership returns to the preferred leaders. */
 const TIDY_MS_MAX = 10_000;
+/** A node ends a second of sync times, and later drops it, at a heartbeat round that may come a second late. */
+const SLOW_DISK_MEMORY_MS_MAX = SYNC_WINDOW_MS + 4000;
 const LOOK_MS = 10;
 
 export const elastic = {
@@ -87,8 +90,13 @@ export function expectBalanced(run: Run, replication: number): void {
   const { world, roster } = run;
   const { layout } = roster;
   for (const complaint of placementComplaints(layout, replication)) run.expect(false, complaint);
-  world.runUntil(() => deviations(run).length === 0, TIDY_MS_MAX, 10 * LOOK_MS);
-  for (const complaint of deviations(run)) run.expect(false, complaint);
+  const startMs = world.nowMs;
+  const hadSlowDisk = slowDisks(run).length > 0;
+  expectNoneBy(run, startMs + TIDY_MS_MAX, misplacedReplicas);
+  // A node gets no leadership while it remembers that its disk was slow.
+  expectNoneBy(run, startMs + SLOW_DISK_MEMORY_MS_MAX, slowDisks);
+  const leadersFromMs = hadSlowDisk ? world.nowMs : startMs;
+  expectNoneBy(run, leadersFromMs + TIDY_MS_MAX, misplacedLeaders);
   begin(run, { type: 'rebalance' });
   world.runFor(LEADER_TRANSFER_PAUSE_MS);
   run.expect(
@@ -101,19 +109,38 @@ export function expectBalanced(run: Run, replication: number): void {
   );
 }
 
-/** Where the members' replicas, disks and leaders differ from the layout. */
-function deviations({ world, roster }: Run): string[] {
+/** Expects that there are no complaints by the time `untilMs`. */
+function expectNoneBy(run: Run, untilMs: number, complaintsOf: (run: Run) => string[]): void {
+  run.world.runUntil(() => complaintsOf(run).length === 0, untilMs - run.world.nowMs, 10 * LOOK_MS);
+  for (const complaint of complaintsOf(run)) run.expect(false, complaint);
+}
+
+/** Where the members' replicas and disks differ from the layout. */
+function misplacedReplicas({ world, roster }: Run): string[] {
   return roster.members.flatMap((process) =>
     roster.layout.groups.flatMap(({ id, members, configuration = 0 }) => {
       const name = `placement: ${processName(process)}`;
       const replica = world.node(process)?.group(id);
-      const place = members.indexOf(roster.idOf(process));
-      if (place < 0) return replica || world.disk(process).holds(id) ? [`${name} keeps an orphan of group ${id}`] : [];
-      if (replica?.log?.configuration?.number !== configuration)
-        return [`${name} is not in configuration ${configuration} of group ${id}`];
-      return place === 0 && !replica.serves ? [`${name} is the preferred leader of group ${id} and does not lead`] : [];
+      if (!members.includes(roster.idOf(process)))
+        return replica || world.disk(process).holds(id) ? [`${name} keeps an orphan of group ${id}`] : [];
+      const isCurrent = replica?.log?.configuration?.number === configuration;
+      return isCurrent ? [] : [`${name} is not in configuration ${configuration} of group ${id}`];
     }),
   );
+}
+
+function misplacedLeaders({ world, roster }: Run): string[] {
+  return roster.members.flatMap((process) =>
+    roster.layout.groups
+      .filter(({ id, members }) => members[0] === roster.idOf(process) && !world.node(process)?.group(id)?.serves)
+      .map(({ id }) => `placement: ${processName(process)} is the preferred leader of group ${id} and does not lead`),
+  );
+}
+
+function slowDisks({ world, roster }: Run): string[] {
+  return roster.members
+    .filter((process) => world.node(process)?.report().slowDisk !== undefined)
+    .map((process) => `placement: ${processName(process)} still reports a slow disk`);
 }
 
 function describeLayout({ epoch, nodes, groups, goal }: Layout): string {

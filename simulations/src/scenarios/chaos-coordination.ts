@@ -10,7 +10,7 @@ import type { Limits } from '@kvorum/common';
 import { METADATA_PROTOCOL } from '@kvorum/common';
 import { HISTORY_AGE_MS_DEFAULT } from '@kvorum/common/internal';
 import type { CalmPeriod } from '../checkers/index.ts';
-import { judgeCoordination, judgeErasure } from '../run/judge-coordination.ts';
+import { judgeCoordination, judgeErasure, settle } from '../run/judge-coordination.ts';
 import { LogRecorder } from '../run/log-recorder.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import { CoordinationLoad } from '../workload/coordination/coordination-load.ts';
@@ -104,7 +104,7 @@ function coordinate(run: Run, spansGroups: boolean): void {
   if (levels !== undefined) judgeLevels(run, levels);
   const isIdle = world.runUntil(() => load.applications.areIdle, IDLE_MS_MAX, 50);
   run.require(isIdle, `no progress of an application within ${IDLE_MS_MAX} ms`);
-  world.runFor(TTL_MS_MAX + CATCH_UP_MS);
+  settle(run, TTL_MS_MAX + CATCH_UP_MS);
   judgeCoordination(run, load, logs, [...calm, { fromMs, toMs: world.nowMs }]);
   // With a short age a group keeps ticking, and its replicas are seldom stored at the same index.
   setHistory(run, { ageMs: HISTORY_AGE_MS_DEFAULT });

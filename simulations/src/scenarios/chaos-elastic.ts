@@ -33,7 +33,7 @@ import {
   shrunkLimits,
   SILENCE_MS,
 } from './chaos.ts';
-import { everyLevel, judgeLevels } from './levels.ts';
+import { awaitFollowerRead, everyLevel, judgeLevels } from './levels.ts';
 import { awaitLearnt, cutOneLink, leaveAndReturn } from './outages.ts';
 import { QuotaLoad } from './quota-load.ts';
 
@@ -105,7 +105,11 @@ function runChaos(run: Run, startFurtherLoad?: () => { finish(): void }): void {
   restore(run);
   // Faults may have kept the first burst from being answered.
   run.load.burst(BURST_OPERATIONS);
-  if (levels !== undefined) judgeLevels(run, levels);
+  if (levels !== undefined) {
+    // The replication factor may have been 1 for the whole run.
+    awaitFollowerRead(run, levels);
+    judgeLevels(run, levels);
+  }
   further?.finish();
   expectBalanced(run, REPLICATION);
   run.finish({ okShareMin: 0.2, faultyShareMin: 0.05, okRateMin: 0.35 });

@@ -4,6 +4,7 @@
  */
 import { Reservation } from '@kvorum/client/core/internal';
 import { encodeUtf8 } from '@kvorum/common';
+import { settle } from '../run/judge-coordination.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import type { Application } from '../workload/coordination/application.ts';
 import type { TransactionLoad } from '../workload/coordination/transaction-load.ts';
@@ -37,7 +38,7 @@ export const contention: Scenario = {
     awaitThat(run, () => contenders.judged === 0, 'a transaction');
     setup.stopLoads();
     awaitThat(run, () => applications.areIdle, 'an application');
-    world.runFor(SETTLE_MS);
+    settle(run, SETTLE_MS);
     setup.finish();
   },
 };

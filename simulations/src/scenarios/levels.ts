@@ -4,6 +4,7 @@
  */
 import { encodeUtf8 } from '@kvorum/common';
 import type { Freshness } from '@kvorum/client/core';
+import { defaultClientTimings } from '@kvorum/client/core';
 import type { LevelFigures } from '../checkers/index.ts';
 import { checkLevels } from '../checkers/index.ts';
 import type { Run, Scenario } from '../run/run.ts';
@@ -98,6 +99,15 @@ function cutFollowerAndResetClients(run: Run): void {
   const leader = run.leaderOf(1);
   nemesis.cut(leader, random.pick(world.processes.filter((process) => process !== leader)));
   nemesis.noise({ ...calmNetwork, clientReset: 0.02 });
+}
+
+/**
+ * For groups that may have had no followers until now. A client learns of the new members with the next layout, and
+ * tries each member again once it has forgotten that member's latency.
+ */
+export function awaitFollowerRead({ world }: Run, load: LevelLoad): void {
+  const { layoutAgeMsMax, latencyAgeMsMax, readerMsMax } = defaultClientTimings;
+  world.runUntil(() => load.byFollowers > 0, layoutAgeMsMax + latencyAgeMsMax + readerMsMax, 10);
 }
 
 export function judgeLevels(run: Run, load: LevelLoad): LevelFigures {

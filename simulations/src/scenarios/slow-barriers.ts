@@ -1,7 +1,7 @@
 /** Snapshots whose barriers or reads reach the leaders at different times, while clients write to all groups. */
 import { defaultClientTimings } from '@kvorum/client/core';
 import { METADATA_PROTOCOL } from '@kvorum/common';
-import { modelsOf, transactionComplaints } from '../run/judge-coordination.ts';
+import { modelsOf, settle, transactionComplaints } from '../run/judge-coordination.ts';
 import { LogRecorder } from '../run/log-recorder.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import type { Application } from '../workload/coordination/application.ts';
@@ -87,7 +87,7 @@ function runBarriers(run: Run, steps: readonly Step[], readFault?: ReadFault): v
   applications.isStopping = true;
   run.load.burst(16);
   run.load.stop();
-  world.runFor(SETTLE_MS);
+  settle(run, SETTLE_MS);
   for (const complaint of transactionComplaints(load.history, modelsOf(run, logs))) run.expect(false, complaint);
   run.expect('cluster snapshots read' in run.counts, 'no snapshot was read');
   run.finish({ okShareMin: 0.2 });

@@ -51,7 +51,7 @@ type Submit = (request: GroupRequest, waiter: Waiter) => void;
  */
 const WAIT_ROUNDS_MAX = 5;
 /** An intent or commit record is stale once it has lasted this many whole heartbeat rounds. */
-const STALE_ROUNDS = 2;
+export const STALE_ROUNDS = 2;
 /** The number of rounds after which an intent counts as stuck, usually because its home has no quorum. */
 const STUCK_ROUNDS = 10;
 const WAITS_MAX = 4096;

@@ -6,7 +6,7 @@
  * State: the sums of the current second, and the recent figures. Invariant: a sync counts in one second only, however
  * long it took.
  */
-const WINDOW_MS = 20_000;
+export const SYNC_WINDOW_MS = 20_000;
 
 export class SyncTimes {
   #sumMs = 0;
@@ -24,7 +24,7 @@ export class SyncTimes {
     this.#sumMs = 0;
     this.#sumOfSquares = 0;
     if (syncMs > 0) this.#seconds.push({ endMs: nowMs, syncMs });
-    while ((this.#seconds[0]?.endMs ?? Infinity) < nowMs - WINDOW_MS) this.#seconds.shift();
+    while ((this.#seconds[0]?.endMs ?? Infinity) < nowMs - SYNC_WINDOW_MS) this.#seconds.shift();
     return syncMs;
   }
 
