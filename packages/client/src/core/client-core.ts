@@ -365,12 +365,16 @@ export class ClientCore {
       const call = task.calls[0] as Call;
       if (!this.#admit(call, layout)) continue;
       if (isQuery(call.operation)) this.#attempt(task);
-      else {
-        this.#tasks.forget(task);
-        call.task = undefined;
-        this.#addToBatch(call, layout, task.deadlineMs);
-      }
+      else this.#returnToBatcher(task, call, layout);
     }
+  }
+
+  #returnToBatcher(task: Task, call: Call, layout: Layout): void {
+    this.#deadlines.endIfOverdue(task);
+    if (!isUnderWay(task)) return;
+    this.#tasks.forget(task);
+    call.task = undefined;
+    this.#addToBatch(call, layout, task.deadlineMs);
   }
 
   /** Fails every task: an operation meant for one cluster must never reach another. */

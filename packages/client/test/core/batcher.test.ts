@@ -88,6 +88,14 @@ describe('callers who write again at once', () => {
     expect(rig.answer(1).answer(3).add(1, 60).after(0)).toEqual([60]);
   });
 
+  it('do not wait, or wait no longer, if one of them has a near deadline', () => {
+    const near = { deadlineMs: 104 };
+    expect(underWay(30, 100).answer(0).add(1, 30, near).after(0)).toEqual([30]);
+    const rig = underWay(30, 100);
+    expect(rig.answer(0).add(1, 30).after(0)).toEqual([]);
+    expect(rig.add(2, 1, near).after(0)).toEqual([30, 1]);
+  });
+
   it('do not wait if they are few, their writes are large, or not all write again in that turn', () => {
     expect(underWay(20).answer(0).add(1, 20).after(0)).toEqual([20]);
     const heavy = underWay(600).answer(0).add(1, 600);
@@ -128,6 +136,12 @@ describe('a few callers who write again at once', () => {
     const rig = afterLatencies(4, 40);
     expect(rig.answer(1, near).add(1, 3).after(0)).toEqual([]);
     expect(rig.add(2, 1, { deadlineMs: 200 }).after(0)).toEqual([3, 1]);
+  });
+
+  it('are sent at once when so many calls with a near deadline join them that they are no longer few', () => {
+    const rig = afterLatencies(4, 200);
+    expect(rig.answer(1, near).add(1, 3).after(0)).toEqual([]);
+    expect(rig.add(2, 60, { deadlineMs: 210 }).after(0)).toEqual([3, 60]);
   });
 
   it('do not wait after a retried or refused write', () => {

@@ -132,6 +132,18 @@ it('explains a timeout with the refusal of its session, also after a new layout'
   expect(done.mock.lastCall?.[0]).toMatchObject({ code: 'unavailable', message: expect.stringContaining('disk full') });
 });
 
+it('ends a write in time and never sends it, if the first layout arrives between its deadline and the sweep', () => {
+  const clock = new ManualClock();
+  const onRequest = vi.fn();
+  const { core } = answering(clock, [1], onRequest, { delayMs: () => 20 });
+  const done = vi.fn();
+  core.submit({ type: 'put', key: encodeUtf8('k'), value: new Uint8Array(1) }, 10, done);
+  clock.advance(defaultClientTimings.sweepMs);
+  expect(core.layout).toBeDefined();
+  expect(done.mock.calls).toMatchObject([[{ code: 'unavailable', outcome: 'not-applied' }, 0]]);
+  expect(onRequest).not.toHaveBeenCalled();
+});
+
 it('does not blame a timeout on an earlier connection failure that has ended', () => {
   const clock = new ManualClock();
   const { core, refuse } = answering(clock, [1, 2], () => undefined);

@@ -8,8 +8,8 @@
  * batches never linger, and few callers linger only while the servers are congested.
  *
  * State: the unsent blocks, and the number of awaited ones. Invariants: a group's blocks are sent in the order of their
- * commands; no block lingers longer than the preceding reply took; a block that outlasts one delay is not awaited
- * again.
+ * commands; no block lingers longer than the preceding reply took, or near its deadline, which no sweep watches here; a
+ * block that outlasts one delay is not awaited again.
  */
 import type { CancelTimer, Clock } from '@kvorum/common';
 import type { Destination } from './blocks.ts';
@@ -19,7 +19,7 @@ import type { Freshness } from '../levels.ts';
 import type { Block, Call } from '../state/task.ts';
 import type { ClientTimings } from '../timings.ts';
 
-/** The least ratio of the commands' remaining time to the longest delay at which the commands of few callers linger. */
+/** Commands linger only if the time that each has left is at least this multiple of the delay. */
 const DEADLINE_MARGIN = 10;
 
 export class Batcher {
@@ -37,8 +37,8 @@ export class Batcher {
   #ended = 0;
   #endedLeftMs = 0;
   #endedLink: object | undefined;
-  /** Undefined while nothing lingers. */
-  #cancelLinger: CancelTimer | undefined;
+  /** The current batching delay; undefined while nothing lingers. */
+  #delay: { readonly ms: number; readonly cancel: CancelTimer } | undefined;
   /** The callbacks for the end of this turn; undefined if that is not scheduled. */
   #flushes: (() => void)[] | undefined;
 
@@ -89,8 +89,8 @@ export class Batcher {
   #releaseCommands(): void {
     const { all, calls } = this.#commands;
     if (calls === 0) return;
-    this.#cancelLinger?.();
-    this.#cancelLinger = undefined;
+    this.#delay?.cancel();
+    this.#delay = undefined;
     this.#awaited += all.length;
     this.#awaitedCommands += calls;
     this.#commands = new Blocks(this.#timings);
@@ -140,12 +140,13 @@ export class Batcher {
     const { lingerBytesMax, lingerBytesPerBlock, lingerCallersMin } = this.#timings;
     const { all, calls, weight } = this.#commands;
     if (this.#awaited === 0 || weight > lingerBytesMax + all.length * lingerBytesPerBlock) return false;
+    if (this.#delay !== undefined) return this.#haveTimeFor(this.#delay.ms);
     const areFew = calls + this.#awaitedCommands < lingerCallersMin;
-    if (areFew && this.#hasNearDeadline()) return false;
-    if (this.#cancelLinger !== undefined) return true;
     const lingerMs = areFew ? this.#lingerMsOfFew(isCongested) : this.#lingerMsOfMany();
     if (lingerMs === 0 || calls < this.#ended) return false;
-    this.#cancelLinger = this.#limitLinger(Math.min(tookMs, lingerMs));
+    const delayMs = Math.max(1, Math.ceil(Math.min(tookMs, lingerMs)));
+    if (!this.#haveTimeFor(delayMs)) return false;
+    this.#delay = { ms: delayMs, cancel: this.#limitLinger(delayMs) };
     return true;
   }
 
@@ -161,13 +162,13 @@ export class Batcher {
     return isCongested && isWorthIt ? congestedLingerMsMax : 0;
   }
 
-  #hasNearDeadline(): boolean {
-    const nearMs = this.#clock.monotonicMs() + DEADLINE_MARGIN * this.#timings.congestedLingerMsMax;
-    return this.#commands.all.some(({ earliestMs }) => earliestMs < nearMs);
+  #haveTimeFor(delayMs: number): boolean {
+    const nearMs = this.#clock.monotonicMs() + DEADLINE_MARGIN * delayMs;
+    return this.#commands.all.every(({ earliestMs }) => earliestMs >= nearMs);
   }
 
-  #limitLinger(lingerMs: number): CancelTimer {
-    return this.#clock.setTimer(Math.max(1, Math.ceil(lingerMs)), () => {
+  #limitLinger(delayMs: number): CancelTimer {
+    return this.#clock.setTimer(delayMs, () => {
       this.#awaited = 0;
       this.#awaitedCommands = 0;
       this.#awaitedFromMs = this.#clock.monotonicMs();

@@ -54,6 +54,12 @@ export class Deadlines {
     this.#scheduleSweep(this.#firstLimitMs(task), task.startMs);
   }
 
+  /** Times out a task that is about to leave the sweep's sight, if its deadline has passed. */
+  endIfOverdue(task: Task): void {
+    this.#extendWhileAdvancing(task);
+    if (this.#ports.clock.monotonicMs() >= task.deadlineMs) this.#timeOut(task);
+  }
+
   /** Times out the matching writes that have outlasted their deadline. @internal */
   stopAwaiting(matches: WriteFilter): void {
     const now = this.#ports.clock.monotonicMs();
