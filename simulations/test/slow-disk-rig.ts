@@ -11,7 +11,13 @@ export class SlowDiskRig {
   #puts = 0;
 
   constructor(nodes = 3, syncMsAtStart: readonly number[] = []) {
-    this.world = new World({ seed: 1, nodes, partitions: nodes, replication: 3, commitUs: [1000, 1000] });
+    this.world = new World({
+      seed: 1,
+      nodes,
+      partitions: Math.max(2, nodes),
+      replication: Math.min(3, nodes),
+      commitUs: [1000, 1000],
+    });
     this.setSyncMs(syncMsAtStart);
     this.world.startAll();
     this.core = this.world.client().core;
@@ -24,6 +30,14 @@ export class SlowDiskRig {
     return this.world.up.filter((process) => this.world.node(process).report().slowDisk !== undefined);
   }
 
+  /** The processes whose metric `disk_slow` is 1. */
+  get slowByMetric(): number[] {
+    return this.world.up.filter((process) => {
+      const families = this.world.metrics(process).families();
+      return families.find(({ name }) => name === 'disk_slow').series[0].value === 1;
+    });
+  }
+
   /** Changes with every election. */
   get ballots(): number[] {
     return this.world.up.flatMap((process) => this.#groupsAt(process).map(({ ballot }) => ballot));
@@ -31,6 +45,13 @@ export class SlowDiskRig {
 
   setSyncMs(byProcess: readonly number[]): void {
     for (const process of this.world.processes) this.world.disk(process).slowness = byProcess[process] ?? 1;
+  }
+
+  /** Makes every read of the process's state take so long, and asks for every key. */
+  readSlowly(process: number, readMs: number): void {
+    const loadUs = [1000 * readMs, 1000 * readMs] as const;
+    this.world.disk(process).readFault = { loadUs, cachedRecordsMax: 0, heldRecordsMax: Infinity };
+    for (const key of KEYS) this.core.submit({ type: 'get', key }, 5000, () => undefined);
   }
 
   leads(process: number): boolean {

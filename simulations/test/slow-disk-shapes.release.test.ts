@@ -69,6 +69,51 @@ it('a node with a slow disk still leads no group after another node crashes', ()
   expect([rig.slow, rig.leads(0)]).toEqual([[0], false]);
 });
 
+it('a node that hears no peer for a while does not take its slow disk for recovered', () => {
+  const rig = new SlowDiskRig();
+  rig.setSyncMs([600]);
+  rig.writeFor(10_000);
+  for (const peer of [1, 2]) rig.world.pause(peer);
+  expect(rig.world.runUntil(() => rig.slow.length === 0, 5000, 100)).toBe(false);
+});
+
+it.each([
+  ['stalled', [0], { slowness: 60_000 }],
+  ['full', [], { full: true }],
+])('with a %s disk, the metric of a slow disk names %j', (_, named, fault) => {
+  const rig = new SlowDiskRig();
+  Object.assign(rig.world.disk(0), fault);
+  rig.startPut();
+  rig.world.runFor(2000);
+  expect([rig.world.node(0).report().diskStalled, rig.slowByMetric]).toEqual([true, named]);
+});
+
+it.each([1, 3])('if the reads of all %i nodes stall, they still serve, and their leaders stay', (nodes) => {
+  const rig = new SlowDiskRig(nodes);
+  for (const process of rig.world.processes) rig.readSlowly(process, 1500);
+  rig.world.runFor(10_000);
+  const { ballots } = rig;
+  rig.world.runFor(30_000);
+  expect([rig.slow, rig.ballots, rig.syncsWithin(3000)]).toEqual([rig.world.processes, ballots, 0]);
+  expect(rig.world.processes.filter((process) => !rig.world.node(process).healthy)).toEqual([]);
+});
+
+it('one long read on the event loop makes a disk slow only until its probes are fast', () => {
+  const rig = new SlowDiskRig();
+  const disk = rig.world.disk(0);
+  const openState = disk.stateStorage.bind(disk);
+  const longestReadsMs = [];
+  disk.stateStorage = (user) => Object.assign(openState(user), { takeLongestReadMs: () => longestReadsMs.pop() });
+  rig.world.crash(0);
+  rig.world.start(0);
+  rig.world.runFor(1000);
+  longestReadsMs.push(1500);
+  rig.world.runFor(1000);
+  expect(rig.slow).toEqual([0]);
+  rig.world.runFor(4000);
+  expect(rig.slow).toEqual([]);
+});
+
 it('a disk that stalls every few seconds loses its leaders at the fourth stall, and does not flap', () => {
   const rig = new SlowDiskRig();
   const leadsAfter = Array.from({ length: 12 }, () => {

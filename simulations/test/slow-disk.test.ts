@@ -15,6 +15,18 @@ it('after one write to an idle cluster, a slow disk leads nothing until it recov
   expect([rig.slow, rig.syncsWithin(3000)]).toEqual([[], 0]);
 });
 
+it('after a stalled read, a node is slow by status and metric, and leads nothing until it reads fast again', () => {
+  const rig = new SlowDiskRig();
+  rig.readSlowly(0, 1500);
+  rig.world.runFor(3000);
+  const seemsWell = (): boolean => rig.leads(0) || rig.slow.length === 0 || rig.slowByMetric.length === 0;
+  expect(rig.world.runUntil(seemsWell, 15_000, 500)).toBe(false);
+  expect([rig.slow, rig.slowByMetric, rig.world.node(0).report().slowDisk.readMs]).toEqual([[0], [0], 1500]);
+  rig.world.disk(0).readFault = undefined;
+  expect(rig.world.runUntil(() => rig.leads(0), 10_000, 100)).toBe(true);
+  expect([rig.slow, rig.slowByMetric]).toEqual([[], []]);
+});
+
 it('transactions, watches and session reads do not wait for a slow disk', () => {
   const rig = new SlowDiskRig();
   let changes = 0;

@@ -56,8 +56,10 @@ export type NodeStatus = {
   readonly diskFull?: boolean;
   /** True if free disk space has fallen below the node's reserve. Absent before 0.3.0. */
   readonly diskLow?: boolean;
-  /** Present while the disk is much slower than most others: how long a sync takes here, and on those. */
-  readonly slowDisk?: { readonly syncMs: number; readonly peerSyncMs: number } | undefined;
+  /** Present while the disk is slow: how long a sync takes here and on most other nodes, and the last slow read. */
+  readonly slowDisk?:
+    | { readonly syncMs: number; readonly peerSyncMs: number; readonly readMs?: number | undefined }
+    | undefined;
   /** True while most peers report that the node often answers late, as with packet loss. */
   readonly erratic?: boolean | undefined;
   /** True once a shutdown has begun. */

@@ -445,6 +445,7 @@ export class Disk {
       get longestLoadMs() {
         return reads.longestLoadMs;
       },
+      probeDisk: (done) => reads.probe(done),
       prefetch: (onLoaded) => reads.prefetch(onLoaded),
       get: (group, key) => get(this.#states.get(group), group, key),
       snapshot: (group, range, reverse) => snapshot(this.#states.get(group), group, range, reverse),

@@ -57,6 +57,8 @@ export class SlowReads {
   readonly #cache = new Set<string>();
   /** The oldest first. */
   readonly #inFlight = new Set<Load>();
+  /** Each completes a probe of the disk. */
+  readonly #probes = new Set<() => void>();
   #running: { readonly loads: Loads; readonly mayWait: boolean } | undefined;
   #waits = { atUs: 0, count: 0 };
 
@@ -104,6 +106,17 @@ export class SlowReads {
     if (isCold) throw COLD;
   }
 
+  /** Times a read that no cache serves. */
+  probe(done: (durationMs: number) => void): void {
+    const startedUs = this.#reader.nowUs();
+    const complete = (): void => {
+      if (this.#probes.delete(complete)) done((this.#reader.nowUs() - startedUs) / 1000);
+    };
+    this.#probes.add(complete);
+    const fault = this.#disk.readFault;
+    this.#reader.later(fault === undefined ? 0 : this.#random.int(...fault.loadUs), complete);
+  }
+
   /** A record that was just written is cached. */
   onWritten(group: GroupId, key: Uint8Array): void {
     if (this.#disk.readFault !== undefined) this.#keep(nameOf(group, key));
@@ -112,6 +125,7 @@ export class SlowReads {
   /** The fault has ended or changed, so no load hangs any longer. */
   hurry(): void {
     for (const load of this.#inFlight) this.#completeAfter(0, load);
+    for (const complete of this.#probes) this.#reader.later(0, complete);
   }
 
   #run<T>(loads: Loads, mayWait: boolean, read: () => T): T {

@@ -44,6 +44,7 @@ it.each<[string, string[], object | undefined, Record<string, object>]>([
 
 it('the text of a fault has the node, its address and the figures', () => {
   expect(faultsOf({ slowDisk }, {})[0].text).toMatch(/^n3 at host3:7000 has a slow disk: .* 600 ms, against 2 ms/);
+  expect(faultsOf({ slowDisk: { ...slowDisk, readMs: 1500 } }, {})[0].text).toContain('a read takes 1500 ms');
 });
 
 it('names the damaged file of a rebuilt node while the rebuild is recent', () => {

@@ -679,7 +679,7 @@ export const metricFamilies = {
   disk_slow: {
     kind: 'gauge',
     unit: 'none',
-    help: 'Whether the disk is so much slower than most others that the node gives up leadership: 1 or 0.',
+    help: 'Whether the disk is slow or stalled, so that the node gives up leadership: 1 or 0.',
     labels: {},
   },
   disk_full: {

@@ -200,6 +200,11 @@ export class HostedGroups implements Member {
     return this.#parts.diskSpeed.status;
   }
 
+  /** Whether the status calls the disk slow or stalled. A full disk has a cause of its own. @internal */
+  get isDiskSlow(): boolean {
+    return this.#parts.diskSpeed.isSlow || (this.#isDiskStalled && !this.#ports.logStorage.isFull);
+  }
+
   /** Whether most peers find this node erratic. @internal */
   get isShunned(): boolean {
     return this.#parts.complaints.isShunned;
@@ -398,7 +403,11 @@ export class HostedGroups implements Member {
   /** Heartbeat rounds drive the periodic work of all parts. */
   #onHeartbeatRound(replies: HeartbeatReplies): void {
     this.#options.peerCommits.save();
-    const hungReadMs = this.#hungReadMs;
+    const { stateStorage } = this.#ports;
+    // A stalled read does not stop the heartbeats, so it must make the node unfit to lead, as a stalled WAL write does.
+    const hungReadMs = this.#ifStalled(stateStorage.longestLoadMs);
+    const stalledReadMs = this.#ifStalled(stateStorage.takeLongestReadMs?.()) ?? hungReadMs;
+    if (stalledReadMs !== undefined) this.#parts.diskSpeed.onStalledRead(stalledReadMs);
     const isWalStalled = this.#loop.onHeartbeatRound() && !this.#parts.diskSpeed.isDelayUsual;
     const stalled = isWalStalled || hungReadMs !== undefined;
     this.#walWaitsForSpace = stalled && this.#ports.logStorage.isFull && hungReadMs === undefined;
@@ -494,14 +503,10 @@ export class HostedGroups implements Member {
     return this.#walWaitsForSpace && replica.hosts.length === 1 && replica.leader === this.self;
   }
 
-  /**
-   * How long a stalled read has lasted, if there is one. A stalled read does not stop the heartbeats, so it must make
-   * the node unfit to lead, as a stalled WAL write does.
-   */
-  get #hungReadMs(): number | undefined {
+  /** Returns the duration of a read if it is long enough to count as a stall. */
+  #ifStalled(readMs = 0): number | undefined {
     const { stalledCommitRoundsMax, heartbeatRoundMs } = this.#options.settings.timings;
-    const { longestLoadMs = 0 } = this.#ports.stateStorage;
-    return longestLoadMs > stalledCommitRoundsMax * heartbeatRoundMs ? longestLoadMs : undefined;
+    return readMs > stalledCommitRoundsMax * heartbeatRoundMs ? readMs : undefined;
   }
 
   /**

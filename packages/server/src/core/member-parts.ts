@@ -21,6 +21,7 @@ import { Complaints } from './peers/complaints.ts';
 import { DiskSpeed } from './peers/disk-speed.ts';
 import { Heartbeats } from './peers/heartbeats.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
+import { ReadStalls } from './peers/read-stalls.ts';
 import { SyncWaves } from './peers/sync-waves.ts';
 import { PeerLiveness } from './peers/liveness.ts';
 import { FirstCounts } from './quotas/first-counts.ts';
@@ -159,7 +160,8 @@ function wireMembership(host: MemberHost): MembershipParts {
   };
   const heartbeats = new Heartbeats(clock, logger, [], heartbeatHost, timings);
   const groupPeers = (): readonly NodeId[] => liveness.groupPeers;
-  const diskSpeed = new DiskSpeed(clock, logger, { heartbeats, loop, groupPeers, layout, send });
+  const readStalls = new ReadStalls(ports.stateStorage);
+  const diskSpeed = new DiskSpeed(clock, logger, { heartbeats, loop, readStalls, groupPeers, layout, send });
   loop.onSynced = (ms, rounds) => diskSpeed.onSynced(ms, rounds);
   const isDiskSlow = (): boolean => diskSpeed.isSlow;
   const liveness = new PeerLiveness(options, { heartbeats, replicas, layout, send, isDiskSlow });

@@ -4,7 +4,7 @@
  */
 import type { Counter, Gauge, GroupId, Histogram, Layout, Limits, Metrics, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
-import type { NodeStatus, QuotaStatus } from '@kvorum/common/internal';
+import type { QuotaStatus } from '@kvorum/common/internal';
 import { GroupMeasures } from './group-measures.ts';
 import type { ElectionCause } from './group-news.ts';
 import type { ClockWatch } from './peers/clock-watch.ts';
@@ -20,7 +20,7 @@ interface MeasuredMember {
   /** @internal */
   readonly quotas?: readonly QuotaStatus[];
   /** @internal */
-  readonly slowDisk?: NodeStatus['slowDisk'];
+  readonly isDiskSlow?: boolean;
   suspects(node: NodeId): boolean;
 }
 
@@ -102,7 +102,7 @@ export class NodeMeasures {
       const offsetMs = groups.clocks.offsetMsOf(id);
       if (offsetMs !== undefined) this.metrics.gauge('peer_clock_offset_seconds', labels).set(offsetMs / 1000);
     }
-    this.metrics.gauge('disk_slow').set(groups.slowDisk === undefined ? 0 : 1);
+    this.metrics.gauge('disk_slow').set(groups.isDiskSlow === true ? 1 : 0);
     this.#collectQuotas(groups.quotas ?? []);
   }
 

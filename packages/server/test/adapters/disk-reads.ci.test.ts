@@ -178,6 +178,25 @@ describe('the speed of reads', () => {
   });
 });
 
+test('the longest read is reported once, and a probe reads a file that is open, if there is one', async () => {
+  const directory = temporaryDirectory();
+  const reads = new DiskReads(new ReaderThreads(expect.fail));
+  const probe = () => new Promise((resolve) => reads.probeDisk(resolve));
+  const [kept, closed] = ['kept', 'closed'].map((name) => {
+    writeFileSync(path.join(directory, name), Buffer.alloc(10_000));
+    return reads.over(openFiles(directory)).view(name);
+  });
+  kept.read(new Uint8Array(100), 0);
+  expect([reads.takeLongestReadMs() > 0, reads.takeLongestReadMs()]).toEqual([true, 0]);
+  closed.close();
+  rmSync(path.join(directory, 'closed'));
+  expect(await probe()).toBeGreaterThan(0);
+  rmSync(path.join(directory, 'kept'));
+  expect(await probe()).toBe(0);
+  kept.close();
+  expect(await probe()).toBe(0);
+});
+
 test('reader threads return the bytes of a file, nothing for a short read, and fail what is left when they close', async () => {
   const file = path.join(temporaryDirectory(), 'file');
   writeFileSync(file, 'abcdefgh');

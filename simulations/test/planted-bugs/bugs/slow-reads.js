@@ -18,9 +18,23 @@ export const slowReadBugs = [
     'hanging-read-leads',
     'A node goes on leading while one of its reads hangs.',
     'HostedGroups.#onHeartbeatRound',
-    ' || hungReadMs !== undefined',
-    '',
+    'this.#ifStalled(stateStorage.longestLoadMs)',
+    'undefined',
     { bound: 'still leads' },
+  ),
+  mutant(
+    'slow-reader-leads-again',
+    'A node forgets a stalled read, however long its probes take.',
+    'ReadStalls.onSecond',
+    'durationMs > FAST_MS',
+    'false',
+    {
+      scenario: undefined,
+      test: {
+        file: 'simulations/test/slow-disk.test.ts',
+        title: 'after a stalled read, a node is slow by status and metric, and leads nothing until it reads fast again',
+      },
+    },
   ),
   mutant(
     'add-not-probed',

@@ -38,8 +38,9 @@ const CAUSES = {
     status?.diskStalled === true &&
     'has a stalled disk: it hangs or is very slow; check the disk of its data directory',
   'slow-disk': ({ id, status }, peers) => {
-    const { syncMs, peerSyncMs } = fieldsOf<NodeStatus['slowDisk']>(status?.raw['slowDisk']);
+    const { syncMs, peerSyncMs, readMs } = fieldsOf<NodeStatus['slowDisk']>(status?.raw['slowDisk']);
     const remedy = 'check the disk of its data directory';
+    if (typeof readMs === 'number') return `has a slow disk: a read takes ${readMs} ms; ${remedy}`;
     if (typeof syncMs === 'number' && typeof peerSyncMs === 'number')
       return `has a slow disk: a sync takes ${syncMs} ms, against ${peerSyncMs} ms on most other nodes; ${remedy}`;
     return status === undefined && peers.finding(id, 'slow-disk').length > 0 && `has a slow disk; ${remedy}`;

@@ -319,6 +319,14 @@ class TreeStateStorage implements OwnState, StateUpkeep, SalvageableState {
     return this.#reads?.longestLoadMs ?? 0;
   }
 
+  takeLongestReadMs(): number {
+    return this.#reads?.takeLongestReadMs() ?? 0;
+  }
+
+  probeDisk(done: (durationMs: number) => void): void {
+    this.#reads?.probeDisk(done);
+  }
+
   get awaitsReaders(): boolean {
     return this.#database.tree.awaitsReaders;
   }

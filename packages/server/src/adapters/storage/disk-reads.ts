@@ -11,6 +11,7 @@ import type { Prefetch } from '../../core/storage/storage-ports.ts';
 import { ReadSpeed } from './read-speed.ts';
 import type { Readers } from './reader-threads.ts';
 import type { StorageFiles, StorageView } from './storage-files.ts';
+import { timeDiskRead } from './time-disk-read.ts';
 
 /** The most that a prefetch loads before its read is attempted again. By then the read may have all that it needs. */
 const ROUND_BYTES_MAX = 4 * 1024 * 1024;
@@ -18,6 +19,7 @@ const ROUND_BYTES_MAX = 4 * 1024 * 1024;
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
 
 interface OpenFile {
+  readonly path: string;
   readonly view: StorageView;
   /** The number of reads that threads have in flight. */
   reads: number;
@@ -68,6 +70,9 @@ export class DiskReads {
   readonly #handedOff: Counter | undefined;
   readonly #speed: Pick<ReadSpeed, 'isSlow' | 'onRead'>;
   readonly #queue: Loads[] = [];
+  /** The oldest first. */
+  readonly #openFiles = new Set<OpenFile>();
+  #longestReadMs = 0;
   #prefetches = 0;
   /** The loads of the prefetch whose read is running. */
   #loads: Loads | undefined;
@@ -88,9 +93,24 @@ export class DiskReads {
     return this.#readers.longestMs;
   }
 
+  takeLongestReadMs(): number {
+    const longestMs = this.#longestReadMs;
+    this.#longestReadMs = 0;
+    return longestMs;
+  }
+
+  /** Reads the newest file, which is the least likely to have been removed. A state without files reads in no time. */
+  probeDisk(done: (durationMs: number) => void): void {
+    const file = [...this.#openFiles].at(-1);
+    const timed = file === undefined ? Promise.resolve(0) : timeDiskRead(file.path);
+    void timed.then(done);
+  }
+
   /** Wraps the files, so that their views read through this class. */
   over(files: StorageFiles): StorageFiles {
-    return { ...files, view: (name) => this.#viewOf({ view: files.view(name), reads: 0, isClosed: false }) };
+    const view = (name: string): StorageView =>
+      this.#viewOf({ path: files.pathOf(name), view: files.view(name), reads: 0, isClosed: false });
+    return { ...files, view };
   }
 
   prefetch(onLoaded: () => void, isUrgent: boolean): Prefetch {
@@ -112,10 +132,12 @@ export class DiskReads {
   }
 
   #viewOf(file: OpenFile): StorageView {
+    this.#openFiles.add(file);
     return {
       read: (into, position) => this.#read(file, into, position),
       close: () => {
         file.isClosed = true;
+        this.#openFiles.delete(file);
         if (file.reads === 0) file.view.close();
       },
     };
@@ -131,7 +153,12 @@ export class DiskReads {
     }
     const startedMs = performance.now();
     file.view.read(into, position);
-    this.#speed.onRead(length, performance.now() - startedMs);
+    this.#onRead(length, performance.now() - startedMs);
+  }
+
+  #onRead(bytes: number, durationMs: number): void {
+    this.#longestReadMs = Math.max(this.#longestReadMs, durationMs);
+    this.#speed.onRead(bytes, durationMs);
   }
 
   #attempt<T>(loads: Loads, read: () => T): T | undefined {
@@ -179,7 +206,7 @@ export class DiskReads {
       load.bytes = bytes;
       // With `roomBytes` at 0, the read is completed synchronously, which reports the error.
       if (bytes === undefined) loads.roomBytes = 0;
-      this.#speed.onRead(length, durationMs);
+      this.#onRead(length, durationMs);
       this.#dispatch();
       this.#onLoaded(loads, load);
     });

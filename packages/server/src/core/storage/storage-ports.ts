@@ -125,6 +125,10 @@ export interface AppliedStateStorage {
   readonly isSlow?: boolean;
   /** How long the oldest load in progress has taken. @internal */
   readonly longestLoadMs?: number;
+  /** The duration of the longest read that has ended since the last call, also on the event loop. @internal */
+  takeLongestReadMs?(): number;
+  /** Times a read that bypasses the caches. It is no load, so it may hang without harm. @internal */
+  probeDisk?(done: (durationMs: number) => void): void;
   /** `onLoaded` is called whenever `isLoading` turns false. A storage without it never waits. @internal */
   prefetch?(onLoaded: () => void, isUrgent: boolean): Prefetch;
   get(group: GroupId, key: Uint8Array): Uint8Array | undefined;
