@@ -398,7 +398,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
             exp_annotations:
-              summary: The disk of a1 of kvorum-a is much slower than most others.
+              summary: The disk of a1 of kvorum-a is stalled, or much slower than most others.
               runbook_url: docs/operations/monitoring.md#kvorumdiskslow
       - { alertname: KvorumDiskSlow, eval_time: 3m, exp_alerts: [] }
 

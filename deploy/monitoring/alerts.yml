@@ -167,7 +167,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} is much slower than most others.'
+          summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} is stalled, or much slower than most others.'
           runbook_url: docs/operations/monitoring.md#kvorumdiskslow
 
       # Writes are refused at the reserve, which nodes before 0.3 do not have. The second condition ignores a single large drop, such as
