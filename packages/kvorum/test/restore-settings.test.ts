@@ -3,10 +3,11 @@ import { readFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { verifyBackup } from '@kvorum/client';
-import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import { isHidden, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { objectsOf, start } from '@kvorum/test-support/cli/cluster-session';
 import { fixturePath } from '@kvorum/test-support/fixture';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { encodeBlock, readBlocks } from '../../client/src/api/backup/backup-file.ts';
 import { SETTINGS } from '../../client/src/core/backup-settings.ts';
 import { fileOf, items, startRig } from './partial-restore/rig.ts';
@@ -66,6 +67,15 @@ it('a restore keeps and names the settings that the target has changed, and sets
   ]);
   expect(await client.cluster.setHistory({})).toMatchObject({ ...SAVED, ageMs: HOUR_MS });
   expect(await eventsOf(redis)).toBe('xK');
+});
+
+it('a restore gives the saved values of the settings that it does not set', async () => {
+  const { client, redis } = await startRig();
+  await client.cluster.setHistory({ ageMs: HOUR_MS, bytes: 2 ** 20, keepPrevious: ['a/'], exclude: ['b/'] });
+  await redis.call('config', 'set', 'notify-keyspace-events', 'Kx');
+  expect((await run(client, 'restore', FIXTURE)).err).toContain(
+    '(--age 7200000ms --size 16777216B --keep-previous "orders/" --exclude "secrets/") and CONFIG SET (xE)',
+  );
 });
 
 it('a refused restore sets nothing, and the history stays off in a restored cluster', async () => {
@@ -128,6 +138,48 @@ it('--ttls-from-backup shortens TTLs, and omits expired keys with their pages', 
   expect(await pagesOf(whole)).toBe((await pagesOf(source)) / 2);
   await run(usual.client, 'restore', file);
   expect([await hoursLeft(usual, 'short'), await hoursLeft(usual, 'long')]).toEqual([1, 3]);
+});
+
+it('a rerun with --ttls-from-backup completes an expired collection that the first run has written', async () => {
+  const [source, target] = await Promise.all([startRig(1), startRig(1)]);
+  await source.redis.call('rpush', 'list', ...items(101));
+  await source.redis.call('pexpire', 'list', String(HOUR_MS));
+  const bytes = readFileSync(await agedBackup(source, 2 * HOUR_MS));
+  // The first run loses its source between the key and its pages.
+  let passes = 0;
+  async function* read() {
+    passes += 1;
+    for await (const block of readBlocks(Readable.from([bytes]))) {
+      if (passes === 2 && block.type === 'entries' && block.entries.some(({ key }) => isHidden(key))) {
+        await vi.waitUntil(() => target.client.get('list'), { timeout: WAIT_MS_MAX });
+        throw new Error('the source has gone');
+      }
+      yield encodeBlock(block);
+    }
+  }
+  await expect(target.client.restore(read)).rejects.toThrow('the source has gone');
+
+  await target.client.restore(read, { ttlsFromBackup: true });
+  expect(await target.redis.call('lrange', 'list', '0', '-1')).toBe(
+    await source.redis.call('lrange', 'list', '0', '-1'),
+  );
+});
+
+it('--ttls-from-backup omits a key that expires while the restore runs', async () => {
+  const [source, target] = await Promise.all([startRig(), startRig()]);
+  await source.client.put('session', 'text', { ttlMs: HOUR_MS });
+  const bytes = readFileSync(await source.backUp());
+  const now = vi.spyOn(Date, 'now');
+  onTestFinished(() => now.mockRestore());
+  const laterMs = Date.now() + 2 * HOUR_MS;
+  let passes = 0;
+  const read = () => {
+    passes += 1;
+    if (passes === 2) now.mockReturnValue(laterMs);
+    return Readable.from([bytes]);
+  };
+  await target.client.restore(read, { ttlsFromBackup: true });
+  expect(await changesOf(target.client)).toEqual([]);
 });
 
 it('a backup from a clock that is ahead lengthens no TTL', async () => {

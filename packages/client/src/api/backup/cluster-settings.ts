@@ -70,11 +70,12 @@ export async function restoreClusterSettings(
   const possible = wanted.filter((setting) => canHave(layout, setting));
   const kept =
     possible.length === 0 ? [] : await setDefaulted(context, layout, saved, possible, options).catch(unlessAdmin);
-  if (kept === undefined) return { restored: [], warning: omission(wanted, 'only an admin can restore settings') };
+  if (kept === undefined)
+    return { restored: [], warning: omission(saved, wanted, 'only an admin can restore settings') };
   const impossible = wanted.filter((setting) => !possible.includes(setting));
   const warnings = [
-    omission(kept, 'this cluster has other values, which stay'),
-    omission(impossible, "this cluster's version or protocol lacks those settings"),
+    omission(saved, kept, 'this cluster has other values, which stay'),
+    omission(saved, impossible, "this cluster's version or protocol lacks those settings"),
   ].filter((warning) => warning !== undefined);
   return {
     restored: possible.filter((setting) => !kept.includes(setting)).map((setting) => NAMES[setting]),
@@ -153,11 +154,30 @@ function unlessAdmin(error: unknown): undefined {
   throw error;
 }
 
-function omission(settings: readonly Setting[], cause: string): string | undefined {
+/** Gives the saved values too, because the cluster that had them may be gone. */
+function omission(saved: SavedSettings, settings: readonly Setting[], cause: string): string | undefined {
   if (settings.length === 0) return undefined;
-  const remedies = settings.map((setting) =>
-    setting === 'keyspaceEvents' ? 'CONFIG SET' : '"kvorum cluster set history"',
-  );
+  const words = settings.flatMap((setting) => (setting === 'keyspaceEvents' ? [] : wordsOf(saved.history, setting)));
+  const remedies = words.length === 0 ? [] : [`"kvorum cluster set history" (${words.join(' ')})`];
+  if (settings.includes('keyspaceEvents')) remedies.push(`CONFIG SET (${saved.keyspaceEvents})`);
   const names = settings.map((setting) => NAMES[setting]).join(', ');
-  return `the backup's settings for ${names} were not restored: ${cause}; set them with ${[...new Set(remedies)].join(' and ')}`;
+  return `the backup's settings for ${names} were not restored: ${cause}; set them with ${remedies.join(' and ')}`;
+}
+
+/** The arguments of `kvorum cluster set history` that set the field. */
+function wordsOf(history: HistoryPolicy, field: keyof HistoryPolicy): string[] {
+  const listed = (flag: string, prefixes: readonly Uint8Array[] = []): string[] =>
+    prefixes.map((prefix) => `${flag} ${JSON.stringify(new TextDecoder().decode(prefix))}`);
+  switch (field) {
+    case 'isEnabled':
+      return ['off'];
+    case 'ageMs':
+      return [`--age ${history.ageMs}ms`];
+    case 'bytes':
+      return [`--size ${history.bytes}B`];
+    case 'prefixes':
+      return listed('--keep-previous', history.prefixes);
+    case 'excluded':
+      return listed('--exclude', history.excluded);
+  }
 }

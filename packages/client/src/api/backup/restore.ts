@@ -20,7 +20,7 @@ import type { Execute } from '../calls/command-scope.ts';
 import type { MarkedGroups } from './restore-markers.ts';
 import { FIRST_GROUP, RestoreMarkers } from './restore-markers.ts';
 import type { RestoredTtls } from './restored-ttls.ts';
-import { ttlAfter, TTLS_FROM_RESTORE } from './restored-ttls.ts';
+import { hasExpired, ttlAfter, TTLS_FROM_RESTORE } from './restored-ttls.ts';
 import { countUserKeys } from './summary.ts';
 
 export interface RestoreTarget {
@@ -61,11 +61,13 @@ export async function restoreInto(
       ? `resuming needs cluster version 2 (kvorum cluster finalize), so ${START_OVER}`
       : 'run the restore again with the same backup to complete it';
   let expired = 0;
+  // An earlier run may have written an expired key, which can still be alive and then needs all its pages.
+  const ttlsOfRun = found !== undefined && found.size > 0 ? { ...ttls, isPageOfExpired: () => false } : ttls;
   const write = async (marked?: MarkedGroups): Promise<void> => {
     await target.prepareSettings?.();
-    await writeKeys(target, backup, marked, ttls, (entries) => {
+    await writeKeys(target, backup, marked, ttlsOfRun, (entries, expiredEntries) => {
       done += entries.length;
-      expired += countUserKeys(entries.filter((entry) => ttls.isExpired(entry)));
+      expired += countUserKeys(expiredEntries);
       onProgress(done);
     });
   };
@@ -166,23 +168,25 @@ function whyIncomplete(before: MarkedGroups, after: MarkedGroups | undefined): s
   return undefined;
 }
 
-/** Keeps two pages in flight. `onPage` gets each page that is done. */
+/** Keeps two pages in flight. `onPage` gets each page that is done, and its entries that had expired. */
 async function writeKeys(
   { layout, execute }: RestoreTarget,
   backup: VerifiedBackup,
   marked: MarkedGroups | undefined,
   ttls: RestoredTtls,
-  onPage: (entries: readonly BackupEntry[]) => void,
+  onPage: (entries: readonly BackupEntry[], expired: readonly BackupEntry[]) => void,
 ): Promise<void> {
   const tokenOf = (group: GroupId): number => marked?.get(group)?.version ?? 0;
   const isMissing = isAmong(backup.missing ?? []);
   const writePage = async (entries: readonly BackupEntry[]): Promise<void> => {
     const elapsedMs = ttls.elapsedMs();
-    const writes = entries
-      .filter((entry) => !isMissing(entry.key) && !ttls.isExpired(entry))
+    const whole = entries.filter(({ key }) => !isMissing(key));
+    const expired = whole.filter((entry) => hasExpired(entry, elapsedMs));
+    const writes = whole
+      .filter((entry) => !hasExpired(entry, elapsedMs) && !ttls.isPageOfExpired(entry))
       .map((entry) => execute(restoring(entry, tokenOf(groupOfKey(layout, entry.key)), elapsedMs)));
     await Promise.all(writes);
-    onPage(entries);
+    onPage(entries, expired);
   };
   let previous: Promise<void> = Promise.resolve();
   for await (const entries of savedEntriesOf(backup)) {

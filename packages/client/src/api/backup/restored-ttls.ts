@@ -11,11 +11,11 @@ import { savedEntriesOf } from './open-backup.ts';
 export interface RestoredTtls {
   /** How much of each saved TTL has passed by now. */
   elapsedMs(): number;
-  /** Whether the entry is left out, because it or the key that links to it had expired when the restore began. */
-  isExpired(entry: BackupEntry): boolean;
+  /** Whether the entry is a page whose key had expired when the restore began. */
+  isPageOfExpired(entry: BackupEntry): boolean;
 }
 
-export const TTLS_FROM_RESTORE: RestoredTtls = { elapsedMs: () => 0, isExpired: () => false };
+export const TTLS_FROM_RESTORE: RestoredTtls = { elapsedMs: () => 0, isPageOfExpired: () => false };
 
 /** The TTL for a key that is written now. */
 export function ttlAfter(expiresInMs: number, elapsedMs: number): number {
@@ -33,8 +33,7 @@ export function ageOf({ madeMs }: { readonly madeMs: number }, wallMs: number): 
 
 /** Reads a backup with large collections once more, because their pages have no TTL and may precede their link. */
 export async function ttlsFromBackup(backup: VerifiedBackup, wallMs: () => number): Promise<RestoredTtls> {
-  const elapsedMs = (): number => ageOf(backup, wallMs());
-  const atStartMs = elapsedMs();
+  const atStartMs = ageOf(backup, wallMs());
   const expiredIds = new Set<string>();
   // A link may have been copied, so the pages stay if any link to them does.
   const liveIds = new Set<string>();
@@ -44,9 +43,10 @@ export async function ttlsFromBackup(backup: VerifiedBackup, wallMs: () => numbe
       if (id !== undefined) (hasExpired(entry, atStartMs) ? expiredIds : liveIds).add(id);
     }
   }
-  const isExpired = (entry: BackupEntry): boolean => {
-    const id = attachmentIdOf(entry.key);
-    return hasExpired(entry, atStartMs) || (id !== undefined && expiredIds.has(id) && !liveIds.has(id));
+  const isPageOfExpired = ({ key }: BackupEntry): boolean => {
+    const id = attachmentIdOf(key);
+    return id !== undefined && expiredIds.has(id) && !liveIds.has(id);
   };
-  return { elapsedMs, isExpired };
+  // A clock that steps back must not revive a key whose pages are left out.
+  return { elapsedMs: () => Math.max(atStartMs, ageOf(backup, wallMs())), isPageOfExpired };
 }
