@@ -178,6 +178,17 @@ it('members and spares report the only member with a Redis port as primary, for 
   await expect(ask(2, 'sentinels', 'other')).rejects.toThrow("use 'kvorum'");
 });
 
+it('a spare lists itself as the replica while a member names a primary', async () => {
+  const { cluster, world, time, pass, ask } = await start({ spares: 1 });
+  for (const subcommand of ['replicas', 'slaves'])
+    expect((await ask(3, subcommand, 'kvorum')).map(([, name]) => name)).toEqual(['db3:6379']);
+  const redis = new Redis({ ...cluster.connectionTo(3), enableReadyCheck: false });
+  expect(await time.until(redis.info())).not.toContain('role:');
+  for (const member of [0, 1, 2]) world.kill(member);
+  await pass(1);
+  expect(await ask(3, 'replicas', 'kvorum')).toEqual([]);
+});
+
 it('live nodes agree on a live primary while one group of a seven-node cluster has no quorum', async () => {
   const { cluster, world, pass, namedBy } = await start({ nodes: 7, partitions: 7 });
   const dead = world

@@ -25,6 +25,7 @@ export interface KnownPort {
 
 /** What the members tell each other about their Redis ports. */
 export interface PortDirectory {
+  readonly ownAddress: Address;
   /** The port that Sentinel clients are sent to. */
   readonly primary: KnownPort | undefined;
   /** The serving ports besides the primary, and whether this node's is one of them. */

@@ -16,6 +16,7 @@ import type { SubscriptionKind } from './sentinel-channels.ts';
 import { sentinelSubscriptions } from './sentinel-channels.ts';
 
 export type Primary = Pick<KnownPort, 'address' | 'isUp'>;
+export type Replica = Pick<KnownPort, 'address' | 'silentForMs'>;
 
 const REPORT_AGE_MS_MAX = 250;
 const PRIMARY_CONFIRMATION_MS_MAX = 500;
@@ -32,7 +33,7 @@ export class Sentinel {
   /** Whether the announced primary has since been announced as down. */
   #isDown = false;
   #knownPorts: readonly KnownPort[] = [];
-  #knownReplicas: readonly KnownPort[] = [];
+  #knownReplicas: readonly Replica[] = [];
 
   constructor(name: string, cluster: OwnCluster, reports: MemberReports) {
     this.name = name;
@@ -44,13 +45,16 @@ export class Sentinel {
     return this.#cluster.directory?.others ?? [];
   }
 
-  /** Empty at a spare, which has no peers. */
-  get replicas(): readonly KnownPort[] {
-    return this.#cluster.directory?.replicas ?? [];
+  /** A spare serves every key too. It lists only itself, because it could not announce that a member has failed. */
+  get replicas(): readonly Replica[] {
+    const { directory } = this.#cluster;
+    if (directory?.isMember === false) return [{ address: directory.ownAddress, silentForMs: 0 }];
+    return directory?.replicas ?? [];
   }
 
   get isReplica(): boolean {
-    return this.#cluster.directory?.isReplica === true;
+    const { directory } = this.#cluster;
+    return directory !== undefined && (directory.isReplica || !directory.isMember);
   }
 
   /** A member answers from memory. A spare or a removed node has no peers, so it passes on a member's answer. */
@@ -75,7 +79,7 @@ export class Sentinel {
   }
 
   /** Like `confirmedPrimary`, for the replicas. While node-redis dials one, all its commands wait. */
-  async confirmedReplicas(): Promise<readonly KnownPort[]> {
+  async confirmedReplicas(): Promise<readonly Replica[]> {
     await awaitHeartbeats(() => this.replicas, REPLICAS_CONFIRMATION_MS_MAX);
     return this.replicas;
   }
@@ -113,7 +117,7 @@ export class Sentinel {
       this.#announce('+sentinel', `sentinel ${nodeName(node)} ${wordsOf(address)} @ ${master}`);
     // A node that names no primary cannot judge the replicas.
     if (current === undefined) return;
-    const announceReplica = (channel: string, { address }: KnownPort): void =>
+    const announceReplica = (channel: string, { address }: Replica): void =>
       this.#announce(channel, `slave ${formatAddress(address)} ${wordsOf(address)} @ ${master}`);
     for (const port of without(knownReplicas, [...this.#knownReplicas, { address: current }]))
       announceReplica('+sdown', port);
@@ -135,14 +139,14 @@ export class Sentinel {
 }
 
 /** Resolves once each of the ports has been heard anew or is no longer among them, or after `waitMsMax`. */
-async function awaitHeartbeats(ports: () => readonly (KnownPort | undefined)[], waitMsMax: number): Promise<void> {
+async function awaitHeartbeats(ports: () => readonly (Replica | undefined)[], waitMsMax: number): Promise<void> {
   for (let waitedMs = 0; waitedMs < waitMsMax; waitedMs += CONFIRMATION_CHECK_MS) {
     if (ports().every((port) => (port?.silentForMs ?? 0) <= waitedMs / 2)) return;
     await delay(CONFIRMATION_CHECK_MS);
   }
 }
 
-function without(ports: readonly KnownPort[], others: readonly Pick<KnownPort, 'address'>[]): KnownPort[] {
+function without<Port extends Replica>(ports: readonly Port[], others: readonly Pick<Port, 'address'>[]): Port[] {
   return ports.filter(({ address }) => !others.some((other) => isSameAddress(other.address, address)));
 }
 

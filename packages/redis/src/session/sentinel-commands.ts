@@ -6,8 +6,7 @@ import type { Address } from '@kvorum/common';
 import { formatAddress, nodeName } from '@kvorum/common';
 import type { Reply } from '../resp/reply.ts';
 import { fail, map, NO_ARRAY } from '../resp/reply.ts';
-import type { KnownPort } from '../services/own-cluster.ts';
-import type { Primary, Sentinel } from '../services/sentinel.ts';
+import type { Primary, Replica, Sentinel } from '../services/sentinel.ts';
 import type { SessionCommand, SessionCommands } from './session-command.ts';
 import { withSubcommands } from './session-command.ts';
 import type { SessionContext } from './session-context.ts';
@@ -65,7 +64,7 @@ function sentinels({ others }: Sentinel): Reply {
  * Predis reads from replicas by default, and fails if ROLE then says `master`. It takes the fifth field for the flags,
  * so `disconnected` there keeps it at the primary. Other clients find the flags by name.
  */
-async function replicaEntries(sentinel: Sentinel, replicas: readonly KnownPort[]): Promise<Reply> {
+async function replicaEntries(sentinel: Sentinel, replicas: readonly Replica[]): Promise<Reply> {
   const primary = replicas.length === 0 ? undefined : await sentinel.primary();
   if (primary === undefined) return [];
   const more = {

@@ -104,6 +104,11 @@ export class RedisDirectory {
     this.#port = port;
   }
 
+  /** The advertised address of this node's port. */
+  get ownAddress(): Address {
+    return this.#port.address();
+  }
+
   /** The port to send clients to; undefined if there is none, or this node is in no position to know. */
   get primary(): RedisPortView | undefined {
     const member = this.#host.member();
