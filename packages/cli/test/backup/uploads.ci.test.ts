@@ -1,10 +1,13 @@
 /** Uploads to S3: the size of parts and stores that differ from Amazon's. */
 import { Readable } from 'node:stream';
+import timers from 'node:timers/promises';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { MockS3, refuse } from '@kvorum/test-support/cli/mock-s3';
+import { until } from '@kvorum/test-support/until';
 import { ByteReader } from '../../src/backup/byte-reader.ts';
 import { newName } from '../../src/backup/names.ts';
 import { Bucket } from '../../src/backup/s3/bucket.ts';
+import { ReadAhead } from '../../src/backup/s3/read-ahead.ts';
 import type { S3Client, S3Request } from '../../src/backup/s3/s3-client.ts';
 import { upload } from '../../src/backup/s3/upload.ts';
 import { parseReply } from '../../src/backup/s3/xml.ts';
@@ -45,6 +48,41 @@ describe('the parts of an upload', () => {
     const { done, requests, parts } = uploadParts(10_001);
     await expect(done).rejects.toThrow('larger than 234 GiB');
     expect([parts().length, requests.at(-1)!.method]).toEqual([10_000, 'DELETE']);
+  });
+
+  test('are read in step with the sending, so that the snapshot is never idle for a whole part', async () => {
+    let mebibytes = 0;
+    async function* source() {
+      const chunk = Buffer.alloc(MEBIBYTE);
+      for (;;) {
+        mebibytes += 1;
+        yield chunk;
+      }
+    }
+    const sending: { request: S3Request; fail: (error: Error) => void }[] = [];
+    const failure = new Error('the link is down');
+    const call = async (request: S3Request) => {
+      if (request.method !== 'PUT') return { xml: parseReply(''), etag: '' };
+      if (sending.length > 0) throw failure;
+      return new Promise((_, fail) => sending.push({ request, fail }));
+    };
+    const done = upload({ call } as S3Client, 'large', source());
+    await until(() => sending.length > 0);
+    for (const sent of [0, 1, 10]) {
+      sending[0]!.request.onProgress!(sent * MEBIBYTE);
+      await timers.setImmediate();
+      expect(mebibytes).toBe(25 + sent);
+    }
+    sending[0]!.fail(failure);
+    await expect(done).rejects.toBe(failure);
+  });
+
+  test('report their progress while they are sent', async () => {
+    const s3 = await MockS3.start();
+    const advanceTo = vi.spyOn(ReadAhead.prototype, 'advanceTo');
+    await bucketOf(s3).write('large', zeros(25 * MEBIBYTE));
+    expect(advanceTo).toHaveBeenCalledWith(MEBIBYTE);
+    expect(s3.objects.get('path/large')).toHaveLength(25 * MEBIBYTE);
   });
 
   test('may reach a lower limit of the store, which is named as the cause', async () => {

@@ -19,6 +19,7 @@ export function exchange(
   options: RequestOptions,
   body: Uint8Array | undefined,
   silenceMs: number,
+  onProgress?: (bytes: number) => void,
 ): Promise<Reply> {
   return new Promise((resolve, reject) => {
     const request = (url.protocol === 'https:' ? https : http).request(url, { ...options, timeout: silenceMs });
@@ -38,20 +39,25 @@ export function exchange(
       });
       resolve({ status: response.statusCode ?? 0, headers: response.headers, body: bodyOf(response, silenceMs) });
     });
-    if (body !== undefined) request.setHeader('content-length', body.length);
-    sendInPieces(request, body);
+    if (body === undefined) request.end();
+    else sendInPieces(request, body, onProgress);
   });
 }
 
 /** A TLS socket counts a write as traffic only when the write is complete, so each write must be short. */
-function sendInPieces(request: ClientRequest, body: Uint8Array | undefined): void {
-  if (body === undefined || body.length <= PIECE_BYTES) {
-    request.end(body);
-    return;
-  }
-  request.write(body.subarray(0, PIECE_BYTES), (error) => {
-    if (!error) sendInPieces(request, body.subarray(PIECE_BYTES));
-  });
+function sendInPieces(request: ClientRequest, body: Uint8Array, onProgress?: (bytes: number) => void): void {
+  const sendFrom = (start: number): void => {
+    const end = Math.min(start + PIECE_BYTES, body.length);
+    const piece = body.subarray(start, end);
+    onProgress?.(end);
+    if (end === body.length) request.end(piece);
+    else
+      request.write(piece, (error) => {
+        if (!error) sendFrom(end);
+      });
+  };
+  request.setHeader('content-length', body.length);
+  sendFrom(0);
 }
 
 export async function textOf({ body }: Reply): Promise<string> {

@@ -37,6 +37,8 @@ export interface S3Request {
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
+  /** Is told how much of the body the current attempt has sent. */
+  readonly onProgress?: (bytes: number) => void;
   /** The element that a successful reply holds. */
   readonly result?: string;
   /** The request makes an object appear, so its outcome is unknown if a reply is lost. */
@@ -131,7 +133,13 @@ export class S3Client {
       headers: { ...request.headers, ...(body && { 'content-md5': createHash('md5').update(body).digest('base64') }) },
       datetime: new Date(this.storeTimeMs).toISOString().replaceAll(/[-:]|\.\d+/g, ''),
     }).sign();
-    const reply = await exchange(url, { method, headers: Object.fromEntries(headers), signal }, body, this.#silenceMs);
+    const reply = await exchange(
+      url,
+      { method, headers: Object.fromEntries(headers), signal },
+      body,
+      this.#silenceMs,
+      request.onProgress,
+    );
     const storeTimeMs = Date.parse(reply.headers.date ?? '');
     if (!Number.isNaN(storeTimeMs)) this.#clockOffsetMs = storeTimeMs - Date.now();
     if (reply.status < 300) return { reply, attempt };

@@ -1,6 +1,7 @@
-/** Uploads a stream of unknown length through a few reused buffers. An upload that fails is aborted. */
+/** Uploads a stream of unknown length through two reused buffers. An upload that fails is aborted. */
 import { KvorumError } from '@kvorum/common';
 import { ByteReader } from '../byte-reader.ts';
+import { ReadAhead } from './read-ahead.ts';
 import type { S3Client } from './s3-client.ts';
 import { escapeXml, fieldOf } from './xml.ts';
 
@@ -12,25 +13,36 @@ const BUFFERS = 2;
 const ABORT_TIMEOUT_MS = 3000;
 
 export async function upload(client: S3Client, name: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-  const reader = new ByteReader(chunks);
+  const readAhead = new ReadAhead(PART_BYTES);
+  const reader = new ByteReader(readAhead.pace(chunks));
   try {
     const first = await reader.fill(Buffer.allocUnsafe(PART_BYTES));
     if (await reader.isAtEnd()) await client.call({ method: 'PUT', name, body: first, publishes: true });
-    else await uploadInParts(client, name, first, reader);
+    else await uploadInParts(client, name, first, reader, readAhead);
   } finally {
     await reader.close();
   }
 }
 
-async function uploadInParts(client: S3Client, name: string, first: Buffer, reader: ByteReader): Promise<void> {
+async function uploadInParts(
+  client: S3Client,
+  name: string,
+  first: Buffer,
+  reader: ByteReader,
+  readAhead: ReadAhead,
+): Promise<void> {
   const { xml } = await client.call({ method: 'POST', name, query: { uploads: '' }, result: 'UploadId' });
   const query = { uploadId: fieldOf(xml, 'UploadId') };
   const parts: Promise<string>[] = [];
   const buffers: Buffer[] = [];
   const send = (body: Buffer): void => {
     const partNumber = String(parts.length + 1);
+    const start = parts.length * PART_BYTES;
+    const onProgress = (bytes: number): void => readAhead.advanceTo(start + bytes);
     const part = client
-      .call({ method: 'PUT', name, query: { partNumber, ...query }, body })
+      .call({ method: 'PUT', name, query: { partNumber, ...query }, body, onProgress })
+      // The reader must not wait for a part that has failed.
+      .finally(() => onProgress(body.length))
       .then(({ etag }) => `<Part><PartNumber>${partNumber}</PartNumber><ETag>${escapeXml(etag)}</ETag></Part>`);
     // A failure surfaces when the part's buffer is needed again, or at the end.
     part.catch(() => undefined);
