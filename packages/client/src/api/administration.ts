@@ -18,8 +18,8 @@ import type {
   TakeBackupOptions,
 } from './backup/backup.ts';
 import { backupOf, warningOf } from './backup/backup.ts';
-import type { SettingsOutcome } from './backup/cluster-settings.ts';
-import { readClusterSettings, restoreClusterSettings } from './backup/cluster-settings.ts';
+import type { SettingsOutcome } from './saved-settings.ts';
+import { readClusterSettings, restoreClusterSettings } from './saved-settings.ts';
 import { retryAsync, toPromise } from './calls/bridge.ts';
 import type { Client } from './client.ts';
 import { clusterChanges } from './cluster/cluster-changes.ts';

@@ -13,14 +13,14 @@ import {
   READ_HISTORY_POLICY,
   supports,
 } from '@kvorum/common/internal';
-import type { SavedSettings } from '../../core/backup-settings.ts';
-import { DEFAULT_SETTINGS, differingFields, eventFlagsIn } from '../../core/backup-settings.ts';
-import { resultIn, unexpected } from '../calls/results.ts';
-import type { ClientContext } from '../context.ts';
-import { currentLayout } from '../current-layout.ts';
-import { PageStore } from '../history/page-store.ts';
-import type { CallOptions } from '../key-value.ts';
-import { FIRST_GROUP } from './restore-markers.ts';
+import type { SavedSettings } from '../core/backup-settings.ts';
+import { DEFAULT_SETTINGS, differingFields, eventFlagsIn } from '../core/backup-settings.ts';
+import { resultIn, unexpected } from './calls/results.ts';
+import type { ClientContext } from './context.ts';
+import { currentLayout } from './current-layout.ts';
+import { PageStore } from './history/page-store.ts';
+import type { CallOptions } from './key-value.ts';
+import { FIRST_GROUP } from './backup/restore-markers.ts';
 
 type Setting = keyof HistoryPolicy | 'keyspaceEvents';
 
