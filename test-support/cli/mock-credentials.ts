@@ -1,4 +1,5 @@
 /** STS, a container's credential endpoint and the instance metadata service, as one server on loopback. */
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -75,6 +76,14 @@ export class MockCredentials {
   profile(...lines: string[]): Variables {
     this.file('.aws/config', ['[profile backups]', ...lines].join('\n'));
     return { AWS_PROFILE: 'backups' };
+  }
+
+  /** A profile that is signed in to SSO. The mock serves SSO only through `fault`. */
+  sso(): Variables {
+    const token = { accessToken: 'secret-sso-token', expiresAt: new Date(Date.now() + 3_600_000) };
+    this.file(`.aws/sso/cache/${createHash('sha1').update(this.url).digest('hex')}.json`, JSON.stringify(token));
+    const account = ['sso_account_id = 123456789012', 'sso_role_name = backups'];
+    return this.profile(`sso_start_url = ${this.url}`, 'sso_region = eu-north-1', ...account);
   }
 
   #serve({ url = '', headers }: IncomingMessage, form: URLSearchParams, response: ServerResponse): unknown {

@@ -29,6 +29,8 @@ export class MockS3 {
   clockOffsetMs = 0;
   /** The access key of each request. */
   readonly signers: string[] = [];
+  /** The region in the signature of the latest request. */
+  region = '';
   /** As MinIO does, takes the prefix in a listing of uploads for a whole key. */
   listsUploadsByKey = false;
   /** Reads the body of a request. */
@@ -61,6 +63,7 @@ export class MockS3 {
     const signedMs = Date.parse(String(headers['x-amz-date']).replace(/(....)(..)(.....)(..)/, '$1-$2-$3:$4:'));
     if (Math.abs(signedMs - now.getTime()) > 900_000) return refuse(response, 403, 'RequestTimeTooSkewed');
     this.signers.push(/Credential=([^/]*)/.exec(headers.authorization!)![1]!);
+    this.region = headers.authorization!.split('/')[2]!;
     if (this.fault?.(operation, response, key, query)) return;
     const id = query.get('uploadId') ?? randomUUID();
     switch (operation) {

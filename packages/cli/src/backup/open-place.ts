@@ -39,7 +39,7 @@ export async function openPlace(
 ): Promise<Place> {
   if (isS3Url(location)) {
     const { Bucket } = await import('./s3/bucket.ts');
-    return new Bucket(location, output.env, { signal, timeoutMs }, allowsInstanceRole);
+    return Bucket.open(location, output.env, { signal, timeoutMs }, allowsInstanceRole);
   }
   // A mistyped URL must not become a local folder, which would pass for a remote copy.
   if (/^(?:$|s3:|s3\/\/|[a-z][\w+]+:\/)/i.test(location))

@@ -1,10 +1,14 @@
 /** The sources of credentials for S3, against mocks on loopback. */
+import { once } from 'node:events';
+import http from 'node:http';
 import timers from 'node:timers/promises';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import type { Variables } from '@kvorum/test-support/cli/mock-credentials';
 import { MockCredentials, ROLE_ARN } from '@kvorum/test-support/cli/mock-credentials';
 import { MockS3, refuse } from '@kvorum/test-support/cli/mock-s3';
 import { Bucket } from '../../src/backup/s3/bucket.ts';
+import { withProfileSettings } from '../../src/backup/s3/credential-source.ts';
+import { readS3Settings } from '../../src/backup/s3/settings.ts';
 
 const MINUTE = 60_000;
 const ROLE = `role_arn = ${ROLE_ARN}`;
@@ -52,6 +56,19 @@ describe.each(SOURCES)('the credentials from %s', (service, variablesOf) => {
     await expect(signer()).rejects.toMatchObject({ code: 'unavailable', message: expect.stringContaining('503') });
     aws.fault = undefined;
     expect(await signer()).toBe(`${service}-3`);
+  });
+
+  test('leave no connection open if their source stalls midway', async () => {
+    const { aws, stop, open } = await setUp();
+    let closed: Promise<unknown> | undefined;
+    aws.fault = (response) => {
+      closed = once(response, 'close');
+      response.write('{', () => stop.abort());
+      return true;
+    };
+    const signer = open(variablesOf(aws), { allowsInstanceRole: true, timeoutMs: 10 * MINUTE });
+    await expect(signer()).rejects.toMatchObject({ code: 'cancelled' });
+    await closed;
   });
 
   test('are not replaced by others, and not quoted, if their source refuses or garbles them', async () => {
@@ -147,4 +164,131 @@ test('a source that falls silent times out, and the wait can be cancelled', asyn
   await expect(open(aws.container(), { timeoutMs: 10 })()).rejects.toMatchObject({ code: 'unavailable' });
   aws.fault = () => (stop.abort(), true);
   await expect(open(aws.webIdentity())()).rejects.toMatchObject({ code: 'cancelled' });
+});
+
+test('a credential_process that never ends is killed with its children', async () => {
+  const { aws, stop, open } = await setUp();
+  const closed = new Promise((resolve) => {
+    aws.fault = (response) => {
+      response.on('close', resolve);
+      stop.abort();
+      return true;
+    };
+  });
+  const script = aws.file('wait.cjs', `require('node:http').get('${aws.url}');`);
+  const signer = open(aws.profile(`credential_process = "${process.execPath}" "${script}" && echo`));
+  await expect(signer()).rejects.toMatchObject({ code: 'cancelled' });
+  await closed;
+});
+
+test.each([
+  ['prompts', ['credential_process = read code'], 'the credential_process failed'],
+  [
+    'has an empty key',
+    [`credential_process = echo '{"Version":1,"AccessKeyId":"","SecretAccessKey":""}'`],
+    'empty key',
+  ],
+  ['needs an MFA code', [ROLE, 'mfa_serial = device', 'source_profile = absent'], 'needs an MFA code'],
+])('a profile that %s is refused at once', async (_, lines, cause) => {
+  const { aws, open } = await setUp();
+  await expect(open(aws.profile(...lines))()).rejects.toMatchObject({
+    code: 'forbidden',
+    message: expect.stringContaining(cause),
+  });
+});
+
+test('a failing source is asked again only after half of the time that is left', async () => {
+  const { aws, open } = await setUp();
+  const signer = open(aws.container());
+  await signer();
+  aws.fault = (response) => refuse(response, 503, 'ServiceUnavailable');
+  const counts = [];
+  for (const minutes of [56, 0, 1, 1.5, 0]) {
+    pass(minutes * MINUTE);
+    await signer();
+    counts.push(aws.requests.length);
+  }
+  expect(counts).toEqual([2, 2, 2, 3, 3]);
+});
+
+test('a revoked session is replaced, and a denial stands if the source is down', async () => {
+  const { s3, aws, open } = await setUp();
+  const signer = open(aws.container());
+  s3.fault = (_, response) => s3.signers.at(-1) === 'container-1' && refuse(response, 403, 'AccessDenied');
+  expect(await signer()).toBe('container-2');
+  s3.fault = (_, response) => refuse(response, 403, 'AccessDenied');
+  aws.fault = (response) => refuse(response, 503, 'ServiceUnavailable');
+  await expect(signer()).rejects.toThrow('AccessDenied');
+  s3.fault = undefined;
+  expect(await signer()).toBe('container-2');
+});
+
+test('a profile locates the bucket, unless variables do or static keys win', async () => {
+  const { s3, aws, stop } = await setUp();
+  const { HOME } = aws.useInProcess({});
+  const settingsOf = async (variables: Variables) => {
+    const { region, bucketUrl } = readS3Settings('s3://b', await withProfileSettings({ HOME, ...variables }));
+    return `${region} ${bucketUrl}`;
+  };
+  const lines = [...keyLines('profile'), 'region = eu-north-1', `endpoint_url = ${aws.url}/all`];
+  const profile = aws.profile(...lines);
+  expect(await settingsOf({ ...profile, AWS_REGION: '' })).toBe(`eu-north-1 ${aws.url}/all/b`);
+  aws.profile(...lines, 'services = own', '[services own]', 's3 =', `  endpoint_url = ${aws.url}/s3`);
+  expect(await settingsOf(profile)).toBe(`eu-north-1 ${aws.url}/s3/b`);
+  const variables = { AWS_DEFAULT_REGION: 'eu-west-1', AWS_ENDPOINT_URL: aws.url };
+  expect(await settingsOf({ ...profile, ...variables })).toBe(`eu-west-1 ${aws.url}/b`);
+  const withKeys = { ...profile, AWS_ACCESS_KEY_ID: 'static', AWS_SECRET_ACCESS_KEY: 'secret-key' };
+  expect(await withProfileSettings(withKeys)).toEqual(withKeys);
+  const bucket = await Bucket.open('s3://b', aws.useInProcess(profile), { signal: stop.signal, timeoutMs: 5000 });
+  await bucket.list();
+  expect(s3.region).toBe('eu-north-1');
+});
+
+test('a profile treats a container’s endpoint as the variables alone do', async () => {
+  const { aws, open } = await setUp();
+  const variables = { ...aws.container(), ...aws.profile(ROLE, 'credential_source = EcsContainer') };
+  expect(await open(variables)()).toMatch(/^AssumeRole/);
+  aws.fault = (response) => refuse(response, 503, 'ServiceUnavailable');
+  await expect(open(variables)()).rejects.toMatchObject({ code: 'unavailable' });
+  const tokens = aws.requests.filter(({ service }) => service === 'container').map(({ token }) => token);
+  expect(new Set(tokens)).toEqual(new Set(['secret-container-token']));
+});
+
+test('a role is assumed in spite of a wrong clock', async () => {
+  const { aws, open } = await setUp();
+  const date = new Date(Date.now() + 30 * MINUTE).toUTCString();
+  aws.fault = (response) =>
+    aws.requests.length === 1 &&
+    response
+      .writeHead(403, { date })
+      .end('<ErrorResponse><Error><Code>SignatureDoesNotMatch</Code></Error></ErrorResponse>');
+  expect(await open(aws.profile(ROLE, 'source_profile = keys', '[profile keys]', ...keyLines('base')))()).toBe(
+    'AssumeRole-1',
+  );
+});
+
+test.each([
+  [503, 'unavailable'],
+  [401, 'forbidden'],
+])('the status %i of SSO counts as %s, and its reply is not quoted', async (status, code) => {
+  const { aws, open } = await setUp();
+  aws.fault = (response) => response.writeHead(status).end('{"message":"secret-sso-token"}');
+  await expect(open(aws.sso())()).rejects.toMatchObject({ code, message: expect.not.stringContaining('secret') });
+});
+
+test('instance metadata that requires a token and gives none is asked again', async () => {
+  const { aws, open, services } = await setUp();
+  aws.fault = (response) => response.writeHead(response.req.method === 'PUT' ? 503 : 401).end();
+  await expect(open({}, { allowsInstanceRole: true })()).rejects.toThrow('hop limit');
+  expect(services()).toHaveLength(8);
+});
+
+test('instance metadata gets the time of --timeout', async () => {
+  const { aws, open } = await setUp();
+  const request = vi.spyOn(http, 'request');
+  for (const variables of [{}, aws.profile(ROLE, 'credential_source = Ec2InstanceMetadata')]) {
+    request.mockClear();
+    await open(variables, { allowsInstanceRole: true, timeoutMs: 7000 })();
+    expect(request).toHaveBeenCalledWith(expect.objectContaining({ path: '/latest/api/token', timeout: 7000 }));
+  }
 });

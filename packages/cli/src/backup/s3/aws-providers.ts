@@ -10,11 +10,14 @@ import { fromHttp } from '@aws-sdk/credential-provider-http';
 import { fromIni } from '@aws-sdk/credential-provider-ini';
 import { fromTokenFile } from '@aws-sdk/credential-provider-web-identity';
 import { getDefaultRoleAssumer, getDefaultRoleAssumerWithWebIdentity } from '@aws-sdk/nested-clients/sts';
-import { parseKnownFiles } from '@smithy/core/config';
 import { fromInstanceMetadata } from '@smithy/credential-provider-imds';
 import { KvorumError } from '@kvorum/common';
 import type { Environment } from '../../text/style.ts';
 import type { Credentials, SourceOptions } from './credential-source.ts';
+import { profileFilesOf, readProfileChain } from './profile.ts';
+import { textOf } from './settings.ts';
+
+type RoleAssumer = ReturnType<typeof getDefaultRoleAssumer>;
 
 // The notice about future versions of the SDK does not concern Kvorum's users, and has no other switch.
 process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
@@ -24,31 +27,40 @@ const ignore = (): void => undefined;
 const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 
 export async function fetchFromProfile(env: Environment, options: SourceOptions): Promise<Credentials> {
-  const profile = textOf(env, 'AWS_PROFILE');
-  const [filepath, configFilepath] = [textOf(env, 'AWS_SHARED_CREDENTIALS_FILE'), textOf(env, 'AWS_CONFIG_FILE')];
-  const files = { ...(filepath && { filepath }), ...(configFilepath && { configFilepath }) };
-  // This refreshes the SDK's cache of the files, so the provider reads the text that is checked here.
-  const profiles = await parseKnownFiles({ ...files, ignoreCache: true });
-  const chain = new Set([profile]);
-  // The loop also visits the names that it adds.
-  for (const name of chain) {
-    const { credential_source: source, source_profile: next } = profiles[name] ?? {};
-    if (source === 'Ec2InstanceMetadata' && !options.allowsInstanceRole)
-      throw new KvorumError(
-        'forbidden',
-        'AWS_PROFILE takes its credentials from instance metadata; allow that with --instance-role',
-      );
-    if (next !== undefined) chain.add(next);
-  }
+  const chain = await readProfileChain(env);
+  const uses = (source: string): boolean => chain.some((profile) => profile['credential_source'] === source);
+  if (uses('Ec2InstanceMetadata') && !options.allowsInstanceRole)
+    throw new KvorumError(
+      'forbidden',
+      'AWS_PROFILE takes its credentials from instance metadata; allow that with --instance-role',
+    );
+  // The SDK would refuse this too, but leave the promise of the source profile unhandled.
+  if (chain.some((profile) => profile['role_arn'] && profile['mfa_serial']))
+    throw new KvorumError(
+      'forbidden',
+      'AWS_PROFILE needs an MFA code; let a credential_process supply the credentials',
+    );
+  const container = uses('EcsContainer') ? await containerConfigOf(env, options) : undefined;
+  // Within a profile, the SDK hides a failure of the container's endpoint behind that of an older provider.
+  if (container !== undefined) await fromHttp(container)();
   const sts = stsConfigOf(env, options);
-  return fromIni({
-    ...files,
-    profile,
-    logger,
-    clientConfig: clientConfigOf(options),
-    roleAssumer: getDefaultRoleAssumer(sts),
+  let serviceError: Error | undefined;
+  const remember = ({ error }: { error?: Error }): void => {
+    serviceError = error;
+  };
+  const provider = fromIni({
+    ...profileFilesOf(env),
+    ...metadataConfigOf(options),
+    ...container,
+    profile: textOf(env, 'AWS_PROFILE'),
+    clientConfig: { ...clientConfigOf(options), logger: { ...logger, error: remember } },
+    roleAssumer: withClockCorrection(getDefaultRoleAssumer(sts)),
     roleAssumerWithWebIdentity: getDefaultRoleAssumerWithWebIdentity(sts),
-  })({ callerClientConfig: { region: () => Promise.resolve(options.region) } });
+  });
+  return provider({ callerClientConfig: { region: () => Promise.resolve(options.region) } }).catch((error: unknown) => {
+    // The SSO provider quotes its server's error, and drops the status.
+    throw serviceError !== undefined && String(error).includes(String(serviceError)) ? serviceError : error;
+  });
 }
 
 export async function fetchFromWebIdentity(env: Environment, options: SourceOptions): Promise<Credentials> {
@@ -63,25 +75,41 @@ export async function fetchFromWebIdentity(env: Environment, options: SourceOpti
   })();
 }
 
-export async function fetchFromContainer(env: Environment, { timeoutMs }: SourceOptions): Promise<Credentials> {
+export async function fetchFromContainer(env: Environment, options: SourceOptions): Promise<Credentials> {
+  return fromHttp(await containerConfigOf(env, options))();
+}
+
+export function fetchFromInstanceRole(_: Environment, options: SourceOptions): Promise<Credentials> {
+  return fromInstanceMetadata(metadataConfigOf(options))();
+}
+
+/** STS refuses the signature of a wrong clock. Its client learns the right time from that refusal. */
+function withClockCorrection(assumeRole: RoleAssumer): RoleAssumer {
+  return (credentials, parameters) =>
+    assumeRole(credentials, parameters).catch((error: unknown) => {
+      const { $metadata } = error as { $metadata?: { clockSkewCorrected?: true } };
+      if (!$metadata?.clockSkewCorrected) throw error;
+      return assumeRole(credentials, parameters);
+    });
+}
+
+function metadataConfigOf({ timeoutMs }: SourceOptions) {
+  return { timeout: timeoutMs, maxRetries: 0, logger };
+}
+
+async function containerConfigOf(env: Environment, options: SourceOptions) {
   const tokenFile = textOf(env, 'AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE');
   // The SDK would put the file's final line break into a header.
   const token = tokenFile
     ? (await readFile(tokenFile, 'utf8')).trim()
     : textOf(env, 'AWS_CONTAINER_AUTHORIZATION_TOKEN');
-  return fromHttp({
+  return {
+    ...metadataConfigOf(options),
     awsContainerCredentialsRelativeUri: textOf(env, 'AWS_CONTAINER_CREDENTIALS_RELATIVE_URI'),
     awsContainerCredentialsFullUri: textOf(env, 'AWS_CONTAINER_CREDENTIALS_FULL_URI'),
     awsContainerAuthorizationToken: token,
     awsContainerAuthorizationTokenFile: '',
-    timeout: timeoutMs,
-    maxRetries: 0,
-    logger,
-  })();
-}
-
-export function fetchFromInstanceRole(): Promise<Credentials> {
-  return fromInstanceMetadata({ logger })();
+  };
 }
 
 function clientConfigOf({ timeoutMs }: SourceOptions) {
@@ -92,9 +120,4 @@ function clientConfigOf({ timeoutMs }: SourceOptions) {
 function stsConfigOf(env: Environment, options: SourceOptions) {
   const endpoint = textOf(env, 'AWS_ENDPOINT_URL_STS') || textOf(env, 'AWS_ENDPOINT_URL');
   return { ...clientConfigOf(options), region: options.region, ...(endpoint && { endpoint }) };
-}
-
-/** Returns "" for a variable that is not set. For undefined, the SDK would read the process's own environment. */
-function textOf(env: Environment, name: string): string {
-  return env[name]?.trim() ?? '';
 }

@@ -4,7 +4,7 @@ import type { Environment } from '../../text/style.ts';
 import { NAME_START, parseName } from '../names.ts';
 import type { Place, StoredFile, UnfinishedWrite } from '../place.ts';
 import { MissingFile } from '../place.ts';
-import { chooseCredentialSource } from './credential-source.ts';
+import { chooseCredentialSource, withProfileSettings } from './credential-source.ts';
 import type { Patience } from './s3-client.ts';
 import { S3Client } from './s3-client.ts';
 import type { S3Settings } from './settings.ts';
@@ -44,6 +44,10 @@ const UPLOADS: Listing = {
 export class Bucket implements Place {
   readonly #settings: S3Settings;
   readonly #client: S3Client;
+
+  static async open(url: string, env: Environment, patience: Patience, allowsInstanceRole = false): Promise<Bucket> {
+    return new Bucket(url, await withProfileSettings(env), patience, allowsInstanceRole);
+  }
 
   constructor(url: string, env: Environment, patience: Patience, allowsInstanceRole = false) {
     this.#settings = readS3Settings(url, env);

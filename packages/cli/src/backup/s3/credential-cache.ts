@@ -1,10 +1,12 @@
 /**
  * Keeps the credentials of a source, and renews them when a request needs them shortly before they expire.
  *
- * State: the latest credentials, and the running fetch, which concurrent requests share.
+ * State: the latest credentials, how long before their end they are due, and the running fetch, which concurrent
+ * requests share.
  */
 import { addAbortListener } from 'node:events';
 import { KvorumError, showDuration } from '@kvorum/common';
+import { runAbortable } from './abortable.ts';
 import { credentialError } from './credential-error.ts';
 import type { Credentials, CredentialSource } from './credential-source.ts';
 
@@ -16,6 +18,7 @@ export class CredentialCache {
   readonly #silenceMs: number;
   readonly #nowMs: () => number;
   #latest: Credentials | undefined;
+  #renewalMs = RENEWAL_MS;
   #fetching: Promise<Credentials> | undefined;
 
   /** `nowMs` is the store's clock, which decides whether credentials have expired. */
@@ -28,7 +31,7 @@ export class CredentialCache {
   /** While the source fails, the latest credentials serve until they expire. */
   async get(signal: AbortSignal): Promise<Credentials> {
     try {
-      return this.#validFor(RENEWAL_MS) ?? (await this.#renew(signal));
+      return this.#validFor(this.#renewalMs) ?? (await this.#renew(signal));
     } catch (error) {
       const latest = this.#validFor(0);
       if (latest === undefined) throw error;
@@ -36,10 +39,10 @@ export class CredentialCache {
     }
   }
 
-  /** Drops credentials that the store has refused. Returns whether the source has others. */
+  /** Asks the source again, since the store has refused credentials. Returns whether it has others. */
   async replace(refused: Credentials, signal: AbortSignal): Promise<boolean> {
-    if (this.#latest === refused) this.#latest = undefined;
-    const { accessKeyId, secretAccessKey, sessionToken } = await this.get(signal);
+    const renewed = this.#latest === refused ? this.#renew(signal) : this.get(signal);
+    const { accessKeyId, secretAccessKey, sessionToken } = await renewed;
     return (
       accessKeyId !== refused.accessKeyId ||
       secretAccessKey !== refused.secretAccessKey ||
@@ -48,28 +51,43 @@ export class CredentialCache {
   }
 
   #validFor(durationMs: number): Credentials | undefined {
-    const endMs = this.#latest?.expiration?.getTime() ?? Infinity;
-    return this.#nowMs() + durationMs < endMs ? this.#latest : undefined;
+    return durationMs < this.#leftMs() ? this.#latest : undefined;
   }
 
-  /** The SDK takes no signal, and does not limit every wait. So a fetch may be abandoned. */
-  async #renew(signal: AbortSignal): Promise<Credentials> {
+  #leftMs(): number {
+    const endMs = this.#latest?.expiration?.getTime() ?? Infinity;
+    return Math.max(0, endMs - this.#nowMs());
+  }
+
+  #renew(signal: AbortSignal): Promise<Credentials> {
     signal.throwIfAborted();
-    const fetching = (this.#fetching ??= this.#fetch());
+    this.#fetching ??= this.#fetchInTime(signal).finally(() => {
+      this.#fetching = undefined;
+      // Otherwise each request would wait for a source that is silent, or whose credentials are short-lived.
+      this.#renewalMs = Math.min(RENEWAL_MS, this.#leftMs() / 2);
+    });
+    return this.#fetching;
+  }
+
+  /** The SDK does not limit every wait. */
+  async #fetchInTime(signal: AbortSignal): Promise<Credentials> {
+    const over = new AbortController();
     let timer: NodeJS.Timeout | undefined;
     let listener: Disposable | undefined;
     const abandoned = new Promise<never>((_, reject) => {
-      const silence = `cannot get ${this.source.name}: no answer for ${showDuration(this.#silenceMs)}`;
+      const silence =
+        `cannot get ${this.source.name}: no answer for ${showDuration(this.#silenceMs)}; ` +
+        'a slow source needs a longer --timeout';
       timer = setTimeout(() => reject(new KvorumError('unavailable', silence)), this.#silenceMs);
       listener = addAbortListener(signal, () => reject(new KvorumError('cancelled', 'it was cancelled')));
     });
     try {
-      this.#latest = await Promise.race([fetching, abandoned]);
+      this.#latest = await Promise.race([runAbortable(() => this.#fetch(), over.signal), abandoned]);
       return this.#latest;
     } finally {
       clearTimeout(timer);
       listener?.[Symbol.dispose]();
-      if (this.#fetching === fetching) this.#fetching = undefined;
+      over.abort();
     }
   }
 
@@ -77,6 +95,8 @@ export class CredentialCache {
     const credentials = await this.source.fetch().catch((error: unknown) => {
       throw credentialError(this.source.name, error);
     });
+    if (!credentials.accessKeyId || !credentials.secretAccessKey)
+      throw new KvorumError('forbidden', `${this.source.name} hold an empty key; check their configuration`);
     // The error about an invalid header would quote the value.
     if (/[^ -~]/.test(`${credentials.accessKeyId}${credentials.sessionToken ?? ''}`))
       throw new KvorumError('forbidden', `${this.source.name} hold a line break or a character outside ASCII`);

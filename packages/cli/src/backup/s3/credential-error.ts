@@ -20,6 +20,12 @@ interface ProviderFailure extends NodeJS.ErrnoException {
 export function credentialError(source: string, error: unknown): KvorumError {
   if (error instanceof KvorumError) return error;
   const cause = causeOf(error as ProviderFailure);
+  // If the request for an IMDSv2 token fails, the SDK continues without a token.
+  if ((error as ProviderFailure).statusCode === 401)
+    return new KvorumError(
+      'unavailable',
+      `cannot get ${source}: instance metadata gave no session token; a container needs a hop limit of at least 2`,
+    );
   return TRANSIENT.test(cause)
     ? new KvorumError('unavailable', `cannot get ${source}: ${cause}; check that their server is reachable`)
     : new KvorumError('forbidden', `cannot get ${source}: ${cause}; check their configuration`);

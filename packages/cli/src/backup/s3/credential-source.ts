@@ -4,7 +4,7 @@
  */
 import { KvorumError } from '@kvorum/common';
 import type { Environment } from '../../text/style.ts';
-import { variable } from './settings.ts';
+import { textOf, variable } from './settings.ts';
 
 export interface Credentials {
   readonly accessKeyId: string;
@@ -40,7 +40,7 @@ export function chooseCredentialSource(env: Environment, options: SourceOptions)
   if (keys !== undefined)
     return { name: 'AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY', fetch: () => Promise.resolve(keys) };
   const chosen =
-    PROVIDERS.find(([name]) => env[name]?.trim()) ?? (options.allowsInstanceRole ? INSTANCE_ROLE : undefined);
+    PROVIDERS.find(([name]) => textOf(env, name)) ?? (options.allowsInstanceRole ? INSTANCE_ROLE : undefined);
   if (chosen === undefined) {
     throw new KvorumError(
       'forbidden',
@@ -53,6 +53,12 @@ export function chooseCredentialSource(env: Environment, options: SourceOptions)
     name: `the credentials of ${origin}`,
     fetch: async () => (await import('./aws-providers.ts'))[provider](env, options),
   };
+}
+
+/** A profile that supplies the credentials also says where they are valid. Beside static keys, it is ignored. */
+export async function withProfileSettings(env: Environment): Promise<Environment> {
+  if (!textOf(env, 'AWS_PROFILE') || staticKeysOf(env) !== undefined) return env;
+  return (await import('./profile.ts')).addProfileSettings(env);
 }
 
 function staticKeysOf(env: Environment): Credentials | undefined {

@@ -147,10 +147,12 @@ export class S3Client {
     const refusal = refusalOf(attempt, reply, xml);
     if (!maySendAgain) throw refusal;
     if (Math.abs(this.#clockOffsetMs - usedOffsetMs) > SKEW_MS_MAX) return this.#send(request, false);
-    // AccessDenied is about permissions, which new credentials would lack too.
-    const areInvalid =
-      refusal instanceof KvorumError && refusal.code === 'forbidden' && fieldOf(xml, 'Code') !== 'AccessDenied';
-    if (areInvalid && (await this.#credentials.replace(credentials, signal))) return this.#send(request, false);
+    if (!(refusal instanceof KvorumError) || refusal.code !== 'forbidden') throw refusal;
+    const hasOthers = await this.#credentials.replace(credentials, signal).catch((error: unknown) => {
+      // AccessDenied may mean a revoked session, but usually means permissions that new credentials would lack too.
+      throw fieldOf(xml, 'Code') === 'AccessDenied' ? refusal : error;
+    });
+    if (hasOthers) return this.#send(request, false);
     throw refusal;
   }
 

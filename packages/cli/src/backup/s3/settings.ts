@@ -51,3 +51,8 @@ export function variable(env: Environment, name: string): string | undefined {
   if (/[^ -~]/.test(value)) throw new UsageError(`${name} holds a line break or a character outside ASCII`);
   return value === '' ? undefined : value;
 }
+
+/** Returns "" for a variable that is not set. For undefined, AWS's SDK would read the process's own environment. */
+export function textOf(env: Environment, name: string): string {
+  return env[name]?.trim() ?? '';
+}

@@ -1,0 +1,40 @@
+/** Reads the profile of AWS_PROFILE from AWS's shared files. */
+import { parseKnownFiles } from '@smithy/core/config';
+import type { Environment } from '../../text/style.ts';
+import { textOf } from './settings.ts';
+
+type Section = Readonly<Record<string, string | undefined>>;
+
+export function profileFilesOf(env: Environment): { filepath?: string; configFilepath?: string } {
+  const [filepath, configFilepath] = [textOf(env, 'AWS_SHARED_CREDENTIALS_FILE'), textOf(env, 'AWS_CONFIG_FILE')];
+  return { ...(filepath && { filepath }), ...(configFilepath && { configFilepath }) };
+}
+
+/** Returns the profile and its source profiles. A source profile with keys is left out, since only those count. */
+export async function readProfileChain(env: Environment): Promise<Section[]> {
+  const sections = await readSections(env);
+  const chain = new Set([sections[textOf(env, 'AWS_PROFILE')] ?? {}]);
+  // The loop also visits the profiles that it adds.
+  for (const { source_profile: name } of chain) {
+    const source = name === undefined ? undefined : sections[name];
+    if (source !== undefined && !(source['aws_access_key_id'] && source['aws_secret_access_key'])) chain.add(source);
+  }
+  return [...chain];
+}
+
+/** Returns the environment with the profile's region and S3 endpoint, unless variables set them. */
+export async function addProfileSettings(env: Environment): Promise<Environment> {
+  const sections = await readSections(env);
+  const { region, services = '', endpoint_url: anyEndpoint } = sections[textOf(env, 'AWS_PROFILE')] ?? {};
+  const endpoint = sections[`services.${services}`]?.['s3.endpoint_url'] ?? anyEndpoint;
+  return {
+    ...env,
+    AWS_REGION: textOf(env, 'AWS_REGION') || textOf(env, 'AWS_DEFAULT_REGION') || region,
+    AWS_ENDPOINT_URL_S3: textOf(env, 'AWS_ENDPOINT_URL_S3') || textOf(env, 'AWS_ENDPOINT_URL') || endpoint,
+  };
+}
+
+/** This refreshes the SDK's cache of the files, so a provider then reads the same text. */
+function readSections(env: Environment): Promise<Readonly<Record<string, Section>>> {
+  return parseKnownFiles({ ...profileFilesOf(env), ignoreCache: true });
+}
