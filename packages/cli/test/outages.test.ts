@@ -106,6 +106,15 @@ test('each group has its own cause, judged by its latest voters', async () => {
   ]);
 });
 
+test('a salvage precedes the recovery, and a group without a running member needs its keys back', async () => {
+  expect((await view({ 1: alone })).outages[0]?.text).toMatch(/data of n2, n3 with .*salvage.*recover.*may be lost$/);
+  const groups = layout.groups.map((group) => ({ ...group, members: [group.id === 2 ? 3 : 1] }));
+  const answers = { 1: { leading: true, suspects: [3], groupFields: { 2: { group: 1 } } } };
+  expect((await view(answers, { ...layout, groups })).outages).toMatchObject([
+    { groups: [2], text: expect.stringMatching(/salvage.*recover.*No member of group 2 runs.*client restore/) },
+  ]);
+});
+
 test('the last resort is a command that the cluster accepts', async () => {
   const textOf = async (facts: Facts, seen: Layout) => (await view({ 1: facts }, seen)).outages[0]?.text;
   expect(await textOf(alone, oldLayout)).toMatch(/impossible, stop all servers, run "kvorum server salvage/);

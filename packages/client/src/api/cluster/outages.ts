@@ -35,6 +35,8 @@ const HINDRANCES = {
 } as const;
 type Hindrance = keyof typeof HINDRANCES;
 
+const REFILL = 'add the missing keys from that file or a backup with "kvorum client restore FILE --database 0"';
+
 interface Member {
   readonly node: NodeId;
   readonly hindrance: Hindrance | undefined;
@@ -52,8 +54,9 @@ export function viewOutages(layout: Layout, answers: readonly NodeAnswer[], grou
     if (found.length === 0) return [];
     const ids = found.map(({ group }) => group.id);
     const members = found.flatMap((finding) => finding.members);
+    const unattended = found.filter(({ group }) => group.reports.length === 0).map(({ group }) => group.id);
     const subject = ids.length === 1 ? `group ${ids[0]} has` : `groups ${ids.join(' ')} have`;
-    return { cause, groups: ids, text: `${subject} ${explain(survey, cause, ids, members)}` };
+    return { cause, groups: ids, text: `${subject} ${explain(survey, cause, ids, members, unattended)}` };
   });
 }
 
@@ -97,7 +100,14 @@ function reaches({ statuses }: Survey, from: NodeId, to: NodeId): boolean {
   return from === to || statuses.get(from)?.suspected.includes(to) !== true;
 }
 
-function explain(survey: Survey, cause: Cause, groups: readonly GroupId[], members: readonly Member[]): string {
+/** `unattended` are the groups of which no member answers. */
+function explain(
+  survey: Survey,
+  cause: Cause,
+  groups: readonly GroupId[],
+  members: readonly Member[],
+  unattended: readonly GroupId[],
+): string {
   const able = nodesWith(members, [undefined]);
   const noQuorum = `no quorum: ${describeHindrances(members)}`;
   const lastResort = lastResortOf(survey, groups);
@@ -105,8 +115,7 @@ function explain(survey: Survey, cause: Cause, groups: readonly GroupId[], membe
     case 'no-replica':
       return (
         `${noQuorum}, and no replica is left. If repairs have set files aside, stop the servers, copy their directories, put each damaged-N/state back in the copy, ` +
-        `and run "kvorum server salvage COPY... --output FILE --allow-partial". To serve again, ${lastResort}; ` +
-        'then add the missing keys from that file or a backup with "kvorum client restore FILE --database 0"'
+        `and run "kvorum server salvage COPY... --output FILE --allow-partial". To serve again, ${lastResort}; then ${REFILL}`
       );
     case 'lost-data': {
       // A recovery removes every node that does not answer, and one of those may have the latest writes.
@@ -117,11 +126,16 @@ function explain(survey: Survey, cause: Cause, groups: readonly GroupId[], membe
     }
     case 'down':
     case 'disk': {
-      const steps = losslessSteps(nodesWith(members, ['silent', 'displaced']), members);
+      const absent = nodesWith(members, ['silent', 'displaced']);
       // A recovery counts a node that answers as a voter, whatever its disk does.
       const badDisks = nodesWith(members, ['full', 'stalled']);
       const stop = badDisks.length > 0 ? `stop ${nodeNames(badDisks)} and ` : '';
-      return `${noQuorum}. To lose nothing, ${steps}. Only if that is impossible, ${stop}${lastResort}`;
+      const advice = `${noQuorum}. To lose nothing, ${losslessSteps(absent, members)}. Only if that is impossible, ${stop}`;
+      if (absent.length === 0 || !canRecover(survey)) return advice + lastResort;
+      const salvage = `save what is left of the data of ${nodeNames(absent)} with "kvorum server salvage DIR... --output FILE --allow-partial"`;
+      const refill =
+        unattended.length === 0 ? '' : `. No member of group ${unattended.join(' or ')} runs, so afterwards ${REFILL}`;
+      return `${advice}${salvage}, and ${lastResort}${refill}`;
     }
     case 'links':
       return `no quorum: ${nodeNames(able)} are up, but none of them reaches a majority. Repair the network between them, which loses nothing`;
@@ -152,15 +166,23 @@ function losslessSteps(absent: readonly NodeId[], members: readonly Member[]): s
 }
 
 /** The way out that loses least, once a majority cannot come back. */
-function lastResortOf({ layout, statuses }: Survey, groups: readonly GroupId[]): string {
-  if (layout.groups.some(({ protocol }) => protocol !== METADATA_PROTOCOL))
+function lastResortOf(survey: Survey, groups: readonly GroupId[]): string {
+  if (!hasDefaultProtocol(survey.layout))
     return 'restore a backup into a new cluster, since recover and salvage need the default protocol';
-  if (statuses.size === 0 || !supports(layout, 'changes'))
+  if (!canRecover(survey))
     return 'stop all servers, run "kvorum server salvage DIR... --output FILE", and restore that file into a new cluster';
   // Tokens stop working without the metadata group.
-  const isSecured = [...statuses.values()].some(({ security }) => security?.mode === 'secured');
+  const isSecured = [...survey.statuses.values()].some(({ security }) => security?.mode === 'secured');
   const flag = isSecured && groups.includes(METADATA_GROUP) ? ' --security-dir DIR' : '';
   return `run "kvorum cluster recover${flag}", which first shows what may be lost`;
+}
+
+function hasDefaultProtocol({ groups }: Layout): boolean {
+  return groups.every(({ protocol }) => protocol === METADATA_PROTOCOL);
+}
+
+function canRecover({ layout, statuses }: Survey): boolean {
+  return hasDefaultProtocol(layout) && statuses.size > 0 && supports(layout, 'changes');
 }
 
 /** The nodes with one of these hindrances, in order and without repeats. */
