@@ -74,8 +74,9 @@ it('serves the requests that begin with a removal, and refuses the others in the
     script('set take:lock v px 99999, zrem take:absent a, set take:3 v'),
     script('set take:4 v, lpop take:wait'),
     script('set take:5 v px 99999'),
+    script('ltrim take:active -100 -1, rpush take:active new'),
   ]);
-  expect(kindsOf(replies)).toBe('$1 -OOM :1 -OOM :1 -OOM -OOM');
+  expect(kindsOf(replies)).toBe('$1 -OOM :1 -OOM :1 -OOM -OOM -OOM');
   expect(await run('xreadgroup group g worker streams take:stream >')).toBe('*1');
   expect(await run('multi, xack take:stream g 1, xadd take:done * a b, exec')).toBe('+OK +QUEUED +QUEUED *2');
 });

@@ -10,10 +10,11 @@
 import type { Reply } from '../resp/reply.ts';
 import { NO_ARRAY } from '../resp/reply.ts';
 
+/** LTRIM is not among them, because its reply does not say whether it has removed anything. */
 const REMOVALS = new Set(
   [
     'del unlink getdel hdel',
-    'lpop rpop lmpop blpop brpop blmpop lmove blmove rpoplpush brpoplpush lrem ltrim',
+    'lpop rpop lmpop blpop brpop blmpop lmove blmove rpoplpush brpoplpush lrem',
     'spop srem smove',
     'zpopmin zpopmax zmpop bzpopmin bzpopmax bzmpop zrem zremrangebyscore zremrangebyrank zremrangebylex',
     'xreadgroup xclaim xautoclaim xack xdel xtrim',
