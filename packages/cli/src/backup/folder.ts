@@ -45,14 +45,14 @@ export class Folder implements Place {
   async list(): Promise<StoredFile[]> {
     const files = await this.#files((name) => name.startsWith(NAME_START));
     this.#backups = new Set(files.map(([name]) => name).filter(parseName));
-    return files.map(([name, { size, ctimeMs }]) => ({ name, stamp: `${size} ${ctimeMs}` }));
+    return files.map(([name, stats]) => ({ name, stamp: stats === undefined ? '' : `${stats.size} ${stats.ctimeMs}` }));
   }
 
   async listUnfinished(): Promise<UnfinishedWrite[]> {
     const files = await this.#files((name) => PART_NAME.test(name));
-    return files.map(([name, { mtimeMs }]) => ({
+    return files.map(([name, stats]) => ({
       name,
-      isStale: Date.now() - mtimeMs > STALE_AFTER_MS,
+      isStale: stats !== undefined && Date.now() - stats.mtimeMs > STALE_AFTER_MS,
       discard: () => this.remove(name),
     }));
   }
@@ -103,15 +103,22 @@ export class Folder implements Place {
     this.#device = device;
   }
 
-  /** Lists only regular files. Another agent may delete some meanwhile. */
-  async #files(isWanted: (name: string) => boolean): Promise<[string, Stats][]> {
-    const files: [string, Stats][] = [];
+  /**
+   * Lists only regular files. Another agent may delete some meanwhile. A file whose metadata cannot be read is listed
+   * without it, so that only the steps on that file fail.
+   */
+  async #files(isWanted: (name: string) => boolean): Promise<[string, Stats | undefined][]> {
+    const files: [string, Stats | undefined][] = [];
     try {
       await this.#checkDevice();
       const names = (await fs.readdir(this.#directory).catch(ignoreMissing)) ?? [];
       for (const name of names.filter(isWanted)) {
-        const stats = await fs.lstat(this.locate(name)).catch(ignoreMissing);
-        if (stats?.isFile() === true) files.push([name, stats]);
+        try {
+          const stats = await fs.lstat(this.locate(name)).catch(ignoreMissing);
+          if (stats?.isFile() === true) files.push([name, stats]);
+        } catch {
+          files.push([name, undefined]);
+        }
       }
     } catch (error) {
       throw explain(error, `cannot list ${this.#directory}`);

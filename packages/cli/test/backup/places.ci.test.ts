@@ -148,6 +148,18 @@ describe('pruning', () => {
     expect(sequencesIn(folder)).toEqual([1, 5, 6, 7]);
   });
 
+  test('continues past a file whose metadata cannot be read', async () => {
+    const folder = await folderWith(-6, -5, -4, -3, -2, -1);
+    const damaged = join(folder, backupsIn(folder)[0]!);
+    const { lstat } = fs.promises;
+    vi.spyOn(fs.promises, 'lstat').mockImplementation((path) =>
+      path === damaged ? Promise.reject(systemError('EIO', 'lstat')) : lstat(path),
+    );
+    failUnlink(damaged);
+    expect(await run(['backup', folder, '--keep', '1s'])).toMatchObject({ status: 4 });
+    expect(sequencesIn(folder)).toEqual([1, 5, 6, 7]);
+  });
+
   test('continues past a backup that cannot be checked, which does not count as good', async () => {
     const folder = await folderWith(-6, -5, -4, -3, -2, -1);
     const receipt = join(folder, `${backupsIn(folder)[5]!}.checked`);
