@@ -46,7 +46,7 @@ import { ttlsFromBackup } from './backup/restored-ttls.ts';
 import type { SummaryOptions } from './backup/summary.ts';
 import { reportSummary } from './backup/summary.ts';
 import type { BackupSource } from './backup/verify-backup.ts';
-import { isMeantAsBackup } from './backup/backup-argument.ts';
+import { isMeantAsBackup, refuseNamedBackup } from './backup/backup-argument.ts';
 import { verifyBackup } from './backup/verify-backup.ts';
 import { known, refuseRiskyOptions, warnOfUnknownOptions } from './options/unknown-options.ts';
 import type { Verification } from './backup/verify.ts';
@@ -200,13 +200,14 @@ export async function verify(
   afterBackup?: unknown,
 ): Promise<Verification> {
   // Without this check, a caller in JavaScript would take the replicas' result for that of its backup.
-  if (await isMeantAsBackup(options)) {
+  if (isMeantAsBackup(options)) {
     // Anything but an object is ignored, such as the index that `Array.map` passes.
     const given: BackupOptions = typeof afterBackup === 'object' && afterBackup !== null ? afterBackup : {};
     await verifyBackup(options as BackupSource, { signal: given.signal });
     return verify(context, given);
   }
   warnOfUnknownOptions('verify', options, known.progress);
+  await refuseNamedBackup(options);
   const { groups } = context.core.layout ?? (await context.ready(options));
   const ofKeys = groups.filter(({ id }) => id !== METADATA_GROUP);
   return verifyGroups(context.core, ofKeys, backupSettings(context, options));

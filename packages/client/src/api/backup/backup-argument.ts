@@ -6,21 +6,29 @@ import { createReadStream, ReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { SIGNATURE_BYTES, startsAsBackup } from '../../core/backup-blocks.ts';
+import { badRequest } from '../options/arguments.ts';
 
 /** The names under which a caller may put a backup among the options. */
 const BACKUP_FIELDS = ['backup', 'file', 'path', 'read', 'stream'];
 /** A file with such a name is meant as a backup even if it is missing, damaged, encrypted or compressed. */
 const BACKUP_NAME = /(?:^backup|[^/\\]\.backup|[^/\\]\.kvorum)(?:\.age|\.gz)?$/;
 
-export async function isMeantAsBackup(argument: unknown): Promise<boolean> {
+export function isMeantAsBackup(argument: unknown): boolean {
   if (typeof argument === 'string' || typeof argument === 'function') return true;
   if (typeof argument !== 'object' || argument === null) return false;
   if ([URL, ArrayBuffer, Promise, Blob].some((type) => argument instanceof type)) return true;
   if (Symbol.asyncIterator in argument || 'createReadStream' in argument) return true;
   // A map of settings is iterable too.
-  if (Symbol.iterator in argument && !('get' in argument)) return true;
-  const named = await Promise.all(BACKUP_FIELDS.map((name) => namesBackup(Reflect.get(argument, name))));
-  return named.includes(true);
+  return Symbol.iterator in argument && !('get' in argument);
+}
+
+/** Rejects if one of the options names a backup, which the call would not check. */
+export async function refuseNamedBackup(options: unknown): Promise<void> {
+  for (const name of BACKUP_FIELDS)
+    if (await namesBackup(Reflect.get(Object(options), name)))
+      throw badRequest(
+        `the option "${name}" names a backup; to check it, call verifyBackup() with its path, its bytes or a stream`,
+      );
 }
 
 /** Calls no function and reads no stream, because they may be the application's. */
