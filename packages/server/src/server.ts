@@ -137,7 +137,7 @@ function rememberDamage(error: unknown): void {
 async function giveUpStart(): Promise<void> {
   const failure = describeSilentThread(SILENCE_MS_MAX, flags);
   if (await abandonStorageThread()) shutdown.fail(failure);
-  else shutdown.failBySignal(failure);
+  else shutdown.abort(failure);
 }
 
 signalActions.reload = () => {

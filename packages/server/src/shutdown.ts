@@ -72,14 +72,10 @@ export class Shutdown {
     this.#exit();
   }
 
-  /** Like `fail`, but ends with a signal, because an exit would wait for a thread that is stuck in the system. */
-  failBySignal(failure: Failure): void {
+  /** Like `fail`, but aborts the process, because an exit would wait for a thread that is stuck in the system. */
+  abort(failure: Failure): void {
     // This listener goes first, so that the data directory stays locked for as long as that thread may write.
-    process.prependListener('exit', () => {
-      process.kill(process.pid, 'SIGKILL');
-      // Process 1 of a container survives its own signals.
-      process.abort();
-    });
+    process.prependListener('exit', () => process.abort());
     this.fail(failure);
   }
 

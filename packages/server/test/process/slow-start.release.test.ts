@@ -47,7 +47,7 @@ it.runIf(isPosix)('a storage thread that hangs in the system ends the start too'
   const bench = testBench();
   const hang = slowStorageThread(`require('node:fs').openSync(${JSON.stringify(makePipe(bench, 'pipe'))}, 'r');`);
   const server = bench.startWith(hang, '-p', '0', '--data-dir', bench.directory('data'));
-  expect(await server.exit(), server.output).toEqual({ code: null, signal: 'SIGKILL' });
+  expect(await server.exit(), server.output).toEqual({ code: null, signal: 'SIGABRT' });
   expect(server.lines[0]?.message).toMatch(/^listens on /);
-  expect(server.lines.at(-1)?.message).toMatch(/^the storage thread has shown no sign of life/);
+  await server.logged(/^the storage thread has shown no sign of life/);
 });
