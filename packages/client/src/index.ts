@@ -95,13 +95,8 @@ export type {
 export type { HistoryAdministration, HistoryChange, HistorySettings, PurgeResult } from './api/history/history.ts';
 export { handOverLease } from './api/leases/lease-handle.ts';
 export { hideTokens } from './api/options/secret.ts';
-export type {
-  BackupKind,
-  BackupOptions,
-  BackupTokenOptions,
-  RestoreOptions,
-  TakeBackupOptions,
-} from './api/backup/backup.ts';
+export type { BackupKind } from './api/backup/check-backup.ts';
+export type { BackupOptions, BackupTokenOptions, RestoreOptions, TakeBackupOptions } from './api/backup/backup.ts';
 export type {
   ChangeOptions,
   ChangePlan,

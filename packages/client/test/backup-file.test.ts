@@ -73,6 +73,7 @@ it("only the last attempt counts if a group's section was restarted", async () =
   expect(facts).toEqual({
     clusterId: 'c',
     madeMs: 5,
+    userKeys: 3,
     kind: 'per-partition',
     keys: 3,
     revision: 9,

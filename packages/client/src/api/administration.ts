@@ -10,13 +10,8 @@ import type { TokenReport } from './access/access.ts';
 import { prepareTokenRestore, saveTokens } from './access/token-backup.ts';
 import { enforceSecurity } from './access/token-management.ts';
 import { checkFlag, checkSignal } from './options/arguments.ts';
-import type {
-  BackupKind,
-  BackupOptions,
-  BackupTokenOptions,
-  RestoreOptions,
-  TakeBackupOptions,
-} from './backup/backup.ts';
+import type { BackupKind } from './backup/check-backup.ts';
+import type { BackupOptions, BackupTokenOptions, RestoreOptions, TakeBackupOptions } from './backup/backup.ts';
 import { backupOf, warningOf } from './backup/backup.ts';
 import type { SettingsOutcome } from './saved-settings.ts';
 import { readClusterSettings, restoreClusterSettings } from './saved-settings.ts';

@@ -13,7 +13,7 @@ import { getDefaultRoleAssumer, getDefaultRoleAssumerWithWebIdentity } from '@aw
 import { fromInstanceMetadata } from '@smithy/credential-provider-imds';
 import { KvorumError } from '@kvorum/common';
 import type { Environment } from '../../text/style.ts';
-import type { Credentials, SourceOptions } from './credential-source.ts';
+import type { Credentials, SourceOptions } from './credentials.ts';
 import { profileFilesOf, readProfileChain } from './profile.ts';
 import { textOf } from './settings.ts';
 

@@ -8,7 +8,7 @@ import { addAbortListener } from 'node:events';
 import { KvorumError, showDuration } from '@kvorum/common';
 import { runAbortable } from './abortable.ts';
 import { credentialError } from './credential-error.ts';
-import type { Credentials, CredentialSource } from './credential-source.ts';
+import type { Credentials, CredentialSource } from './credentials.ts';
 
 /** AWS has the next credentials ready this long before the end. */
 const RENEWAL_MS = 300_000;

@@ -4,27 +4,8 @@
  */
 import { KvorumError } from '@kvorum/common';
 import type { Environment } from '../../text/style.ts';
+import type { Credentials, CredentialSource, SourceOptions } from './credentials.ts';
 import { textOf, variable } from './settings.ts';
-
-export interface Credentials {
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
-  readonly sessionToken?: string;
-  readonly expiration?: Date;
-}
-
-export interface CredentialSource {
-  /** Names the credentials in messages, in the plural. */
-  readonly name: string;
-  /** Asks the source anew. The message of its error may hold a secret. */
-  fetch(): Promise<Credentials>;
-}
-
-export interface SourceOptions {
-  readonly region: string;
-  readonly timeoutMs: number;
-  readonly allowsInstanceRole: boolean;
-}
 
 /** Each provider is chosen by its variable. */
 const PROVIDERS = [

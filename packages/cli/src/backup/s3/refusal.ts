@@ -1,7 +1,7 @@
 /** Turns an error reply of S3 into an error with a remedy. Only the code `unavailable` is worth a retry. */
 import { KvorumError } from '@kvorum/common';
 import { MissingFile } from '../place.ts';
-import type { Credentials } from './credential-source.ts';
+import type { Credentials } from './credentials.ts';
 import type { Reply } from './http.ts';
 import type { Xml } from './xml.ts';
 import { fieldOf } from './xml.ts';

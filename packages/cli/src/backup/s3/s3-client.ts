@@ -9,7 +9,7 @@ import { KvorumError } from '@kvorum/common';
 import { pause } from '../pause.ts';
 import { MissingFile } from '../place.ts';
 import { CredentialCache } from './credential-cache.ts';
-import type { CredentialSource } from './credential-source.ts';
+import type { CredentialSource } from './credentials.ts';
 import type { Reply } from './http.ts';
 import { exchange, textOf } from './http.ts';
 import type { Attempt } from './refusal.ts';

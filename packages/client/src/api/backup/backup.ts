@@ -18,7 +18,7 @@ import { hasNoInstant } from '../../core/procedures/snapshot.ts';
 import type { TokenReport } from '../access/access.ts';
 import type { BackupEntry } from './backup-file.ts';
 import { ALL_ATTACHMENTS_SAVED, ALL_GROUPS, encodeBlock } from './backup-file.ts';
-import type { BackupFacts } from './check-backup.ts';
+import type { BackupFacts, BackupKind } from './check-backup.ts';
 import { retryAsync, runProcedure, systemHost } from '../calls/bridge.ts';
 import type { ExportSettings, Part } from './export-group.ts';
 import { exportGroup, exportRetries } from './export-group.ts';
@@ -29,12 +29,6 @@ import type { RestoreProbe } from './restore-probe.ts';
 import type { Summary } from './summary.ts';
 import { countUserKeys } from './summary.ts';
 import type { WaitNotices } from './wait-notices.ts';
-
-/**
- * A `snapshot` is one instant of the whole cluster, and never holds part of a transaction. A `per-partition` backup
- * holds each partition as it was at a different moment.
- */
-export type BackupKind = 'snapshot' | 'per-partition';
 
 /** Options of `backup`, `restore` and `verify`. */
 export interface BackupOptions {

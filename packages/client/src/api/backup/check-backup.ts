@@ -7,9 +7,14 @@ import type { SavedSettings } from '../../core/backup-settings.ts';
 import { badRequest } from '../options/arguments.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
 import { ALL_ATTACHMENTS_SAVED, readBlocks } from './backup-file.ts';
-import type { BackupKind } from './backup.ts';
 import { MissingPages } from './missing-pages.ts';
 import { countUserKeys } from './summary.ts';
+
+/**
+ * A `snapshot` is one instant of the whole cluster, and never holds part of a transaction. A `per-partition` backup
+ * holds each partition as it was at a different moment.
+ */
+export type BackupKind = 'snapshot' | 'per-partition';
 
 export interface BackupFacts {
   /** The cluster that was backed up. */
