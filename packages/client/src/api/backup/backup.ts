@@ -1,7 +1,7 @@
 /**
  * Writes backups. A backup is a cluster snapshot. On request, or if the cluster cannot take snapshots, it
  * exports the groups one after another instead. A key is saved with its remaining TTL, and leased keys are left out.
- * The settings and tokens are read last, so that a change or a revocation during the backup is included.
+ * The tokens are read last, so that a revocation during the backup is included.
  */
 import type { GroupId, Layout } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
@@ -9,7 +9,6 @@ import type { TokenSet } from '@kvorum/common/internal';
 import { dataGroups, supports } from '@kvorum/common/internal';
 import { DURING_RESTORE } from '../../core/backup-blocks.ts';
 import type { SavedSettings } from '../../core/backup-settings.ts';
-import { settingsBlocks } from '../../core/backup-settings.ts';
 import { hasDistributed } from '../../core/data-path/admission.ts';
 import type { ClientCore } from '../../core/index.ts';
 import type { RetryPolicy } from '../../core/steps/retry.ts';
@@ -26,6 +25,7 @@ import { exportSnapshot } from './export-snapshot.ts';
 import type { ReadValue } from './missing-pages.ts';
 import { MissingPages } from './missing-pages.ts';
 import type { RestoreProbe } from './restore-probe.ts';
+import { beginSettingsSection } from './settings-section.ts';
 import type { Summary } from './summary.ts';
 import { countUserKeys } from './summary.ts';
 import type { WaitNotices } from './wait-notices.ts';
@@ -121,6 +121,7 @@ export async function* backupOf(
   readTokens: () => Promise<TokenSet | undefined>,
 ): Blocks<Summary> {
   yield encodeBlock({ type: 'begin', clusterId: layout.clusterId, madeMs: Date.now() });
+  const settingsSection = beginSettingsSection(settings.readClusterSettings);
   const groups = dataGroups(layout);
   let totals: (Counts & { readonly groups: number }) | undefined;
   let obstacle: KvorumError | undefined;
@@ -142,28 +143,13 @@ export async function* backupOf(
   if (isWhole && supports(layout, 'hiddenKeys')) yield encodeBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });
   const { hasSeenRestore } = settings.restoreProbe;
   if (hasSeenRestore) yield encodeBlock({ type: 'group', group: DURING_RESTORE });
-  const settingsWarning = yield* settingsSection(settings);
+  const settingsWarning = yield* settingsSection;
   const tokens = await retryAsync(retries(settings), readTokens, settings.signal);
   yield encodeBlock({ type: 'end', groups: totals.groups, keys: totals.keys, tokens, quotas: layout.quotas });
   const warning = withRestoreWarning(obstacle && fallbackWarning(obstacle, core.layout ?? layout), hasSeenRestore);
   if (warning === undefined) settings.onKind('snapshot');
   else settings.onKind(obstacle === undefined ? 'snapshot' : 'per-partition', warning);
   return { userKeys: totals.userKeys, warning: settingsWarning };
-}
-
-/**
- * Returns a warning if the settings cannot be read. That read is logged, unlike those of the keys, and a cluster that
- * can no longer write needs its backup most.
- */
-async function* settingsSection(settings: Settings): Blocks<string | undefined> {
-  try {
-    const saved = await retryAsync(retries(settings), settings.readClusterSettings, settings.signal);
-    yield* settingsBlocks(saved).map(encodeBlock);
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof KvorumError) || error.code === 'cancelled' || error.code === 'closed') throw error;
-    return `the backup has all keys, but not the settings of the history and of keyspace events: ${error.detail}`;
-  }
 }
 
 /** The export of a single data group is consistent too, whatever the server's release, but it cannot be resumed. */

@@ -54,6 +54,17 @@ describe('a backup', () => {
     expect(rig.cluster.server(2).metrics.quantile('snapshot_pause_seconds', 1)).toBeLessThan(0.06);
   });
 
+  it('succeeds within one timeout, and warns that it lacks the settings, while no write commits', async () => {
+    const rig = await BackupRig.start();
+    const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+    onTestFinished(() => emitWarning.mockRestore());
+    for (const node of [1, 2, 3]) rig.slowDisk(node, 5000);
+    const backup = await rig.backUp(undefined, { timeoutMs: 500 });
+    expect(backup).toMatchObject(AT_FIRST_ATTEMPT);
+    expect(backup.tookMs).toBeLessThan(1000);
+    expect(emitWarning.mock.calls).toEqual([[expect.stringContaining('but not the settings'), expect.anything()]]);
+  });
+
   it('without a quorum names the missing nodes within seconds, and goes on when one returns', async () => {
     const rig = await BackupRig.start();
     rig.kill(1);
