@@ -11,7 +11,7 @@ import type { Client } from '@kvorum/client';
 import { connect } from '@kvorum/client';
 import { runSession } from '@kvorum/cli';
 import { programsEnded } from '@kvorum/cli/internal';
-import { unblockTerminal } from '@kvorum/server';
+import { makeIgnoredDirectory, unblockTerminal } from '@kvorum/server';
 import type { Spinner } from 'yocto-spinner';
 import yoctoSpinner from 'yocto-spinner';
 import type { ControlServer } from './control/control-server.ts';
@@ -98,6 +98,7 @@ async function run(ports: Ports, directory: string, interactive: boolean, signal
   };
   let cluster: LocalCluster | undefined;
   try {
+    makeIgnoredDirectory(directory);
     cluster = await LocalCluster.start(directory, { ...ports, onNotice, signal });
     await cluster.ready();
     spinner?.success(`The servers listen on ${cluster.addresses.join(', ')}; their data and logs are in ${directory}`);

@@ -197,6 +197,11 @@ function checkAddresses(raw: RawFlags): void {
   }
 }
 
+/** @internal */
+export function defaultDataDir(port: number): string {
+  return `.kvorum/node-${port}`;
+}
+
 function toServerFlags(command: Command): ServerFlags {
   const raw = withSizeOfSeeds(command);
   const replication = raw.replication ?? Math.min(REPLICATION_DEFAULT, raw.clusterSize);
@@ -204,7 +209,7 @@ function toServerFlags(command: Command): ServerFlags {
   checkAddresses(raw);
   const {
     server: join,
-    dataDir = `.kvorum/node-${raw.port}`,
+    dataDir = defaultDataDir(raw.port),
     allowedHost: allowedHosts = [],
     peerDelay: peerDelays = [],
     deadAfter: deadAfterMs,

@@ -15,7 +15,7 @@ import {
 } from '@kvorum/common';
 import { showSize, timingsFor } from '@kvorum/common/internal';
 import { ClientRegistry } from './adapters/clients/client-registry.ts';
-import { claimDirectory } from './adapters/storage/data-directory.ts';
+import { claimDirectory, claimIgnoredDirectory } from './adapters/storage/data-directory.ts';
 import { watchDirectory } from './adapters/storage/directory-watch.ts';
 import { checkDataFormat, raiseDataFormat } from './adapters/storage/format-file.ts';
 import { purgedFiles } from './adapters/storage/purged-files.ts';
@@ -61,7 +61,7 @@ import { counted } from './core/counted.ts';
 import { CorruptRecord, Node, protocols } from './core/index.ts';
 import { warnUnlessLinearizable } from './core/lab/consistency-warning.ts';
 import type { ServerFlags } from './flags.ts';
-import { exposureWarning, packageVersion } from './flags.ts';
+import { defaultDataDir, exposureWarning, packageVersion } from './flags.ts';
 import { flags } from './command-line.ts';
 import { NodeActivity } from './node-activity.ts';
 import type { NodeApiParts } from './node-api.ts';
@@ -169,7 +169,8 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   const { security } = running;
 
   startProgress.enter('lock');
-  const directory = claimDirectory(path.resolve(flags.dataDir));
+  const claim = flags.dataDir === defaultDataDir(flags.port) ? claimIgnoredDirectory : claimDirectory;
+  const directory = claim(path.resolve(flags.dataDir));
   process.on('exit', () => directory.release());
   checkDataFormat(directory.path);
   const onStorageFailure = (error: Error): void => {

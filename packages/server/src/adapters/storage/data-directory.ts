@@ -22,6 +22,7 @@ import { isOutOfDescriptors } from './descriptors.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { refuseOtherFormats } from './format-file.ts';
 import { SpaceMeter } from './free-space.ts';
+import { makeIgnoredDirectory } from './ignored-directory.ts';
 import { elsewhere } from './other-directory.ts';
 import { removeSpareFiles } from './start-space.ts';
 import { makeDirectory } from './sync-directory.ts';
@@ -50,9 +51,18 @@ export interface DataDirectory {
 
 /** Creates the directory if need be. Throws {@link DirectoryInUse}, {@link DirectoryUnusable} or UnknownFormat. */
 export function claimDirectory(directory: string): DataDirectory {
+  return claim(directory, makeDirectory);
+}
+
+/** Like {@link claimDirectory}, but Git ignores a directory that this call creates. @internal */
+export function claimIgnoredDirectory(directory: string): DataDirectory {
+  return claim(directory, makeIgnoredDirectory);
+}
+
+function claim(directory: string, make: (directory: string) => void): DataDirectory {
   try {
     checkPath(directory);
-    makeDirectory(directory);
+    make(directory);
     // This check precedes the lock, so that a directory of another version stays untouched.
     refuseOtherFormats(directory);
     const unlockInSystem = lockInSystem(directory);
