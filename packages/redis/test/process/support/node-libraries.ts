@@ -1,6 +1,6 @@
 /** For each Node.js library, a program that uses it for what it is for. */
 import KeyvRedis from '@keyv/redis';
-import { RedisStore as SessionStore } from 'connect-redis';
+import { RedisStore } from 'connect-redis';
 import Keyv from 'keyv';
 import type { RedisReply } from 'rate-limit-redis';
 import { RedisStore as HitStore } from 'rate-limit-redis';
@@ -9,13 +9,13 @@ import { WatchError } from 'redis';
 import { Mutex, Semaphore } from 'redis-semaphore';
 import Redlock from 'redlock';
 import { expect } from 'vitest';
-import type { Program } from '@kvorum/test-support/redis/library';
+import type { Place, Program, Round } from '@kvorum/test-support/redis/library';
 import { ioredisAt, nodeRedisAt, TTL_MS, TTL_S, urlOf } from '@kvorum/test-support/redis/library';
 
-const BINARY = Buffer.from([0, 13, 10, 255]);
+export const BINARY = Buffer.from([0, 13, 10, 255]);
 
 /** Also tells a TTL from the one of half its length that it replaced. */
-function expectFresh(leftMs: number | undefined, ttlMs = TTL_MS): void {
+export function expectFresh(leftMs: number | undefined, ttlMs = TTL_MS): void {
   expect(leftMs).toBeGreaterThan(ttlMs / 2);
   expect(leftMs).toBeLessThanOrEqual(ttlMs);
 }
@@ -63,9 +63,10 @@ const nodeRedis: Program = async (place) => {
   };
 };
 
-const keyv: Program = (place) => {
+/** Takes the classes of any major version. */
+export function useKeyv(place: Place, Cache: typeof Keyv, Adapter: typeof KeyvRedis): Round {
   const open = (name: string) => {
-    const cache = new Keyv(new KeyvRedis(urlOf(place), { throwOnErrors: true }), {
+    const cache = new Cache(new Adapter(urlOf(place), { throwOnErrors: true }), {
       namespace: place.prefix + name,
       useKeyPrefix: false,
       throwOnErrors: true,
@@ -91,9 +92,10 @@ const keyv: Program = (place) => {
     await cleared.clear();
     expect(await cleared.hasMany(['a', 'c'])).toEqual([false, false]);
   };
-};
+}
 
-const connectRedis: Program = async (place) => {
+/** Takes the class of any major version. */
+export async function useConnectRedis(place: Place, SessionStore: typeof RedisStore): Promise<Round> {
   const { prefix } = place;
   const client = await nodeRedisAt(place);
   const store = new SessionStore({ client, prefix });
@@ -113,7 +115,7 @@ const connectRedis: Program = async (place) => {
     await store.destroy('bob');
     expect(await store.all()).toMatchObject([{ id: 'ada', n }]);
   };
-};
+}
 
 const rateLimiterFlexible: Program = (place) => {
   const POINTS = 3;
@@ -197,8 +199,8 @@ const redisSemaphore: Program = async (place) => {
 export const nodeLibraries: Readonly<Record<string, Program>> = {
   ioredis,
   'node-redis': nodeRedis,
-  '@keyv/redis': keyv,
-  'connect-redis': connectRedis,
+  '@keyv/redis': (place) => useKeyv(place, Keyv, KeyvRedis),
+  'connect-redis': (place) => useConnectRedis(place, RedisStore),
   'rate-limiter-flexible': rateLimiterFlexible,
   'rate-limit-redis': rateLimitRedis,
   redlock,
