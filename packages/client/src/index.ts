@@ -142,7 +142,8 @@ export type {
   WatchStatusEvent,
   WatchSyncedEvent,
 } from './api/watch/watch.ts';
-export { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, keyBytes, parseSeed, valueBytes } from './api/options/arguments.ts';
+export { DEFAULT_TIMEOUT_MS, keyBytes, valueBytes } from './api/options/arguments.ts';
+export { DEFAULT_SERVER, parseSeed } from './api/options/seeds.ts';
 export { EventStream } from './api/connections/event-stream.ts';
 export type { ConnectionEvent, Fallback, ReadLevel } from './core/index.ts';
 export { fallbacks, levelNames, parseLevel } from './core/index.ts';

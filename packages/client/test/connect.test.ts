@@ -214,7 +214,7 @@ describe('invalid input and connection failures', () => {
   });
 
   test.each([
-    [{ servers: 'nowhere' }, '"nowhere" is not an address'],
+    [{ servers: 'no where' }, '"no where" is not an address'],
     [{ servers: [] }, 'servers is empty'],
     [{ servers: 7 as unknown as string }, 'a server must be a "HOST:PORT" string'],
     [{ timeoutMs: -1 }, 'timeoutMs must be'],

@@ -182,7 +182,7 @@ it('takes the servers as an address, a list or a URL', async () => {
 });
 
 it.each<unknown[]>([
-  ...[null, 7, 'db', 'redis://db:7', 'ws://db:7/2', 'ws://ann:hunter2@db:7', 'ws://db:7?token=hunter2'].map((each) => [
+  ...[null, 7, 'db:', 'redis://db:7', 'ws://db:7/2', 'ws://ann:hunter2@db:7', 'ws://db:7?token=hunter2'].map((each) => [
     each,
   ]),
   ...['host', 'port', 'url', 'endpoints', 'server', 'sevrers', 'baseURL', 'ssl', 'password', 'keyPrefix'].map(

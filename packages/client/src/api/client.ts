@@ -60,20 +60,24 @@ export interface TlsOptions {
 }
 
 /**
- * Seed addresses as "HOST:PORT" or as URLs, in an array or separated by commas. One reachable node is enough; the
- * client discovers the others. `wss://` and `https://` require TLS, and `ws://` and `http://` plaintext. A URL has no
- * credentials, path or query.
+ * One connection URL, or a list of addresses. One reachable node is enough; the client discovers the others.
+ *
+ * A connection URL is `kvorum://HOST[:PORT][,HOST...][/NAMESPACE]` for plaintext, or `kvorums://TOKEN@HOST...` for TLS.
+ * Its query may have `ca=FILE` and `timeout=DURATION`. An option overrides the same setting of the URL.
+ *
+ * Addresses are "HOST[:PORT]", in an array or separated by commas. The port defaults to 45678. `wss://HOST:PORT` and
+ * `https://HOST:PORT` require TLS, and `ws://HOST:PORT` and `http://HOST:PORT` plaintext.
  */
 export type Servers = string | { readonly href: string } | readonly (string | { readonly href: string })[];
 
 /** Options of `connect` and `createClient`. */
 export interface ConnectOptions {
-  /** The addresses of one or more nodes. Default: "127.0.0.1:45678". */
-  readonly servers?: Servers;
+  /** A connection URL, or the addresses of nodes. Default: the URL in `KVORUM_URL`, or else "127.0.0.1:45678". */
+  readonly servers?: Servers | undefined;
   /**
    * `true` or an object makes every connection use TLS and verify the server's certificate and host name; there is no
    * fallback to plaintext. `false` means plaintext, and ignores `KVORUM_CA_FILE` and `KVORUM_TOKEN_FILE`. Default: TLS
-   * if there is a `wss://` address, a token or one of those variables.
+   * if there is a `kvorums://` URL, a `wss://` address, a token or one of those variables.
    */
   readonly tls?: boolean | TlsOptions | undefined;
   /** An access token. Implies TLS. */

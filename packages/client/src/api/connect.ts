@@ -6,19 +6,12 @@ import { toClientName } from '@kvorum/common/internal';
 import type { Seen } from '../core/index.ts';
 import type { BackupRecordUpdate } from './backup-record.ts';
 import type { ClientTimings } from '../core/index.ts';
-import {
-  badRequest,
-  checkLocalPort,
-  checkOptions,
-  checkSeeds,
-  checkTimeout,
-  DEFAULT_TIMEOUT_MS,
-  parseSeed,
-} from './options/arguments.ts';
+import { badRequest, checkLocalPort, checkOptions, checkTimeout, DEFAULT_TIMEOUT_MS } from './options/arguments.ts';
 import { callError } from './calls/call-error.ts';
 import type { CallOptions, Client, ConnectOptions, Servers } from './client.ts';
 import type { NodeScrub, ScrubRequest } from './cluster/scrub.ts';
 import type { ClientsRequest, NodeClients } from './cluster/survey-clients.ts';
+import type { ContextOptions } from './context.ts';
 import { ClientContext } from './context.ts';
 import { resolveCredentials } from './credentials.ts';
 import type { RangeOptions, ScanResult } from './key-value.ts';
@@ -26,19 +19,24 @@ import { NetworkClient } from './network-client.ts';
 import type { Risk } from './options/risky-options.ts';
 import { isDefaultAddress } from './options/risky-options.ts';
 import { parseToken } from './options/session-token.ts';
-import type { OpenTransport } from './connections/transport.ts';
+import { DEFAULT_SERVER, parseSeed } from './options/seeds.ts';
+import type { Target } from './options/target.ts';
+import { resolveTarget } from './options/target.ts';
+import { variableNotes } from './variable-notes.ts';
 import { dialerTransport, webSocketTransport } from './connections/transport.ts';
 import { refuseRiskyOptions } from './options/unknown-options.ts';
 
 /**
- * Connects to the cluster at an address, a URL, or a list of them, and fetches its layout.
+ * Connects to the cluster at a connection URL, an address or a list of addresses, and fetches its layout. `undefined`
+ * means the URL in `KVORUM_URL`, or else 127.0.0.1:45678. If the URL has a namespace, the result is a view of that
+ * namespace, and closing the view closes the connection.
  *
  * @returns A ready client. Call `close` when done, or declare it with `await using`.
  * @throws A `KvorumError`: `bad-request` for an invalid address or option, `unavailable` if no server answers within
  *   `timeoutMs` or TLS fails, `unauthenticated` if the servers refuse the credentials, `unsupported-version` if no seed
  *   speaks a compatible protocol version, `cancelled` if `signal` is aborted.
  */
-export function connect(servers: Servers, options?: Omit<ConnectOptions, 'servers'>): Promise<Client>;
+export function connect(servers: Servers | undefined, options?: Omit<ConnectOptions, 'servers'>): Promise<Client>;
 /**
  * Connects to a cluster and fetches its layout.
  *
@@ -61,12 +59,12 @@ export async function connect(...args: unknown[]): Promise<Client> {
 }
 
 /**
- * Creates a client of the cluster at an address, a URL, or a list of them.
+ * Creates a client of the cluster at a connection URL, an address or a list of addresses, as {@link connect} does.
  *
  * @returns A client that connects on its first operation. Call `close` when done.
  * @throws A `KvorumError` with the code `bad-request` for an invalid address or option.
  */
-export function createClient(servers: Servers, options?: Omit<ConnectOptions, 'servers'>): Client;
+export function createClient(servers: Servers | undefined, options?: Omit<ConnectOptions, 'servers'>): Client;
 /**
  * Like {@link connect}, but returns at once; the first operation connects.
  *
@@ -88,7 +86,13 @@ export function createClientOver(
   options: Pick<ConnectOptions, 'timeoutMs' | 'after'> = {},
   timings?: Partial<ClientTimings>,
 ): Client {
-  return clientOf(servers, dialerTransport(dialer), options, timings);
+  const transport = dialerTransport(dialer);
+  return new NetworkClient(new ClientContext({ servers, transport, timings, ...settingsOf(options) }));
+}
+
+/** Like {@link createClient}, but leaves the namespace of the target's URL to the caller. */
+export function createRootClient(target: Target, options: Omit<ConnectOptions, 'servers'>): Client {
+  return rootClientOf(target, { method: 'createClient', servers: undefined, options, extra: undefined });
 }
 
 /**
@@ -166,26 +170,43 @@ function argumentsOf(method: Arguments['method'], args: readonly unknown[]): Arg
   const listOf = (servers: unknown): string => [servers].flat().join();
   if (first !== undefined && options.servers !== undefined && listOf(first) !== listOf(options.servers))
     throw badRequest(`${method}() got addresses both as its first argument and as servers; give one`);
-  // Up to 0.3 an address in this place was ignored, which was right for any spelling of the default.
-  const isLooseDefault = !(first instanceof URL) && isDefaultAddress(first) && parseSeed(String(first)) === undefined;
-  return { method, servers: first === undefined || isLooseDefault ? options.servers : first, options, extra: third };
+  return { method, servers: serversOf(first, options), options, extra: third };
 }
 
-function newClient({ method, servers: given, options, extra }: Arguments): Client {
-  const seeds = checkSeeds(given);
-  const schemes = new Set(seeds.flatMap(({ scheme }) => scheme ?? []));
-  const credentials = resolveCredentials(options, schemes, process.env);
+function serversOf(first: unknown, { servers }: ConnectOptions): unknown {
+  if (first === undefined) return servers;
+  // Up to 0.3 an address in this place was ignored, which was right for any spelling of the default.
+  const text = String(first as string);
+  const isLooseDefault = !(first instanceof URL) && isDefaultAddress(text) && parseSeed(text) === undefined;
+  if (!isLooseDefault) return first;
+  return text === '' ? servers : (servers ?? DEFAULT_SERVER);
+}
+
+function newClient(given: Arguments): Client {
+  const target = resolveTarget(given.servers, process.env);
+  if (target.url?.namespace !== undefined) throw badRequest('a namespace in a URL is not supported yet');
+  return rootClientOf(target, given);
+}
+
+function rootClientOf(target: Target, { method, servers, options, extra }: Arguments): NetworkClient {
+  const credentials = resolveCredentials(options, target, process.env);
   const risks: Risk[] = ['address', 'keyspace', 'dryClient'];
   if (credentials === undefined) risks.push('tls');
   if (credentials?.().token === undefined) risks.push('credential');
-  refuseRiskyOptions(method, options, CONNECT_OPTIONS, { risks, extra, beside: { servers: given } });
+  refuseRiskyOptions(method, options, CONNECT_OPTIONS, { risks, extra, beside: { servers } });
   const transport = webSocketTransport({
     credentials,
     localPort: checkLocalPort(options.localPort),
     name: nameOf(options),
   });
-  const servers = seeds.map(({ address }) => address);
-  return clientOf(servers, transport, options);
+  return new NetworkClient(
+    new ClientContext({
+      servers: target.seeds.map(({ address }) => address),
+      transport,
+      failureNotes: variableNotes(target, options, process.env),
+      ...settingsOf(options, target.url?.timeoutMs),
+    }),
+  );
 }
 
 function nameOf(options: ConnectOptions): string {
@@ -193,14 +214,11 @@ function nameOf(options: ConnectOptions): string {
   return toClientName(typeof options.name === 'string' ? options.name : (process.env[NAME_VARIABLE] ?? ''));
 }
 
-function clientOf(
-  servers: readonly Address[],
-  transport: OpenTransport,
+function settingsOf(
   options: ConnectOptions,
-  timings?: Partial<ClientTimings>,
-): Client {
-  const timeoutMs = checkTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+  defaultTimeoutMs = DEFAULT_TIMEOUT_MS,
+): Pick<ContextOptions, 'timeoutMs' | 'after' | 'giveUpRefusedMs'> {
+  const timeoutMs = checkTimeout(options.timeoutMs ?? defaultTimeoutMs);
   const after = options.after === undefined ? undefined : parseToken(options.after);
-  const giveUpRefusedMs = checkTimeout(options.giveUpRefusedMs ?? timeoutMs);
-  return new NetworkClient(new ClientContext({ servers, transport, timeoutMs, giveUpRefusedMs, after, timings }));
+  return { timeoutMs, after, giveUpRefusedMs: checkTimeout(options.giveUpRefusedMs ?? timeoutMs) };
 }

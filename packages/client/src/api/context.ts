@@ -39,6 +39,8 @@ import type { OpenTransport } from './connections/transport.ts';
 export interface ContextOptions {
   readonly servers: readonly Address[];
   readonly transport: OpenTransport;
+  /** What the error of a failed first connection says after its cause. */
+  readonly failureNotes?: readonly string[];
   readonly timeoutMs: number;
   readonly giveUpRefusedMs: number;
   readonly after: Seen | undefined;
@@ -91,11 +93,12 @@ export class ClientContext {
   /** Resolves `#closed`. Set from the call of `close` until the client disconnects. */
   #onClosed: ((disconnected: Promise<void>) => void) | undefined;
 
-  constructor({ servers, transport, timeoutMs, giveUpRefusedMs, after, timings: overrides }: ContextOptions) {
+  constructor(options: ContextOptions) {
+    const { servers, transport, failureNotes, timeoutMs, giveUpRefusedMs, after, timings: overrides } = options;
     this.timeoutMs = timeoutMs;
     this.#giveUpRefusedMs = giveUpRefusedMs;
     const dialMsMax = Math.min(Math.max(defaultClientTimings.dialMsMax, timeoutMs), TIMER_MS_MAX);
-    this.connections = new Connections(servers, transport, dialMsMax);
+    this.connections = new Connections(servers, transport, dialMsMax, failureNotes);
     const { dialer, connectTimeoutMs } = this.connections.transport;
     const timings = { ...defaultClientTimings, connectTimeoutMs, dialMsMax, ...overrides };
     const ports = { clock: this.#clock, random: this.random, dialer, timings };

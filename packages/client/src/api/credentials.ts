@@ -1,5 +1,6 @@
 /**
- * Decides from the options, the address schemes and the environment whether a client uses TLS, and what it presents.
+ * Decides from the options, the target and the environment whether a client uses TLS, and what it presents. An
+ * option overrides the target's URL, and the URL overrides the variables.
  *
  * Invariants: a client uses TLS for all of its connections or for none; a token, a CA or one `wss://` address implies
  * TLS; contradicting settings are an error, never plaintext; secrets live in closures, where `util.inspect` does not
@@ -12,11 +13,11 @@ import type { Parse } from '../adapters/credential-file.ts';
 import { watchCredentialFile } from '../adapters/credential-file.ts';
 import type { DialCredentials } from '../adapters/ws-dialer.ts';
 import { badRequest } from './options/arguments.ts';
-import type { Scheme } from './options/arguments.ts';
 import type { ConnectOptions, TlsOptions } from './client.ts';
-import { hideTokens } from './options/secret.ts';
+import { hideTokens, isTokenSyntax } from './options/secret.ts';
+import type { Environment, Target } from './options/target.ts';
+import { urlNameOf } from './options/target.ts';
 
-type Environment = Readonly<Record<string, string | undefined>>;
 type Source = () => string;
 
 interface Kind {
@@ -38,29 +39,40 @@ const TLS_OPTIONS: readonly string[] = ['ca', 'caFile', 'cert', 'certFile', 'key
 /** Returns undefined for plaintext. Throws `bad-request` for settings that are invalid or contradict each other. */
 export function resolveCredentials(
   options: Pick<ConnectOptions, 'tls' | 'token' | 'tokenFile'>,
-  schemes: ReadonlySet<Scheme>,
+  target: Target,
   environment: Environment,
 ): (() => DialCredentials) | undefined {
   const tls = checkTlsOptions(options.tls);
-  const env = options.tls === false ? {} : environment;
+  const { url, seeds } = target;
+  const schemes = new Set(seeds.map(({ scheme }) => scheme));
+  const env = options.tls === false || url?.isTls === false ? {} : environment;
   const ownCa = sourceOf(CA, tls.ca, tls.caFile);
   const cert = sourceOf(CERT, tls.cert, tls.certFile);
   const key = sourceOf(KEY, tls.key, tls.keyFile);
   const ownToken = sourceOf(TOKEN, options.token, options.tokenFile);
   if ((cert === undefined) !== (key === undefined))
     throw badRequest('a certificate and its key must be given together');
-  const ca = ownCa ?? fromVariable(CA, CA_VARIABLE, env);
-  // With a node certificate, the token variable is ignored: the certificate is the way to connect when that token is
-  // lost or revoked.
-  const token = ownToken ?? (cert === undefined ? fromVariable(TOKEN, TOKEN_VARIABLE, env) : undefined);
+  const ca =
+    ownCa ?? fromFile(CA, url?.caFile, `ca in ${urlNameOf(target)}`) ?? fromFile(CA, env[CA_VARIABLE], CA_VARIABLE);
+  const defaultToken = (): Source | undefined =>
+    sourceOf(TOKEN, url?.token, undefined) ?? fromFile(TOKEN, env[TOKEN_VARIABLE], TOKEN_VARIABLE);
+  // A node certificate overrides the default token: the certificate is the way to connect when that token is lost or
+  // revoked.
+  const token = ownToken ?? (cert === undefined ? defaultToken() : undefined);
 
   const reasonForTls = [
+    url?.isTls && `kvorums:// in ${urlNameOf(target)}`,
     schemes.has('wss') && 'a wss:// address',
     token && (ownToken ? 'a token' : TOKEN_VARIABLE),
     ca && (ownCa ? 'a CA' : CA_VARIABLE),
+    cert && 'a certificate',
     Boolean(options.tls) && 'the option tls',
   ].find((reason) => typeof reason === 'string');
   if (reasonForTls === undefined) return undefined;
+  if (url?.isTls === false) {
+    const remedy = 'write kvorums:// for TLS';
+    throw badRequest(`kvorum:// in ${urlNameOf(target)} means plaintext, but ${reasonForTls} requires TLS; ${remedy}`);
+  }
   if (options.tls === false || schemes.has('ws')) {
     const plaintext = options.tls === false ? 'tls: false' : 'a ws:// address';
     throw badRequest(`${plaintext} means plaintext, but ${reasonForTls} requires TLS; remove one of the two`);
@@ -100,10 +112,9 @@ function sourceOf({ option, noun, parse }: Kind, content: unknown, file: unknown
   }
 }
 
-/** An empty variable counts as unset. */
-function fromVariable({ noun, parse }: Kind, variable: string, env: Environment): Source | undefined {
-  const file = env[variable];
-  return file ? watchCredentialFile(file, `the ${noun} file ${hideTokens(file)} (${variable})`, parse) : undefined;
+/** `origin` says what names the file. An empty variable counts as unset. */
+function fromFile({ noun, parse }: Kind, file: string | undefined, origin: string): Source | undefined {
+  return file ? watchCredentialFile(file, `the ${noun} file ${hideTokens(file)} (${origin})`, parse) : undefined;
 }
 
 /**
@@ -150,8 +161,7 @@ function parseKey(text: string): string {
   }
 }
 
-/** The syntax of RFC 6750. */
 function parseAccessToken(text: string): string {
-  if (/^[\w.~+/-]{1,512}=*$/.test(text)) return text;
+  if (isTokenSyntax(text)) return text;
   throw new Error(text === '' ? 'it is empty' : 'it is not a token, which is one word that begins with kvorum_');
 }

@@ -8,7 +8,8 @@ import { serverOptions, VARIABLE_PREFIX, variableOf } from './options.ts';
 import type { Setting } from './setting.ts';
 import { ConfigError, expandHome, parseSetting, splitItems } from './setting.ts';
 
-const CLIENT_VARIABLE = /^KVORUM_(?:CA_FILE|CLIENT_NAME|TOKEN_FILE|HISTFILE|SERVERS|LOCK_NAME|LOCK_RUN|FENCING_TOKEN)$/;
+const CLIENT_VARIABLE =
+  /^KVORUM_(?:URL|CA_FILE|CLIENT_NAME|TOKEN_FILE|HISTFILE|SERVERS|LOCK_NAME|LOCK_RUN|FENCING_TOKEN)$/;
 const INJECTED_NAME = /_(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?)$/;
 const INJECTED_ADDRESS = /^(?:tcp|udp|sctp):\/\//;
 const SECURITY_VARIABLE = /^KVORUM_(?:SECURITY|TLS)/;

@@ -3,7 +3,8 @@
  */
 import type { Address, ClusterChange, Layout, NodeId } from '@kvorum/common';
 import { formatAddress, isSameAddress, nodeName, NODES_MAX } from '@kvorum/common';
-import { badRequest, parseSeed } from '../options/arguments.ts';
+import { badRequest } from '../options/arguments.ts';
+import { parseSeed } from '../options/seeds.ts';
 import type { ChangeRequest } from './cluster.ts';
 import type { ClusterContext } from './survey.ts';
 import { statusAt } from './survey.ts';

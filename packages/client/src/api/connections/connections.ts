@@ -21,11 +21,18 @@ export class Connections {
   readonly seeds: readonly Address[];
   readonly transport: Transport;
   readonly events = new EventStream<ConnectionEvent>();
+  readonly #failureNotes: readonly string[];
   readonly #open = new Map<string, Address>();
   readonly #seedWatchers = new Set<() => void>();
 
-  constructor(seeds: readonly Address[], openTransport: OpenTransport, dialMsMax: number) {
+  constructor(
+    seeds: readonly Address[],
+    openTransport: OpenTransport,
+    dialMsMax: number,
+    failureNotes: readonly string[] = [],
+  ) {
     this.seeds = seeds;
+    this.#failureNotes = failureNotes;
     this.transport = openTransport(() => {
       for (const check of this.#seedWatchers) check();
     }, dialMsMax);
@@ -51,21 +58,28 @@ export class Connections {
   watchSeeds(onFailure: (error: KvorumError) => void): () => void {
     const check = (): void => {
       const error = lastingFailure(this.seeds, (seed) => this.transport.trouble(seed));
-      if (error !== undefined) onFailure(error);
+      if (error !== undefined) onFailure(this.#withNotes(error));
     };
     this.#seedWatchers.add(check);
     return () => this.#seedWatchers.delete(check);
   }
 
-  /** Adds each seed's failure to an `unavailable` error, unless a connection is open. */
+  /** Explains the error of a first connection. An `unavailable` one gets each seed's failure, unless one is open. */
   explain(error: KvorumError): KvorumError {
     const { seeds } = this;
+    if (error.code === 'unauthenticated') return this.#withNotes(error);
     if (error.code !== 'unavailable' || this.#open.size > 0) return error;
     const each = seeds.map((seed) => this.describeTrouble(seed)).join('; ');
     const message = seeds.length === 1 ? `no answer from ${each}` : `none of ${seeds.length} servers answered: ${each}`;
     const symptoms = seeds.map((seed) => this.#troubleAt(seed).symptom);
     const symptom = SYMPTOMS.find((each) => symptoms.includes(each)) ?? 'unreachable';
-    return new KvorumError('unavailable', message, { cause: error, outcome: error.outcome, symptom });
+    return this.#withNotes(new KvorumError('unavailable', message, { cause: error, outcome: error.outcome, symptom }));
+  }
+
+  #withNotes(error: KvorumError): KvorumError {
+    if (this.#failureNotes.length === 0) return error;
+    const { code, detail, cause, outcome, symptom } = error;
+    return new KvorumError(code, [detail, ...this.#failureNotes].join('; '), { cause, outcome, symptom });
   }
 
   describeTrouble(address: Address): string {

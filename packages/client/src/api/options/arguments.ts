@@ -1,24 +1,14 @@
 /**
  * Validates the arguments of calls, so that the core sees only bytes within the limits.
  */
-import type { Address, KeyRange } from '@kvorum/common';
+import type { KeyRange } from '@kvorum/common';
 import type { Bytes, CallOptions, GetOptions, RangeOptions, ScanOptions } from '../key-value.ts';
 import type { Freshness } from '../../core/index.ts';
 import { fallbacks, levelNames, parseLevel } from '../../core/index.ts';
 import { hideTokens } from './secret.ts';
-import {
-  Arena,
-  bytesToMapKey,
-  defaultLimits as limits,
-  keysWith,
-  KvorumError,
-  parseAddress,
-  rangeEndBytesMax,
-} from '@kvorum/common';
+import { Arena, bytesToMapKey, defaultLimits as limits, keysWith, KvorumError, rangeEndBytesMax } from '@kvorum/common';
 import { limitsFor } from '@kvorum/common/internal';
 
-/** The default of the `servers` option. */
-export const DEFAULT_SERVER = '127.0.0.1:45678';
 /** The default of the `timeoutMs` option. */
 export const DEFAULT_TIMEOUT_MS = 5000;
 
@@ -167,49 +157,6 @@ export function checkLocalPort(port: unknown): number | undefined {
   if (port === undefined) return undefined;
   if (typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65535) return port;
   throw badArgument('localPort must be a port from 1 to 65535', port);
-}
-
-export type Scheme = 'ws' | 'wss';
-
-export interface Seed {
-  readonly address: Address;
-  readonly scheme: Scheme | undefined;
-}
-
-/**
- * Parses "HOST:PORT", alone or after ws://, wss://, http:// or https://. A node serves them all on one port. @internal
- */
-export function parseSeed(text: string): Seed | undefined {
-  const [, scheme, rest = text] = /^(wss?|https?):\/\/(.*?)\/?$/i.exec(text) ?? [];
-  const address = parseAddress(rest);
-  return address && { address, scheme: scheme?.toLowerCase().replace('http', 'ws') as Scheme | undefined };
-}
-
-/** Parses the `servers` option: an array of addresses, or one comma-separated string. */
-export function checkSeeds(servers: unknown = DEFAULT_SERVER): Seed[] {
-  const names: unknown[] = Array.isArray(servers) ? servers : [servers];
-  const texts = names.flatMap((name) => {
-    if (name instanceof URL) return textOfUrl(name);
-    if (typeof name === 'string') return name.split(',').map((part) => part.trim());
-    throw badArgument('a server must be a "HOST:PORT" string or a URL', name);
-  });
-  if (texts.length === 0) throw badRequest('servers is empty; give at least one "HOST:PORT"');
-  return texts.map((text) => {
-    const seed = parseSeed(text);
-    if (seed !== undefined) return seed;
-    const remedy = `write HOST:PORT, like ${DEFAULT_SERVER}, or wss://HOST:PORT for TLS`;
-    const limits = /@|\?|#|[^/:]\/./.test(text) ? '; an address has no credentials, path or query' : '';
-    const shown = hideTokens(text)
-      .replace(/:[^/]*@/, ':...@')
-      .replace(/\?.*/, '?...');
-    throw badRequest(`"${shown}" is not an address; ${remedy}${limits}`);
-  });
-}
-
-/** Returns a URL as text, with the default port of its scheme, which `href` omits. */
-function textOfUrl({ href, origin, port, protocol }: URL): string {
-  if (port !== '' || href !== `${origin}/`) return href;
-  return `${origin}:${protocol === 'wss:' || protocol === 'https:' ? 443 : 80}`;
 }
 
 export function checkFlag(name: string, value: unknown): boolean | undefined {
