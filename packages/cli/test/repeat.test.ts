@@ -154,6 +154,15 @@ test('a JSON error includes the retry command, with access tokens hidden', async
   );
 });
 
+posix('a write with an id of its caller is applied once, and its printed repeat keeps the id', async () => {
+  const key = 'kvorum-id:job+0123abcd';
+  const first = await run(['add', 'own', '--idempotency-key', key], { client: await losingReplies() });
+  expect(first.err).toContain('For 5m after the first attempt');
+  expect(printed(first)).toContain(key);
+  expect(await run(printed(first))).toMatchObject({ status: 0, err: '' });
+  expect((await cluster().client.get('own'))?.text).toBe('1');
+});
+
 test('a cluster without idempotency keys takes the write, and no repeat is offered', async () => {
   const client = await losingReplies();
   vi.spyOn(client, 'layout', 'get').mockReturnValue({ ...client.layout!, clusterVersion: 1 });
@@ -166,6 +175,7 @@ test('a cluster without idempotency keys takes the write, and no repeat is offer
 
 test.each([
   ['put x 1 --idempotency-key mine', 'an idempotency key is'],
+  ['add x --idempotency-key mine', 'idempotencyKeyFrom(id), which returns "kvorum-id:ID"'],
   ['delete x --prefix --idempotency-key k', 'takes no idempotency key'],
   ["txn 'put x 1 --idempotency-key k'", 'applies to a whole transaction'],
 ])('%s is refused', async (script, message) => {

@@ -23,7 +23,7 @@ export type {
 export { catchUpWith, connect, createClient, createClientOver } from './api/connect.ts';
 export { formatToken, parseToken } from './api/options/session-token.ts';
 export type { ExpiryOptions, Guard, GuardOptions, IdempotencyOptions, WriteOptions } from './api/key-value.ts';
-export { createIdempotencyKey } from './api/writes/idempotency-key.ts';
+export { createIdempotencyKey, idempotencyKeyFrom } from './api/writes/idempotency-key.ts';
 export type { KeyExpiry, TouchResult, TtlResult } from './api/writes/key-expiry.ts';
 export type { DeletePrefixOptions, DeletePrefixResult, PrefixDeletion } from './api/writes/prefix-deletion.ts';
 export type {

@@ -1,9 +1,11 @@
 /** The option `idempotencyKey`. */
+import { randomUUID } from 'node:crypto';
+import { startTestCluster } from '@kvorum/testing';
 import { afterEach, expect, it, vi } from 'vitest';
 import { SystemClock } from '../src/adapters/system-clock.ts';
-import type { IdempotencyOptions } from '../src/index.ts';
-import { createIdempotencyKey } from '../src/index.ts';
-import { refusal, sharedCluster } from './shared-cluster.ts';
+import type { Client, IdempotencyOptions } from '../src/index.ts';
+import { createIdempotencyKey, idempotencyKeyFrom } from '../src/index.ts';
+import { outcomeOf, refusal, sharedCluster } from './shared-cluster.ts';
 
 const cluster = await sharedCluster();
 const { client } = cluster;
@@ -17,18 +19,21 @@ const writes: Record<string, (options: IdempotencyOptions) => Promise<object>> =
   cas: (options) => client.cas('b/k', { expected: '5' }, '1', options),
   add: (options) => client.add('b/k', 1, { ...options, ttlMs: 60_000 }),
   delete: (options) => client.delete('b/k', options),
+  touch: (options) => client.touch('b/k', 60_000, options),
   'bucket.put': (options) => bucket.put('k', 1, options),
   'commit across partitions': (options) =>
     ['b/k', 'c', 'd', 'e', 'f'].reduce((atomic, key) => atomic.add(key, 1), client.atomic()).commit(options),
 };
 
 it.each(Object.entries(writes))('%s is applied once, and a repeat gets its result', async (_, write) => {
-  await client.put('b/k', '5');
-  const idempotencyKey = createIdempotencyKey();
-  const first = await write({ idempotencyKey });
-  const { version } = await client.put('b/k', '5');
-  expect({ ...(await write({ idempotencyKey })), served: 0 }).toEqual({ ...first, served: 0 });
-  expect(await client.get('b/k')).toMatchObject({ version });
+  for (const idempotencyKey of [createIdempotencyKey(), idempotencyKeyFrom(randomUUID())]) {
+    await client.put('b/k', '5');
+    const first = await write({ idempotencyKey });
+    const { version } = await client.put('b/k', '5');
+    expect({ ...(await write({ idempotencyKey })), served: 0 }).toEqual({ ...first, served: 0 });
+    expect(await client.get('b/k')).toMatchObject({ version });
+    expect((await client.ttl('b/k'))?.expiresInMs).toBeUndefined();
+  }
 });
 
 it('repeats a revert whose version has left the history', async () => {
@@ -84,4 +89,71 @@ it('stops sending a write when its key expires, also within a call', async () =>
   await expect(adding).rejects.toMatchObject(EXPIRED);
   await expect(client.add('late', 1, { idempotencyKey })).rejects.toMatchObject(EXPIRED);
   expect(await client.get('late')).toBeUndefined();
+});
+
+it('takes each id of its caller as it is, also one that looks like an expired key', async () => {
+  const ids = ['a', 'A', '"a"', 'a, a', 'é', '€', '¬', '😀', 'kvorum-id:a', '1000000000-a', 'x'.repeat(1024)];
+  for (const id of [...ids, ...ids]) await client.add('ids', 1, { idempotencyKey: idempotencyKeyFrom(id) });
+  expect((await client.get('ids'))?.text).toBe(String(ids.length));
+  await expect(client.add('ids', 2, { idempotencyKey: idempotencyKeyFrom('a') })).rejects.toMatchObject(
+    refusal('idempotency-conflict'),
+  );
+});
+
+it('keeps the form of an own key, which programs may store', () => {
+  expect(idempotencyKeyFrom('order-7')).toBe('kvorum-id:order-7');
+});
+
+it.each([
+  [undefined, /neither missing nor repeated; got undefined/],
+  [null, /neither missing nor repeated; got null/],
+  [['a', 'b'], /neither missing nor repeated; got an instance of Array/],
+  ['\ud800', /lone surrogate/],
+  ['', /1 to 1024 bytes, not 0/],
+  ['x'.repeat(1025), /not 1025/],
+  ['€'.repeat(342), /not 1026/],
+])('refuses a missing, repeated or malformed id (%#)', (id, message) => {
+  expect(() => idempotencyKeyFrom(id as string)).toThrow(expect.objectContaining(refusal('bad-request', message)));
+});
+
+it('names idempotencyKeyFrom in every message about a plain id, and never denies the option', async () => {
+  const messages: string[] = [];
+  vi.spyOn(process, 'emitWarning').mockImplementation((warning) => void messages.push(String(warning)));
+  const options: object = { idempotencyKey: randomUUID() };
+  for (const value of ['on', 'off', 'on']) await client.put('plain', value, options);
+  expect((await client.get('plain', options))?.text).toBe('on');
+  await client.cas('plain', { expected: 'on' }, '1', options);
+  await client.delete('plain', options);
+  expect(messages.map((message) => message.split('(')[0])).toEqual(['put', 'get', 'cas', 'delete']);
+  for (const call of [
+    () => client.add('plain', 1, options),
+    () => client.touch('plain', 60_000, options),
+    () => client.persist('plain', options),
+    () => client.revert('plain', 1, options),
+    () => client.deletePrefix('plain', options),
+    () => client.atomic().put('plain', '1').commit(options),
+    () => client.atomic().put('plain', '1', options),
+    () => client.transaction((tx) => tx.add('plain', 1), options),
+    () => bucket.update('k', () => 1, options),
+  ]) {
+    const error = await outcomeOf(call).catch((thrown: unknown) => thrown);
+    expect(error).toMatchObject(refusal('bad-request'));
+    messages.push((error as Error).message);
+  }
+  for (const message of messages) {
+    expect(message).toContain('idempotencyKeyFrom(id)');
+    expect(message).not.toMatch(/(?:unknown|no) option/);
+  }
+  expect(await client.get('plain')).toBeUndefined();
+});
+
+it('applies a write with an own key once, across clients and a failover', async () => {
+  await using three = await startTestCluster({ nodes: 3, partitions: 1 });
+  const other = await three.connect();
+  const pay = (payer: Client) => payer.add('total', 5, { idempotencyKey: idempotencyKeyFrom('order-7') });
+  const { version } = await pay(three.client);
+  three.kill(await three.leaderOf('total'));
+  for (const repeat of await Promise.all([pay(other), pay(three.client)]))
+    expect(repeat).toMatchObject({ value: 5n, version });
+  expect((await other.get('total'))?.text).toBe('5');
 });

@@ -1,5 +1,6 @@
 /** The `Idempotency-Key` header, with retries at another node. */
 import type { OutgoingHttpHeaders } from 'node:http';
+import { idempotencyKeyFrom } from '@kvorum/client';
 import { IDEMPOTENCY_KEY_BYTES_MAX } from '@kvorum/common';
 import type { TestCluster } from '@kvorum/testing/cluster';
 import { startTestCluster } from '@kvorum/testing/cluster';
@@ -157,4 +158,14 @@ it('executes concurrent requests once, and repeats the response after all nodes 
   answers.push(await send(other, 'count', request));
   expect(new Set(answers.map(({ text }) => text)).size).toBe(1);
   expect(await textOf('counter')).toBe('1');
+});
+
+it.each(['shared', '"quoted"', 'café'])('executes the id %s once, whether HTTP or the library is first', async (id) => {
+  const add = (key: string) => cluster.client.add(key, 1, { idempotencyKey: idempotencyKeyFrom(key) });
+  const post = (key: string) => send(one, key, ['POST', `/v1/add/${encodeURIComponent(key)}`]);
+  await post(`${id}1`);
+  await expect(add(`${id}1`)).rejects.toMatchObject({ code: 'idempotency-conflict' });
+  await add(`${id}2`);
+  expect((await post(`${id}2`)).status).toBe(422);
+  expect([await textOf(`${id}1`), await textOf(`${id}2`)]).toEqual(['1', '1']);
 });

@@ -17,7 +17,7 @@ export const expiryFlags: readonly FlagSpec[] = [
 export const idempotencyFlag: FlagSpec = {
   name: '--idempotency-key',
   value: 'KEY',
-  summary: 'repeat a write safely; an unknown outcome prints the command',
+  summary: 'repeat a write safely: a printed key, or your own kvorum-id:ID',
 };
 
 export const guardFlags: readonly FlagSpec[] = [

@@ -6,7 +6,7 @@
  */
 import type { CallOptions, IdempotencyOptions } from '@kvorum/client';
 import { createIdempotencyKey, DEFAULT_TIMEOUT_MS, hideTokens, KvorumError } from '@kvorum/client';
-import { accessTokenOf, hasIdempotencyKeys, idempotencyKeyExpiryMs } from '@kvorum/client/internal';
+import { accessTokenOf, hasIdempotencyKeys, idempotencyKeyExpiryMs, isOwnKey } from '@kvorum/client/internal';
 import type { Layout } from '@kvorum/common';
 import { formatAddress, showDuration } from '@kvorum/common';
 import type { CommandContext } from '../command.ts';
@@ -22,7 +22,7 @@ import { argumentsOf, checksumOf, promptLineOf, quoteForShell, readsInput } from
  * Matches a printed idempotency key. It ends with a checksum, because the cluster cannot compare a repeat with an
  * attempt that it has not received.
  */
-const WITH_CHECKSUM = /^(.*)\+([\da-f]{8})$/;
+const WITH_CHECKSUM = /^(\d+-.*)\+([\da-f]{8})$/;
 
 const MAY_APPLY_TWICE = 'Running the original command again may apply it twice, even if a read shows no change.';
 const NO_KEYS = 'this cluster has no idempotency keys, which need cluster version 2 and a protocol with a log';
@@ -94,8 +94,12 @@ function withRepeat(error: KvorumError, request: WriteRequest, context: CommandC
     ...(shown === command ? [] : [' Put the hidden token back first.']),
   ];
   const period = showDuration(Math.ceil(leftMs / 1000) * 1000);
+  const promise = `this command repeats the write without applying it twice.${needs.join('')}`;
+  // Only the caller knows when an own key was first used.
+  if (isOwnKey(key))
+    return new UnknownWrite(error, { hint: `For ${period} after the first attempt, ${promise}`, repeat: shown });
   return new UnknownWrite(error, {
-    hint: `For the next ${period}, this command repeats the write without applying it twice.${needs.join('')}`,
+    hint: `For the next ${period}, ${promise}`,
     repeat: shown,
     repeatUntil: new Date(expiresAtMs).toISOString(),
   });

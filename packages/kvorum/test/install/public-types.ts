@@ -3,7 +3,7 @@
  */
 import type * as cli from '@kvorum/cli';
 import type { Bucket, Client } from '@kvorum/client';
-import { bytes, json, text } from '@kvorum/client';
+import { bytes, idempotencyKeyFrom, json, text } from '@kvorum/client';
 import type * as deprecatedCli from '@kvorum/client/cli';
 import { z } from 'zod';
 
@@ -31,6 +31,14 @@ export async function bucketsInferTheirTypes(client: Client): Promise<void> {
   await users.put('a', { name: 'Ada', born: new Date() });
   // @ts-expect-error The name is missing.
   client.atomic().in(users).put('a', { born: '' });
+}
+
+export async function ownKeysTakeOneString(client: Client, header: string | string[] | undefined): Promise<void> {
+  if (typeof header === 'string') await client.put('k', 'v', { idempotencyKey: idempotencyKeyFrom(header) });
+  // @ts-expect-error The header may be missing.
+  if (!Array.isArray(header)) idempotencyKeyFrom(header);
+  // @ts-expect-error The header may be repeated.
+  if (header !== undefined) idempotencyKeyFrom(header);
 }
 
 export function cliFitsTheDeprecatedEntryPoint(current: typeof cli): typeof deprecatedCli {

@@ -6,7 +6,7 @@
 import type { KvorumError } from '@kvorum/common';
 import { badRequest, describe } from './arguments.ts';
 import type { Risk } from './risky-options.ts';
-import { isMisplaced, REMEDIES, riskOf, WRITE_RISKS } from './risky-options.ts';
+import { IDEMPOTENCY_KEY_FORMS, isMisplaced, REMEDIES, riskOf, WRITE_RISKS } from './risky-options.ts';
 
 /** Options of the HTTP API and the command line. Some calls accept them, and no message lists them. */
 const internal = { idempotency: true, isFirstAttempt: true, currentBytesMax: true } as const;
@@ -52,7 +52,7 @@ const WARNINGS_MAX = 20;
 const GUARD_ELSEWHERE =
   '; a guard applies to one write or a whole transaction: use commit({ guard }) or transaction(body, { guard })';
 
-const NOT_REPEATABLE = '; put, cas, add, delete, touch, persist, revert and atomic().commit() take an idempotency key';
+const REPEATABLE_CALLS = `a client's put, cas, add, delete, touch, persist, revert and atomic().commit() take an idempotency key, ${IDEMPOTENCY_KEY_FORMS}`;
 
 /** The unknown names that each method has warned of. */
 const warned = new Map<string, Set<string>>();
@@ -114,8 +114,9 @@ export function refuseUnknownOptions<Options>(
     if (Object.hasOwn(names, name) || (name === 'ttl' && hasOwnRefusal(names, name))) continue;
     if (name === 'guard' || name === 'lock')
       throw noSuchOption(method, name, names, 'guard' in names ? '; pass a held lock as guard' : GUARD_ELSEWHERE);
-    if (given[name] !== undefined)
-      throw noSuchOption(method, name, names, name === 'idempotencyKey' ? NOT_REPEATABLE : '');
+    if (given[name] === undefined) continue;
+    if (name === 'idempotencyKey') throw badRequest(`${method}() cannot honour "${name}"; ${REPEATABLE_CALLS}`);
+    throw noSuchOption(method, name, names, '');
   }
 }
 
@@ -146,10 +147,24 @@ function isSetIn(options: unknown, name: string): boolean {
 }
 
 function warn(method: string, name: string, names: object): void {
+  if (name === 'idempotencyKey') warnOnce(method, name, () => `ignores "${name}"; ${REPEATABLE_CALLS}`);
+  else warnOnce(method, name, () => `ignores the unknown option "${name}"; ${listOf(names)}`);
+}
+
+/** Warns that a write ignores an `idempotencyKey` of another form. */
+export function warnOfMalformedKey(method: string): void {
+  warnOnce(
+    method,
+    'idempotencyKey',
+    () => `ignores this "idempotencyKey", so a repeat is a new write; pass a key ${IDEMPOTENCY_KEY_FORMS}`,
+  );
+}
+
+function warnOnce(method: string, name: string, text: () => string): void {
   const earlier = warned.get(method) ?? new Set();
   if (earlier.has(name) || earlier.size === WARNINGS_MAX) return;
   warned.set(method, earlier.add(name));
-  process.emitWarning(`${method}() ignores the unknown option "${name}"; ${listOf(names)}`, {
+  process.emitWarning(`${method}() ${text()}`, {
     type: 'KvorumWarning',
     code: 'KVORUM_UNKNOWN_OPTION',
   });

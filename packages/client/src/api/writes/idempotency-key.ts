@@ -1,22 +1,25 @@
 /**
  * The idempotency keys of the library and the command line. Stateless.
  *
- * A key begins with the time of its creation, so any process can tell whether the cluster still has the result of its
- * first use.
+ * A dated key begins with the time of its creation, so any process can tell whether the cluster still has the result of
+ * its first use. An own key is a tag and the caller's id. It has the digest of an `Idempotency-Key` header with the
+ * same id.
  * Invariant: the digests depend on the key and the request alone, and are the same in every release.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import type { Command, Idempotency, Layout } from '@kvorum/common';
+import type { Command, Idempotency, KvorumError, Layout } from '@kvorum/common';
 import {
   encodeCommands,
   encodeUtf8,
   hasLeader,
   IDEMPOTENCY_DIGEST_BYTES,
+  IDEMPOTENCY_KEY_BYTES_MAX,
   IDEMPOTENCY_RETENTION_MS,
 } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
 import { backgroundClock } from '../../adapters/system-clock.ts';
 import { badArgument, badRequest } from '../options/arguments.ts';
+import { IDEMPOTENCY_KEY_FORMS } from '../options/risky-options.ts';
 import type { IdempotencyOptions } from '../key-value.ts';
 
 /**
@@ -26,7 +29,10 @@ import type { IdempotencyOptions } from '../key-value.ts';
 const LIFETIME_MS = IDEMPOTENCY_RETENTION_MS / 2;
 /** How far in the future a key's time may be. A later key would outlive its result. */
 const CLOCK_SKEW_MS_MAX = 60_000;
-const KEY = /^(\d{10})-[!-~]{1,200}$/;
+const DATED_KEY = /^(\d{10})-[!-~]{1,200}$/;
+const OWN_KEY_TAG = 'kvorum-id:';
+const LONE_SURROGATE = /\p{Surrogate}/u;
+const BEYOND_LATIN_1 = /[\u0100-\uffff]/;
 
 /**
  * Returns a new key for the option `idempotencyKey`. Create it just before the first attempt of a write, and pass it to
@@ -36,17 +42,52 @@ export function createIdempotencyKey(): string {
   return `${Math.floor(backgroundClock.wallMs() / 1000)}-${randomBytes(12).toString('hex')}`;
 }
 
-export function isIdempotencyKey(key: unknown): boolean {
-  return typeof key === 'string' && KEY.test(key);
+/**
+ * Turns an id of your own, such as a UUID from a request's `Idempotency-Key` header, into a key for the option
+ * `idempotencyKey`. The cluster keeps the write's result for ten minutes, after which a repeat is a new write. Throws
+ * `bad-request` unless `id` is a string of 1 to 1,024 bytes.
+ */
+export function idempotencyKeyFrom(id: string): string {
+  if (typeof id !== 'string')
+    throw badArgument(
+      'idempotencyKeyFrom() takes one string; check that its header is neither missing nor repeated',
+      id,
+    );
+  checkIdBytes(id);
+  return OWN_KEY_TAG + id;
 }
 
-/** The wall-clock time at which a key expires. Throws `bad-request` for anything that is not a key. */
+/** Returns the bytes of `id` as a header. Node.js reads and writes headers in Latin-1; any other text is UTF-8. */
+function checkIdBytes(id: string): Uint8Array {
+  if (LONE_SURROGATE.test(id))
+    throw badRequest('the id of an idempotency key has a lone surrogate, which UTF-8 cannot encode');
+  const bytes = Buffer.from(id, BEYOND_LATIN_1.test(id) ? 'utf8' : 'latin1');
+  if (bytes.length > 0 && bytes.length <= IDEMPOTENCY_KEY_BYTES_MAX) return bytes;
+  throw badRequest(
+    `the id of an idempotency key must have 1 to ${IDEMPOTENCY_KEY_BYTES_MAX} bytes, not ${bytes.length}; use a UUID, for example`,
+  );
+}
+
+export function isIdempotencyKey(key: unknown): boolean {
+  return typeof key === 'string' && (DATED_KEY.test(key) || isOwnKey(key));
+}
+
+export function isOwnKey(key: unknown): boolean {
+  return typeof key === 'string' && key.startsWith(OWN_KEY_TAG);
+}
+
+export function malformedKey(key: unknown): KvorumError {
+  return badArgument(`an idempotency key is ${IDEMPOTENCY_KEY_FORMS}, which returns "${OWN_KEY_TAG}ID"`, key);
+}
+
+/**
+ * The wall-clock time at which a key expires. An own key has no date, so its time counts from now. Throws `bad-request`
+ * for anything that is not a key.
+ */
 export function idempotencyKeyExpiryMs(key: unknown): number {
-  const seconds = typeof key === 'string' ? KEY.exec(key)?.[1] : undefined;
-  if (seconds === undefined) {
-    const form = 'the Unix time of the first attempt in seconds, "-" and a unique id, as from createIdempotencyKey()';
-    throw badArgument(`an idempotency key is ${form}`, key);
-  }
+  if (isOwnKey(key)) return backgroundClock.wallMs() + LIFETIME_MS;
+  const seconds = typeof key === 'string' ? DATED_KEY.exec(key)?.[1] : undefined;
+  if (seconds === undefined) throw malformedKey(key);
   const createdAtMs = Number(seconds) * 1000;
   if (createdAtMs > backgroundClock.wallMs() + CLOCK_SKEW_MS_MAX)
     throw badRequest("the idempotency key is dated in the future; check this machine's clock");
@@ -69,10 +110,15 @@ export function idempotencyOf(
   if (idempotencyKey === undefined) return idempotency;
   const expiresAtMs = idempotencyKeyExpiryMs(idempotencyKey);
   return {
-    key: digestOf([encodeUtf8('client'), encodeUtf8(idempotencyKey)]),
+    key: digestOfKey(idempotencyKey),
     fingerprint: digestOf('type' in request ? [encodeCommands([{ sequence: 1, command: request }]).bytes] : request),
     expiresAtMs: isFirstAttempt === true ? undefined : expiresAtMs,
   };
+}
+
+function digestOfKey(key: string): Uint8Array {
+  if (isOwnKey(key)) return digestOf([checkIdBytes(key.slice(OWN_KEY_TAG.length))]);
+  return digestOf([encodeUtf8('client'), encodeUtf8(key)]);
 }
 
 export function digestOf(parts: readonly Uint8Array[]): Uint8Array {

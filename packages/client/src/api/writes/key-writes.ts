@@ -12,10 +12,11 @@ import type { Bytes, CallOptions, Expectation, GuardOptions, ServedBy, WriteOpti
 import type { Convert } from '../calls/results.ts';
 import { unexpected } from '../calls/results.ts';
 import type { Risk } from '../options/risky-options.ts';
-import { known, refuseRiskyOptions } from '../options/unknown-options.ts';
+import { riskOf } from '../options/risky-options.ts';
+import { known, refuseRiskyOptions, warnOfMalformedKey } from '../options/unknown-options.ts';
 import type { Verdict } from './commit.ts';
 import { atomicCommand, commit } from './commit.ts';
-import { idempotencyOf, isIdempotencyKey } from './idempotency-key.ts';
+import { idempotencyOf, isIdempotencyKey, malformedKey } from './idempotency-key.ts';
 import type { TouchResult, TtlResult } from './key-expiry.ts';
 import { checkCounterExpiry, checkExpiry, guardOf, hasExpiryOrGuard, ttlExpiry } from './write-options.ts';
 
@@ -34,17 +35,16 @@ const WRITES = {
 
 /**
  * Returns the options that the write honours. Up to 0.3, `idempotencyKey` could only be the application's own, so one
- * in another form counts as an unknown option.
+ * in another form is ignored, unless that is a risk for the write.
  */
 export function checkWriteOptions(method: keyof typeof WRITES, options: WriteOptions, extra: unknown): WriteOptions {
   const { names, risks } = WRITES[method];
   const key = checkOptions(options).idempotencyKey;
-  if (key === undefined || isIdempotencyKey(key)) {
-    refuseRiskyOptions<object>(method, options, names, { risks, extra });
-    return options;
-  }
+  refuseRiskyOptions<object>(method, options, names, { risks, extra });
+  if (key === undefined || isIdempotencyKey(key)) return options;
+  if (riskOf('idempotencyKey', key, risks, () => false) !== undefined) throw malformedKey(key);
+  warnOfMalformedKey(method);
   const others = Object.keys(names).filter((name) => name !== 'idempotencyKey');
-  refuseRiskyOptions<object>(method, options, Object.fromEntries(others.map((name) => [name, true])), { risks, extra });
   const kept = [...others, 'ttl', 'lock'].filter((name) => name in options);
   return Object.fromEntries(kept.map((name) => [name, options[name as keyof WriteOptions]]));
 }
