@@ -12,6 +12,7 @@ export type {
   GetOptions,
   GetResult,
   KeyResult,
+  Namespace,
   PutResult,
   RangeOptions,
   ScanOptions,

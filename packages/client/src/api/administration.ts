@@ -48,6 +48,7 @@ import type { Verification } from './backup/verify.ts';
 import { verifyGroups } from './backup/verify.ts';
 import { WaitNotices } from './backup/wait-notices.ts';
 import { layoutWithQuotas, prepareQuotaRestore, quotaAdministration } from './usage/quotas.ts';
+import { wholeView } from './view.ts';
 
 const TOKEN_OPTIONS = { ...known.progress, tokens: true, onTokens: true, onKind: true } as const;
 
@@ -147,9 +148,9 @@ export async function restore(
     const target: RestoreTarget = {
       layout,
       execute,
-      countKeys: () => countKeys(context, { timeoutMs, signal }),
+      countKeys: () => countKeys(wholeView(context), { timeoutMs, signal }),
       countHiddenKeys: () =>
-        countKeys(context, { from: SAVED_HIDDEN_KEYS.start, to: SAVED_HIDDEN_KEYS.end, timeoutMs, signal }),
+        countKeys(wholeView(context), { from: SAVED_HIDDEN_KEYS.start, to: SAVED_HIDDEN_KEYS.end, timeoutMs, signal }),
       freeDeleted: () => freeDeletedIfEmpty(context, { timeoutMs, signal }),
       fence: (groups) => fenceForRestore(execute, groups, backup, context.clock.wallMs()),
       prepareSettings: async () => {

@@ -44,6 +44,7 @@ import type {
   UpdateOptions,
 } from './buckets/buckets.ts';
 import { InvalidValueError } from './buckets/invalid-value-error.ts';
+import type { KeyScope } from './options/key-scope.ts';
 
 export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
   readonly name: string;
@@ -51,11 +52,12 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
   readonly #updates: UpdateQueue;
   readonly #format: BucketFormat<Output>;
 
-  constructor(client: Client, updates: UpdateQueue, name: string, options: FormatOptions<Output>) {
+  /** `client` takes stored keys. */
+  constructor(client: Client, updates: UpdateQueue, name: string, options: FormatOptions<Output>, scope: KeyScope) {
     this.name = name;
     this.#client = client;
     this.#updates = updates;
-    this.#format = new BucketFormat(name, options);
+    this.#format = new BucketFormat(name, options, scope);
     registerFormat(this, this.#format);
   }
 

@@ -248,6 +248,20 @@ export interface Client
    */
   add(key: Bytes, delta: number | bigint, options?: WriteOptions): Promise<AddResult>;
   /**
+   * Returns a view of the keys and locks whose names begin with `prefix`. The view adds the prefix to every name that
+   * it takes, and removes it from every name that it returns. It shares this client's connection, and sends no request.
+   *
+   * @param prefix - Text that is added as it is, so it usually ends with a separator. It counts against the length of
+   *   each key.
+   * @throws `bad-request` unless `prefix` is a non-empty string; `too-large` if it leaves no room for a key.
+   * @example
+   * ```ts
+   * const shop = client.namespace('shop/');
+   * await shop.put('orders/1', 'paid'); // writes shop/orders/1
+   * ```
+   */
+  namespace(prefix: string): Namespace;
+  /**
    * Streams a backup of all keys while the cluster keeps serving. The backup is a cluster snapshot: it shows one
    * instant, includes every write acknowledged before the call, and never holds only part of a transaction. If the
    * cluster does not support cluster snapshots, or if none can be taken and `snapshot` is `false`, it saves the
@@ -299,6 +313,9 @@ export interface Client
    * resolves once all other calls have ended, and the client disconnects after the body. It is safe to call more than
    * once; the options of a later call can shorten the wait.
    *
+   * On a result of {@link Client.namespace}, it does all that to what was started through the namespace, and leaves the
+   * connection open.
+   *
    * @throws `bad-request` if `timeoutMs` is negative or not a number. The client then stays open.
    */
   close(options?: CloseOptions): Promise<void>;
@@ -338,6 +355,8 @@ export interface Client
   /** Manages access tokens. */
   readonly tokens: Tokens;
 
+  /** What this client adds to every key: the prefixes of its namespaces, outermost first. Empty without a namespace. */
+  readonly prefix: string;
   /** The seed addresses. */
   readonly servers: readonly Address[];
   /** The cached layout: the cluster's nodes and groups. `undefined` until the client has connected. */
@@ -364,3 +383,9 @@ export interface Client
    */
   inspect(address: Address, options?: CallOptions): Promise<NodeStatus>;
 }
+
+/**
+ * A client that is confined to a prefix: the result of {@link Client.namespace}. It lacks the calls that concern the
+ * whole cluster. A {@link Client} is a `Namespace` too, so code that takes this type works with both.
+ */
+export interface Namespace extends Omit<Client, 'backup' | 'restore' | 'verify' | 'inspect' | 'cluster' | 'tokens'> {}

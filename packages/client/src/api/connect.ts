@@ -25,6 +25,7 @@ import { resolveTarget } from './options/target.ts';
 import { variableNotes } from './variable-notes.ts';
 import { dialerTransport, webSocketTransport } from './connections/transport.ts';
 import { refuseRiskyOptions } from './options/unknown-options.ts';
+import { wholeView } from './view.ts';
 
 /**
  * Connects to the cluster at a connection URL, an address or a list of addresses, and fetches its layout. `undefined`
@@ -87,7 +88,7 @@ export function createClientOver(
   timings?: Partial<ClientTimings>,
 ): Client {
   const transport = dialerTransport(dialer);
-  return new NetworkClient(new ClientContext({ servers, transport, timings, ...settingsOf(options) }));
+  return new NetworkClient(wholeView(new ClientContext({ servers, transport, timings, ...settingsOf(options) })));
 }
 
 /** Like {@link createClient}, but leaves the namespace of the target's URL to the caller. */
@@ -184,8 +185,8 @@ function serversOf(first: unknown, { servers }: ConnectOptions): unknown {
 
 function newClient(given: Arguments): Client {
   const target = resolveTarget(given.servers, process.env);
-  if (target.url?.namespace !== undefined) throw badRequest('a namespace in a URL is not supported yet');
-  return rootClientOf(target, given);
+  const client = rootClientOf(target, given);
+  return target.url?.namespace === undefined ? client : client.owningNamespace(target.url.namespace);
 }
 
 function rootClientOf(target: Target, { method, servers, options, extra }: Arguments): NetworkClient {
@@ -200,12 +201,14 @@ function rootClientOf(target: Target, { method, servers, options, extra }: Argum
     name: nameOf(options),
   });
   return new NetworkClient(
-    new ClientContext({
-      servers: target.seeds.map(({ address }) => address),
-      transport,
-      failureNotes: variableNotes(target, options, process.env),
-      ...settingsOf(options, target.url?.timeoutMs),
-    }),
+    wholeView(
+      new ClientContext({
+        servers: target.seeds.map(({ address }) => address),
+        transport,
+        failureNotes: variableNotes(target, options, process.env),
+        ...settingsOf(options, target.url?.timeoutMs),
+      }),
+    ),
   );
 }
 

@@ -1,7 +1,7 @@
 /**
  * What the features of a client share: the core, its ports, and promises with cancellation around its callbacks.
  *
- * State: the core, the calls in progress, the close hooks, the layout poll. Invariants: each call settles once, by the
+ * State: the core, the shutdown, the layout poll. Invariants: each call settles once, by the
  * core's own deadline; the core stays open until the close hooks have finished.
  */
 import type { Address, CancelTimer, Clock, GroupId, Layout, Random } from '@kvorum/common';
@@ -27,7 +27,8 @@ import { waiting } from '../core/steps/steps.ts';
 import { checkLevel, checkSignal, checkTimeout } from './options/arguments.ts';
 import { toPromise } from './calls/bridge.ts';
 import { callError, namingCounter, rejectInCaller } from './calls/call-error.ts';
-import { Calls } from './calls/calls.ts';
+import type { CloseHook } from './calls/shutdown.ts';
+import { Shutdown } from './calls/shutdown.ts';
 import { Connections } from './connections/connections.ts';
 import { KeyQueue } from './key-queue.ts';
 import type { CallOptions, GetOptions, ServedBy } from './key-value.ts';
@@ -50,11 +51,6 @@ export interface ContextOptions {
 /** Resolves once keys of `group` can be attached to the lease. Rejects with `lease-expired` if the lease has ended. */
 export type PrepareLease = (lease: number, group: GroupId, options: CallOptions) => Promise<void>;
 
-/**
- * Runs when the client closes. A hook that returns a promise may still submit operations, and must bound its own time.
- */
-export type CloseHook = () => Promise<void> | void;
-
 /** The longest timer delay that Node.js supports. A longer timer fires at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
@@ -71,7 +67,8 @@ export class ClientContext {
   /** Awaited before each write that names a lease. The lease feature installs it. */
   prepareLease: PrepareLease = () => Promise.resolve();
   readonly #clock = new SystemClock();
-  readonly calls = new Calls(this.#clock);
+  readonly shutdown = new Shutdown(this.#clock, (isForced) => this.#disconnect(isForced));
+  readonly calls = this.shutdown.calls;
   /**
    * The queue of this client's transactions that have had a conflict. Only the first at a key reserves it, so a client
    * takes one place in the leader's queue.
@@ -83,15 +80,9 @@ export class ClientContext {
    */
   reservingTransactions = 0;
   readonly #giveUpRefusedMs: number;
-  readonly #closeHooks = new Set<CloseHook>();
   /** Runs from the first layout until `close`, and never keeps the process alive. */
   #cancelLayoutPoll: CancelTimer | undefined;
   #busyCallers = 0;
-  #isClosing = false;
-  #isForced = false;
-  #closed: Promise<void> | undefined;
-  /** Resolves `#closed`. Set from the call of `close` until the client disconnects. */
-  #onClosed: ((disconnected: Promise<void>) => void) | undefined;
 
   constructor(options: ContextOptions) {
     const { servers, transport, failureNotes, timeoutMs, giveUpRefusedMs, after, timings: overrides } = options;
@@ -111,7 +102,7 @@ export class ClientContext {
 
   /** True once `close` no longer waits for started calls. */
   get isClosing(): boolean {
-    return this.#isClosing;
+    return this.shutdown.isClosing;
   }
 
   /** The validated timeout of a call. */
@@ -142,7 +133,7 @@ export class ClientContext {
    * hook.
    */
   failOnClose(fail: Stop): () => void {
-    if (this.#isClosing) fail(clientClosed());
+    if (this.isClosing) fail(clientClosed());
     return this.onClose(() => fail(clientClosed()));
   }
 
@@ -187,7 +178,7 @@ export class ClientContext {
       try {
         const signal = checkSignal(options);
         const operation = create();
-        if (this.#isClosing) throw clientClosed();
+        if (this.isClosing) throw clientClosed();
         const freshness = operation.type === 'get' ? checkLevel(options) : undefined;
         const timeoutMs = this.timeoutOf(options);
         const done = this.#settler(resolve, operation, options, convert);
@@ -212,48 +203,16 @@ export class ClientContext {
     return by;
   }
 
-  /**
-   * Adds a hook that runs after the grace period of started calls; the hooks of `calls.onDrain` run before that period.
-   * Returns a function that removes the hook. A hook that is added once `isClosing` is true never runs.
-   */
+  /** Adds a hook that runs when the connection closes. Returns a function that removes the hook. */
   onClose(hook: CloseHook): () => void {
-    this.#closeHooks.add(hook);
-    return () => this.#closeHooks.delete(hook);
+    return this.shutdown.onClose(hook);
   }
 
-  /**
-   * Closes the client. With several calls, the grace period that ends first applies. Only the first call has a default
-   * grace period.
-   */
-  close(graceMs: number | undefined, isForced: boolean): Promise<void> {
-    const isFirst = this.#closed === undefined;
-    const closed = (this.#closed ??= new Promise((resolve) => (this.#onClosed = resolve)));
-    this.#isForced ||= isForced;
-    if (isFirst) this.calls.drain(() => this.#endGrace());
-    if (isForced || graceMs === 0 || this.calls.isIdle) this.#endGrace();
-    else if (!this.#isClosing && (isFirst || graceMs !== undefined))
-      this.#clock.setTimer(graceMs ?? defaultClientTimings.closeGraceMs, () => this.#endGrace());
-    if (isForced) this.#disconnect();
-    const othersEnded = this.#isClosing ? undefined : this.calls.othersEnded();
-    return othersEnded === undefined ? closed : Promise.race([othersEnded, closed]);
-  }
-
-  #endGrace(): void {
-    if (this.#isClosing) return;
-    this.#isClosing = true;
-    const running = [...this.#closeHooks].flatMap((hook) => hook() ?? []);
-    if (running.length === 0) this.#disconnect();
-    else void Promise.allSettled(running).then(() => this.#disconnect());
-  }
-
-  #disconnect(): void {
-    const onClosed = this.#onClosed;
-    if (onClosed === undefined) return;
-    this.#onClosed = undefined;
+  #disconnect(isForced: boolean): Promise<void> {
     this.#cancelLayoutPoll?.();
     this.core.close();
     this.#clock.release();
-    onClosed(this.connections.close(this.#isForced));
+    return this.connections.close(isForced);
   }
 
   /** Separate from `call`, so that an operation in flight retains none of its arguments. */

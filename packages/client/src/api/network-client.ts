@@ -1,7 +1,8 @@
 /**
  * Assembles the `Client` from its features. Each feature lives in its own file and works through the `ClientContext`.
  *
- * Every call of the application passes the boundary of calls.ts.
+ * Every call of the application passes the boundary of calls.ts. A namespace is an instance too, with another `View`. A
+ * call that takes or returns keys therefore uses `#view`, and one that no prefix can confine uses `#wholeCluster`.
  */
 import type { Address, BasicCommand, GroupId, KvorumError, Layout, NodeId, Version } from '@kvorum/common';
 import type { ConnectionEvent, Operation, Seen } from '../core/index.ts';
@@ -9,7 +10,7 @@ import { clientClosed } from '../core/steps/errors.ts';
 import type { Tokens } from './access/access.ts';
 import { tokenManagement } from './access/token-management.ts';
 import { backUp, clusterCalls, clusterContext, inspect, restore, verify } from './administration.ts';
-import { badArgument, badRequest, keyBytes } from './options/arguments.ts';
+import { badArgument, badRequest } from './options/arguments.ts';
 import type { BackupOptions, RestoreOptions, TakeBackupOptions } from './backup/backup.ts';
 import type { BackupRecordUpdate } from './backup-record.ts';
 import { updateBackupRecord } from './backup-record.ts';
@@ -20,7 +21,7 @@ import type { Boundary } from './calls/calls.ts';
 import { withinCall } from './calls/calls.ts';
 import { catchUp } from './reads/catch-up.ts';
 import { ClientBucket } from './client-bucket.ts';
-import type { Client, CloseOptions } from './client.ts';
+import type { Client, CloseOptions, Namespace } from './client.ts';
 import type { NodeScrub, ScrubRequest } from './cluster/scrub.ts';
 import { scrub } from './cluster/scrub.ts';
 import type { ClientsRequest, NodeClients } from './cluster/survey-clients.ts';
@@ -63,7 +64,14 @@ import { createElection, createLock } from './locks/lock-calls.ts';
 import type { Locks } from './locks/lock-directory.ts';
 import type { Election, Lock, LockOptions } from './locks/locks.ts';
 import type { NodeStatus } from './cluster/node-status.ts';
-import { publicAtomic, publicBucket, publicLock, publicMethods } from './public-methods.ts';
+import {
+  publicAtomic,
+  publicBucket,
+  publicLock,
+  publicMethods,
+  notInNamespace,
+  refusedMethods,
+} from './public-methods.ts';
 import { countKeys, scanKeys, scanValues } from './reads/range-reads.ts';
 import type { Convert } from './calls/results.ts';
 import { addResult, casResult, deleteResult, getResult, putResult } from './calls/results.ts';
@@ -98,6 +106,8 @@ import {
 import type { DeletePrefixOptions, DeletePrefixResult } from './writes/prefix-deletion.ts';
 import { du } from './usage/du.ts';
 import type { UsageOptions, UsageReport } from './usage/usage.ts';
+import { scopedBoundary } from './calls/scoped-boundary.ts';
+import type { View } from './view.ts';
 
 const NO_OPTIONS = {};
 const LOCK_OPTIONS = { ttlMs: true, label: true } as const;
@@ -107,33 +117,62 @@ export class NetworkClient implements Client {
   readonly tokens: Tokens;
   readonly leases: Leases;
   readonly locks: Locks;
+  readonly #view: View;
   readonly #context: ClientContext;
   readonly #boundary: Boundary;
   readonly #leaseContext: LeaseContext;
   readonly #updates: UpdateQueue;
-  /** The same client without the boundary, for the steps of a bucket's calls. */
+  /** The same client without the boundary and with stored keys, for the steps of a bucket's calls. */
   #inner: NetworkClient | undefined;
 
-  constructor(context: ClientContext, boundary: Boundary = context.calls, leaseContext = new LeaseContext(context)) {
+  /** `parent` is a client of the same connection. */
+  constructor(view: View, parent?: NetworkClient, boundary = boundaryOf(view)) {
+    const { context } = view;
+    this.#view = view;
     this.#context = context;
     this.#boundary = boundary;
-    this.#leaseContext = leaseContext;
-    this.#updates = new UpdateQueue(context);
-    this.leases = publicMethods(boundary, 'leases', leasesById(leaseContext));
-    this.locks = publicMethods(boundary, 'locks', locksByName(leaseContext), lockNameIn);
-    this.cluster = publicMethods(boundary, 'cluster', clusterCalls(context));
-    this.tokens = publicMethods(
-      boundary,
-      'tokens',
-      tokenManagement((options) => clusterContext(context, options)),
-    );
+    this.#leaseContext = new LeaseContext(view, parent && parent.#leaseContext);
+    this.#updates = parent ? parent.#updates : new UpdateQueue(context);
+    this.leases = publicMethods(boundary, 'leases', leasesById(this.#leaseContext));
+    this.locks = publicMethods(boundary, 'locks', locksByName(this.#leaseContext), lockNameIn);
+    if (parent === undefined) {
+      const tokens = tokenManagement((options) => clusterContext(context, options));
+      this.cluster = publicMethods(boundary, 'cluster', clusterCalls(context));
+      this.tokens = publicMethods(boundary, 'tokens', tokens);
+    } else {
+      this.cluster = refusedMethods('cluster', parent.cluster);
+      this.tokens = refusedMethods('tokens', parent.tokens);
+    }
+  }
+
+  // ---- namespaces ----
+
+  namespace(prefix: string, options?: unknown): Namespace {
+    refuseExtra('namespace', options, undefined);
+    const { context, scope, shutdown } = this.#view;
+    return new NetworkClient({ context, scope: scope.nested(prefix), shutdown: shutdown.nested() }, this);
+  }
+
+  get prefix(): string {
+    return this.#view.scope.prefix;
+  }
+
+  /** Returns a namespace whose `close` is that of this client. */
+  owningNamespace(prefix: string): Client {
+    return new NetworkClient({ ...this.#view, scope: this.#view.scope.nested(prefix) }, this);
+  }
+
+  /** The context for a call that concerns the whole cluster. A namespace refuses such a call. */
+  get #wholeCluster(): ClientContext {
+    if (this.prefix !== '') throw notInNamespace();
+    return this.#context;
   }
 
   // ---- reads ----
 
   get(key: Bytes, options: GetOptions = NO_OPTIONS): Promise<GetResult | undefined> {
     warnOfUnknownOptions('get', options, known.get);
-    return this.#call('get', key, () => ({ type: 'get', key: keyBytes(key) }), options, getResult);
+    return this.#call('get', key, () => ({ type: 'get', key: this.#view.scope.key(key) }), options, getResult);
   }
 
   getMany(keys: readonly Bytes[], options: GetManyOptions = {}): Promise<(GetResult | undefined)[]> {
@@ -141,33 +180,34 @@ export class NetworkClient implements Client {
       warnOfUnknownOptions('getMany', options, known.getMany);
       const isList: boolean = Array.isArray(keys);
       if (!isList) throw badRequest('getMany takes an array of keys');
-      if (wantsSnapshot(options)) return getSnapshot(this.#context, keys, options);
+      if (wantsSnapshot(options)) return getSnapshot(this.#view, keys, options);
+      const { scope } = this.#view;
       return Promise.all(
-        keys.map((key) => this.#send('get', key, () => ({ type: 'get', key: keyBytes(key) }), options, getResult)),
+        keys.map((key) => this.#send('get', key, () => ({ type: 'get', key: scope.key(key) }), options, getResult)),
       );
     });
   }
 
   scan(options: ScanOptions = {}): AsyncIterableIterator<ScanResult> {
-    return this.#boundary.iterate('scan', startOf(options), scanValues(this.#context, options));
+    return this.#boundary.iterate('scan', startOf(options), scanValues(this.#view, options));
   }
 
   keys(options: ScanOptions = {}): AsyncIterableIterator<KeyResult> {
-    return this.#boundary.iterate('keys', startOf(options), scanKeys(this.#context, options));
+    return this.#boundary.iterate('keys', startOf(options), scanKeys(this.#view, options));
   }
 
   count(options: RangeOptions = {}): Promise<number> {
-    return this.#boundary.run('count', startOf(options), () => countKeys(this.#context, options));
+    return this.#boundary.run('count', startOf(options), () => countKeys(this.#view, options));
   }
 
   du(options: UsageOptions = {}): Promise<UsageReport> {
-    return this.#boundary.run('du', startOf(options), () => du(this.#context, options));
+    return this.#boundary.run('du', startOf(options), () => du(this.#view, options));
   }
 
   // ---- writes ----
 
   put(key: Bytes, value: Bytes, options: WriteOptions = NO_OPTIONS, extra?: unknown): Promise<PutResult> {
-    return this.#write('put', key, () => putCommand(key, value), options, extra, putResult);
+    return this.#write('put', key, () => putCommand(this.#view.scope, key, value), options, extra, putResult);
   }
 
   cas(
@@ -177,48 +217,62 @@ export class NetworkClient implements Client {
     options: WriteOptions = NO_OPTIONS,
     extra?: unknown,
   ): Promise<CasResult> {
-    return this.#write('cas', key, () => casCommand(key, expectation, next, options), options, extra, casResult);
+    return this.#write(
+      'cas',
+      key,
+      () => casCommand(this.#view.scope, key, expectation, next, options),
+      options,
+      extra,
+      casResult,
+    );
   }
 
   add(key: Bytes, delta: number | bigint, options: WriteOptions = NO_OPTIONS, extra?: unknown): Promise<AddResult> {
-    return this.#write('add', key, () => addCommand(key, delta), options, extra, addResult);
+    return this.#write('add', key, () => addCommand(this.#view.scope, key, delta), options, extra, addResult);
   }
 
   delete(key: Bytes, options: GuardOptions = NO_OPTIONS, extra?: unknown): Promise<DeleteResult> {
-    return this.#write('delete', key, () => ({ type: 'delete', key: keyBytes(key) }), options, extra, deleteResult);
+    return this.#write(
+      'delete',
+      key,
+      () => ({ type: 'delete', key: this.#view.scope.key(key) }),
+      options,
+      extra,
+      deleteResult,
+    );
   }
 
   deletePrefix(prefix: Bytes, options: DeletePrefixOptions = {}, extra?: unknown): Promise<DeletePrefixResult> {
     return this.#boundary.run('deletePrefix', prefix, () => {
       refuseExtra('deletePrefix', extra, options);
-      return deletePrefix(this.#context, prefix, options);
+      return deletePrefix(this.#view, prefix, options);
     });
   }
 
   touch(key: Bytes, ttlMs: number, options: GuardOptions = {}, extra?: unknown): Promise<TouchResult> {
     return this.#boundary.run('touch', key, async () => {
       refuseUnknownOptions('touch', options, known.repeatable, extra);
-      return touch(this.#context, key, ttlMs, options);
+      return touch(this.#view, key, ttlMs, options);
     });
   }
 
   persist(key: Bytes, options: GuardOptions = {}, extra?: unknown): Promise<TouchResult> {
     return this.#boundary.run('persist', key, async () => {
       refuseUnknownOptions('persist', options, known.repeatable, extra);
-      return persist(this.#context, key, options);
+      return persist(this.#view, key, options);
     });
   }
 
   ttl(key: Bytes, options: CallOptions = {}): Promise<TtlResult | undefined> {
     return this.#boundary.run('ttl', key, () => {
       refuseUnknownOptions('ttl', options, known.call);
-      return readTtl(this.#context, key, options);
+      return readTtl(this.#view, key, options);
     });
   }
 
   atomic(options?: unknown): Atomic {
     refuseUnknownOptions('atomic', options, {});
-    return publicAtomic(this.#boundary, new AtomicBuilder(this.#context));
+    return publicAtomic(this.#boundary, new AtomicBuilder(this.#view));
   }
 
   transaction<Result>(
@@ -230,16 +284,17 @@ export class NetworkClient implements Client {
     const given = this.#boundary === withinCall ? body : keepingErrors(body);
     return this.#boundary.run('transaction', undefined, () => {
       refuseUnknownOptions('transaction', options, known.transaction, extra);
-      return runTransaction(this.#context, given, options);
+      return runTransaction(this.#view, given, options);
     });
   }
 
   bucket<Output, Input>(name: string, options: FormatOptions<Output> = {}, extra?: unknown): Bucket<Output, Input> {
     refuseUnknownOptions('bucket', options, { codec: true, schema: true, ttlMs: true, onInvalid: true }, extra);
-    this.#inner ??= new NetworkClient(this.#context, withinCall, this.#leaseContext);
+    const { scope } = this.#view;
+    this.#inner ??= new NetworkClient({ ...this.#view, scope: scope.withStoredKeys() }, this, withinCall);
     return publicBucket<Output, Input>(
       this.#boundary,
-      new ClientBucket<Output, Input>(this.#inner, this.#updates, name, options),
+      new ClientBucket<Output, Input>(this.#inner, this.#updates, name, options, scope),
     );
   }
 
@@ -250,10 +305,24 @@ export class NetworkClient implements Client {
     options: GetOptions,
     convert: Convert<Result>,
   ): Promise<Result> {
-    if (!isTracing() || this.#boundary === withinCall) return this.#send(method, key, create, options, convert);
+    if (this.#boundary === withinCall) return this.#send(method, key, create, options, convert);
+    // The context counts a call only for the whole client, and names the stored key in its error.
+    if (this.#boundary !== this.#context.calls) return this.#runInNamespace(method, key, create, options, convert);
+    if (!isTracing()) return this.#send(method, key, create, options, convert);
     // A closure would cost untraced calls an allocation too.
     // oxlint-disable-next-line typescript/unbound-method -- The type argument hides the bind() from the rule.
     return traceCall(method, (this.#send<Result>).bind(this, method, key, create, options, convert));
+  }
+
+  /** Separate from `#call`, so that the calls of a plain client allocate no closure context. */
+  #runInNamespace<Result>(
+    method: string,
+    key: Bytes,
+    create: () => Operation,
+    options: GetOptions,
+    convert: Convert<Result>,
+  ): Promise<Result> {
+    return this.#boundary.run(method, key, () => this.#context.call(create, options, convert, method));
   }
 
   /** Sends a single operation. The context counts it and names its error, without a second promise. */
@@ -285,26 +354,26 @@ export class NetworkClient implements Client {
       });
     }
     if (isPlainWrite(options)) return this.#call(method, key, create, options, convert);
-    return this.#boundary.run(method, key, () => writeWithOptions(this.#context, create, options, convert));
+    return this.#boundary.run(method, key, () => writeWithOptions(this.#view, create, options, convert));
   }
 
   // ---- history ----
 
   history(options: HistoryOptions): AsyncIterableIterator<HistoryEntry> {
-    return this.#boundary.iterate('history', options?.key ?? options?.prefix, readHistory(this.#context, options));
+    return this.#boundary.iterate('history', options?.key ?? options?.prefix, readHistory(this.#view, options));
   }
 
   revert(key: Bytes, version: Version, options: RevertOptions = {}, extra?: unknown): Promise<RevertResult> {
     return this.#boundary.run('revert', key, () => {
       refuseExtra('revert', extra, options);
-      return revert(this.#context, key, version, options);
+      return revert(this.#view, key, version, options);
     });
   }
 
   revertPrefix(prefix: Bytes, options: RevertPrefixOptions, extra?: unknown): Promise<RevertPrefixResult> {
     return this.#boundary.run('revertPrefix', prefix, () => {
       refuseExtra('revertPrefix', extra, options);
-      return revertPrefix(this.#context, prefix, options);
+      return revertPrefix(this.#view, prefix, options);
     });
   }
 
@@ -312,7 +381,7 @@ export class NetworkClient implements Client {
 
   watch(options: WatchOptions): Watch {
     refuseUnknownOptions('watch', options, { key: true, prefix: true, from: true, start: true, signal: true });
-    const watch = new OpenWatch(this.#context, options);
+    const watch = new OpenWatch(this.#view, options);
     // The watch reports its own errors.
     if (isTracing()) traceCall('watch', () => watch.ready).catch(() => undefined);
     return watch;
@@ -321,7 +390,7 @@ export class NetworkClient implements Client {
   mirror(prefix: Bytes, options: MirrorOptions = {}): Promise<Mirror> {
     const start = (): Promise<Mirror> => {
       refuseUnknownOptions('mirror', options, known.wait);
-      return openMirror(this.#context, prefix, options);
+      return openMirror(this.#view, prefix, options);
     };
     return this.#boundary.run('mirror', prefix, start, 'waiting');
   }
@@ -329,7 +398,7 @@ export class NetworkClient implements Client {
   waitFor(...[key, predicate, options = {}]: Parameters<Watching['waitFor']>): ReturnType<Watching['waitFor']> {
     const start = (): ReturnType<Watching['waitFor']> => {
       refuseUnknownOptions('waitFor', options, known.wait);
-      return waitFor(this.#context, key, keepingErrors(predicate), options);
+      return waitFor(this.#view, key, keepingErrors(predicate), options);
     };
     return this.#boundary.run('waitFor', key, start, 'waiting');
   }
@@ -363,22 +432,26 @@ export class NetworkClient implements Client {
   // ---- administration ----
 
   backup(options: TakeBackupOptions = {}): AsyncIterableIterator<Uint8Array> {
-    return this.#boundary.iterate('backup', undefined, backUp(this.#context, this, options));
+    return this.#boundary.iterate('backup', undefined, this.#backUp(options));
+  }
+
+  async *#backUp(options: TakeBackupOptions): AsyncGenerator<Uint8Array, void, undefined> {
+    yield* backUp(this.#wholeCluster, this, options);
   }
 
   restore(read: () => AsyncIterable<Uint8Array>, options: RestoreOptions = {}, extra?: unknown): Promise<number> {
     return this.#boundary.run('restore', undefined, () => {
       refuseExtra('restore', extra, options, ['dryRun', 'scope']);
-      return restore(this.#context, read, options);
+      return restore(this.#wholeCluster, read, options);
     });
   }
 
   verify(options: BackupOptions = {}, afterBackup?: unknown): Promise<Verification> {
-    return this.#boundary.run('verify', undefined, () => verify(this.#context, options, afterBackup));
+    return this.#boundary.run('verify', undefined, () => verify(this.#wholeCluster, options, afterBackup));
   }
 
   inspect(address: Address, options: CallOptions = {}): Promise<NodeStatus> {
-    return this.#boundary.run('inspect', undefined, () => inspect(this.#context, address, options));
+    return this.#boundary.run('inspect', undefined, () => inspect(this.#wholeCluster, address, options));
   }
 
   // ---- connections ----
@@ -411,19 +484,19 @@ export class NetworkClient implements Client {
   }
 
   scanWhole(options: RangeOptions): AsyncIterableIterator<ScanResult> {
-    return this.#boundary.iterate('scan', startOf(options), scanWhole(this.#context, options));
+    return this.#boundary.iterate('scan', startOf(options), scanWhole(this.#wholeCluster, options));
   }
 
   async surveyClients(request: ClientsRequest, options: CallOptions): Promise<NodeClients[]> {
-    return surveyClients(await clusterContext(this.#context, options), request);
+    return surveyClients(await clusterContext(this.#wholeCluster, options), request);
   }
 
   async scrubNodes(request: ScrubRequest, options: CallOptions): Promise<NodeScrub[]> {
-    return scrub(await clusterContext(this.#context, options), request);
+    return scrub(await clusterContext(this.#wholeCluster, options), request);
   }
 
   recordBackup(update: BackupRecordUpdate): Promise<KvorumError | undefined> {
-    return updateBackupRecord(this.#context, update);
+    return updateBackupRecord(this.#wholeCluster, update);
   }
 
   accessToken(): string | undefined {
@@ -435,7 +508,7 @@ export class NetworkClient implements Client {
   }
 
   status(): AsyncIterableIterator<ConnectionEvent> {
-    return statusEvents(this.#context);
+    return statusEvents(this.#view);
   }
 
   ready(options: CallOptions = {}): Promise<Layout> {
@@ -448,13 +521,17 @@ export class NetworkClient implements Client {
     const { timeoutMs, force } = options ?? {};
     warnOfUnknownOptions('close', options, { timeoutMs: true, force: true });
     if (timeoutMs === undefined || (typeof timeoutMs === 'number' && timeoutMs >= 0))
-      return this.#context.close(timeoutMs, force === true);
+      return this.#view.shutdown.close(timeoutMs, force === true);
     return rejectInCaller(badArgument('timeoutMs must be a number from 0 on', timeoutMs), 'close');
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+}
+
+function boundaryOf({ scope, shutdown }: View): Boundary {
+  return scope.prefix === '' ? shutdown.calls : scopedBoundary(shutdown.calls, scope);
 }
 
 /** The key that an error of a range read names. */

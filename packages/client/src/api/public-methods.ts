@@ -1,12 +1,14 @@
 /**
- * Puts the methods of buckets, locks and the client's namespaces behind the call boundary of calls.ts. Stateless.
+ * Puts the methods of buckets, locks and the client's groups of calls behind the call boundary of calls.ts.
  */
+import type { KvorumError } from '@kvorum/common';
 import type { Bucket } from './buckets/buckets.ts';
-import { keepingErrors } from './calls/call-error.ts';
+import { keepingErrors, rejectInCaller } from './calls/call-error.ts';
 import type { Boundary, CallKind } from './calls/calls.ts';
 import type { Bytes } from './key-value.ts';
 import type { Atomic } from './transactions/transactions.ts';
 import { refuseExtra } from './options/unknown-options.ts';
+import { badRequest } from './options/arguments.ts';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 type KeyOf = (first: unknown) => unknown;
@@ -70,6 +72,27 @@ export function publicBucket<Output, Input>(boundary: Boundary, bucket: Bucket<O
 export function publicAtomic(boundary: Boundary, atomic: Atomic): Atomic {
   wrap(boundary, 'atomic', atomic, 'commit', () => undefined);
   return atomic;
+}
+
+export function notInNamespace(): KvorumError {
+  return badRequest(
+    'this call concerns the whole cluster, so a namespace does not have it; ' +
+      'use the client that namespace() was called on, or connect with a URL that has no namespace',
+  );
+}
+
+/** The result of `refusedMethods` for each target. All namespaces of a client share it. */
+const refusals = new WeakMap<object, object>();
+
+/** Returns an object with the methods of `target`, each of which rejects because a namespace does not have it. */
+export function refusedMethods<Target extends object>(prefix: string, target: Target): Target {
+  let refusing = refusals.get(target);
+  if (refusing === undefined) {
+    const refuse = (name: string) => () => rejectInCaller(notInNamespace(), `${prefix}.${name}`);
+    refusing = Object.fromEntries(Object.keys(target).map((name) => [name, refuse(name)]));
+    refusals.set(target, refusing).set(refusing, refusing);
+  }
+  return refusing as Target;
 }
 
 function wrap(boundary: Boundary, prefix: string, target: object, name: string, keyOf: KeyOf): void {

@@ -4,9 +4,10 @@
  */
 import type { ConnectionEvent } from '../core/index.ts';
 import { defaultClientTimings } from '../core/index.ts';
-import type { ClientContext } from './context.ts';
+import type { View } from './view.ts';
 
-export function statusEvents({ clock, connections, core }: ClientContext): AsyncIterableIterator<ConnectionEvent> {
+export function statusEvents({ context, shutdown }: View): AsyncIterableIterator<ConnectionEvent> {
+  const { clock, connections, core } = context;
   const now: ConnectionEvent[] = connections.open.map((address) => ({ type: 'connected', address }));
   if (core.layout !== undefined) now.push({ type: 'layout', layout: core.layout });
   const poll = (): void => {
@@ -14,5 +15,12 @@ export function statusEvents({ clock, connections, core }: ClientContext): Async
     core.pollLayout();
   };
   let cancelTimer = clock.setTimer(defaultClientTimings.layoutPollMs, poll);
-  return connections.events.subscribe(now, () => cancelTimer());
+  // The client's own close ends the events only after the last ones.
+  const removeHook = shutdown === context.shutdown ? undefined : shutdown.onClose(() => void events.return?.());
+  const events = connections.events.subscribe(now, () => {
+    cancelTimer();
+    removeHook?.();
+  });
+  if (removeHook !== undefined && shutdown.isClosing) void events.return?.();
+  return events;
 }

@@ -43,6 +43,7 @@ import { commitLarge } from '../api/writes/commit-large.ts';
 import { reserve } from '../api/transactions/reserve.ts';
 import { OpenWatch } from '../api/watch/open-watch.ts';
 import type { Watch, WatchStartOptions } from '../api/watch/watch.ts';
+import { wholeView } from '../api/view.ts';
 
 export interface RecordRead extends KeyRead {
   /** Undefined if the key never expires, or if its TTL was not read. */
@@ -146,12 +147,12 @@ export class TransactionParts {
 
   /** Watches a prefix only in the group of the key `beside`. */
   watchBeside(prefix: Uint8Array, beside: Uint8Array): Watch {
-    return new OpenWatch(this.#context, { prefix }, { beside });
+    return new OpenWatch(wholeView(this.#context), { prefix }, { beside });
   }
 
   /** Follows the expiry feed of all partitions. The caller must close the watch at a reset, which loads all keys. */
   watchExpiries(options: Omit<WatchStartOptions, 'start'>): Watch {
-    return new OpenWatch(this.#context, { ...options, prefix: NO_KEY }, { isExpiryFeed: true });
+    return new OpenWatch(wholeView(this.#context), { ...options, prefix: NO_KEY }, { isExpiryFeed: true });
   }
 
   /** Like `Client.lease`, with a chosen home group. */

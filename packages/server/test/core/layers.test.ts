@@ -72,6 +72,7 @@ const LAYERS = {
     'access',
     'backup',
     'context.ts',
+    'view.ts',
     'reads',
     'writes',
     'watch',

@@ -12,6 +12,7 @@ import type { Codec } from './codecs.ts';
 import { json } from './codecs.ts';
 import { InvalidValueError } from './invalid-value-error.ts';
 import type { SchemaResult, StandardSchema } from './standard-schema.ts';
+import type { KeyScope } from '../options/key-scope.ts';
 
 export type FormatOptions<Output> = BucketOptions & { readonly schema?: StandardSchema<unknown, Output> | undefined };
 
@@ -23,6 +24,7 @@ export interface Prepared {
 
 export class BucketFormat<Output> {
   readonly name: string;
+  /** The stored prefix, which begins with that of the bucket's namespace. */
   readonly prefix: string;
   /** The expiry of a write whose options specify none. */
   readonly expiry: Expiry;
@@ -30,7 +32,7 @@ export class BucketFormat<Output> {
   readonly #codec: Codec<unknown>;
   readonly #schema: StandardSchema<unknown, Output> | undefined;
 
-  constructor(name: string, options: FormatOptions<Output>) {
+  constructor(name: string, options: FormatOptions<Output>, scope: KeyScope) {
     const {
       codec = json(),
       schema,
@@ -50,7 +52,7 @@ export class BucketFormat<Output> {
     if (onInvalid !== 'throw' && onInvalid !== 'skip' && typeof onInvalid !== 'function')
       throw badArgument('onInvalid must be "throw", "skip" or a function', onInvalid);
     this.name = name;
-    this.prefix = `${name}/`;
+    this.prefix = `${scope.prefix}${name}/`;
     keyBytes(this.prefix, "the bucket's prefix");
     this.expiry = checkExpiry({ ttlMs, ttl }, NO_EXPIRY);
     this.onInvalid = onInvalid;

@@ -4,7 +4,7 @@
  * finish while new ones are refused.
  *
  * State: the calls in progress, the iterators that are being read, the drain, and the bodies of `run` that wait for it.
- * Invariant: each `begin` is followed by one `end`.
+ * Invariants: each `begin` is followed by one `end`; the calls and hooks of a namespace are also those of its parent.
  */
 import type { CancelTimer, Clock } from '@kvorum/common';
 import { clientClosed } from '../../core/steps/errors.ts';
@@ -39,6 +39,7 @@ export const withinCall: Boundary = {
 
 export class Calls implements Boundary {
   readonly #clock: Clock;
+  readonly #parent: Calls | undefined;
   readonly #drainHooks = new Set<() => void>();
   #open = 0;
   /** The iterators whose consumers are handling an item, and when the latest of those items was returned. */
@@ -51,13 +52,14 @@ export class Calls implements Boundary {
   #isInHooks = false;
   #onIdle: (() => void) | undefined;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, parent?: Calls) {
     this.#clock = clock;
+    this.#parent = parent;
   }
 
   /** True from the call of `close` on. */
   get isDraining(): boolean {
-    return this.#isDraining;
+    return this.#isDraining || this.#parent?.isDraining === true;
   }
 
   /**
@@ -65,6 +67,7 @@ export class Calls implements Boundary {
    * it can finish. So are calls from the listeners of a signal that a drain hook aborts.
    */
   get isRefusing(): boolean {
+    if (this.#parent?.isRefusing === true) return true;
     return this.#isDraining && !this.#isInHooks && enclosingBodies(this).length === 0;
   }
 
@@ -76,13 +79,20 @@ export class Calls implements Boundary {
     return this.#pausedIterators === 0 ? 0 : this.#lastItemMs + READING_PAUSE_MS_MAX - this.#clock.monotonicMs();
   }
 
+  /** Whether these are the `other` calls, or those of a namespace within them. */
+  isWithin(other: object): boolean {
+    return this === other || this.#parent?.isWithin(other) === true;
+  }
+
   begin(): void {
     this.#open += 1;
+    this.#parent?.begin();
   }
 
   end(): void {
     this.#open -= 1;
     if (this.#isDraining && this.#open <= this.#closingBodies.size) this.#clock.defer(this.#checkIdle);
+    this.#parent?.end();
   }
 
   run<Result>(
@@ -121,9 +131,8 @@ export class Calls implements Boundary {
     const [read, finish] = [items.next.bind(items), items.return?.bind(items)];
     let isPaused = false;
     const setPaused = (isNowPaused: boolean): void => {
-      this.#pausedIterators += Number(isNowPaused) - Number(isPaused);
+      if (isNowPaused !== isPaused) this.#countPause(isNowPaused);
       isPaused = isNowPaused;
-      if (isPaused) this.#lastItemMs = this.#clock.monotonicMs();
     };
     const next = async (): Promise<IteratorResult<unknown>> => {
       setPaused(false);
@@ -146,6 +155,12 @@ export class Calls implements Boundary {
     return items;
   }
 
+  #countPause(hasBegun: boolean): void {
+    this.#pausedIterators += hasBegun ? 1 : -1;
+    if (hasBegun) this.#lastItemMs = this.#clock.monotonicMs();
+    if (this.#parent !== undefined) this.#parent.#countPause(hasBegun);
+  }
+
   /** Runs the body of a lock's `run`, and the release that follows it. */
   async runBody<Result>(body: () => Promise<Result>): Promise<Result> {
     this.begin();
@@ -159,7 +174,11 @@ export class Calls implements Boundary {
   /** Calls `hook` when `close` is called, unless that has happened. Returns a function that removes the hook. */
   onDrain(hook: () => void): () => void {
     this.#drainHooks.add(hook);
-    return () => void this.#drainHooks.delete(hook);
+    const removeFromParent = this.#parent?.onDrain(hook);
+    return () => {
+      this.#drainHooks.delete(hook);
+      removeFromParent?.();
+    };
   }
 
   /** Refuses new calls and runs the hooks. `onIdle` is called when the last call in progress has ended. */

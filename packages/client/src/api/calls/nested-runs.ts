@@ -9,8 +9,8 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { textDecoder } from './results.ts';
 
 interface LockIdentity {
-  /** Identifies the client. */
-  readonly context: { readonly calls: object };
+  /** `engine` identifies the connection, and `calls` the client or namespace. */
+  readonly context: { readonly engine: object; readonly calls: { isWithin(other: object): boolean } };
   readonly name: Uint8Array;
   readonly permits: number;
 }
@@ -50,7 +50,9 @@ export async function runBody<Held extends HeldLock, Result>(
 
 /** Warns if the enclosing runs hold every permit of the lock. */
 export function warnIfNested({ context, name, permits }: LockIdentity): void {
-  const same = holdingRuns().filter(({ lock }) => lock.context === context && Buffer.compare(lock.name, name) === 0);
+  const same = holdingRuns().filter(
+    ({ lock }) => lock.context.engine === context.engine && Buffer.compare(lock.name, name) === 0,
+  );
   const innermost = same.at(-1);
   if (innermost === undefined || same.length < permits || innermost.hasWarned) return;
   innermost.hasWarned = true;
@@ -60,9 +62,11 @@ export function warnIfNested({ context, name, permits }: LockIdentity): void {
   process.emitWarning(message, { type: 'KvorumWarning', code: 'KVORUM_NESTED_LOCK' });
 }
 
-/** Returns the bodies of `run` that enclose the caller and belong to the client with these `calls`. */
+/** Returns the bodies of `run` that enclose the caller and belong to these `calls`, or to a namespace within them. */
 export function enclosingBodies(calls: object): readonly RunningBody[] {
-  return (enclosing.getStore() ?? []).filter(({ lock, held }) => lock.context.calls === calls && held !== undefined);
+  return (enclosing.getStore() ?? []).filter(
+    ({ lock, held }) => lock.context.calls.isWithin(calls) && held !== undefined,
+  );
 }
 
 function holdingRuns(): Run[] {

@@ -15,6 +15,7 @@ import type { CallOptions } from '../key-value.ts';
 import { countKeys } from '../reads/range-reads.ts';
 import type { Scanned } from '../reads/scan.ts';
 import { PageStore } from './page-store.ts';
+import { wholeView } from '../view.ts';
 
 const OWNER_RECORDS = keysWith(mapKeyToBytes(hiddenKinds.owner));
 const CONCURRENCY = 64;
@@ -37,7 +38,8 @@ export async function freeDeleted(context: ClientContext, options: CallOptions, 
 
 /** Frees all pages if no database has a key. A restore that is going to be refused thus ends no retention. */
 export async function freeDeletedIfEmpty(context: ClientContext, options: CallOptions): Promise<void> {
-  const has = async (prefix: string) => (await countKeys(context, { ...options, prefix: mapKeyToBytes(prefix) })) > 0;
+  const has = async (prefix: string) =>
+    (await countKeys(wholeView(context), { ...options, prefix: mapKeyToBytes(prefix) })) > 0;
   if ((await has(hiddenKinds.attachment)) && !(await has('')) && !(await has(hiddenKinds.named)))
     await freeDeleted(context, options);
 }

@@ -3,13 +3,15 @@ import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { encodeUtf8, fnv1a, groupOfKey, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
 import { dataGroups, keyAfter, supports } from '@kvorum/common/internal';
-import { badArgument, badRequest, checkLimit, keyBytes, keyRange } from '../options/arguments.ts';
+import { badArgument, badRequest, checkLimit, keyRange } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
 import { unexpected, withGetter, withKeyText, withText } from '../calls/results.ts';
 import { timeSlice } from '../calls/time-slices.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { HistoryEntry, HistoryOptions } from '../history-calls.ts';
+import type { KeyScope } from '../options/key-scope.ts';
+import type { View } from '../view.ts';
 
 /** The position before which a group's remaining changes lie. */
 type Place = HistoryPosition & { readonly group: GroupId };
@@ -66,7 +68,7 @@ export function rangeOfKey(key: Uint8Array): KeyRange {
 }
 
 export async function* readHistory(
-  context: ClientContext,
+  { context, scope }: View,
   options: HistoryOptions,
 ): AsyncGenerator<HistoryEntry, void, undefined> {
   refuseUnknownOptions('history', options, {
@@ -80,9 +82,9 @@ export async function* readHistory(
   const { key: givenKey, prefix, since, cursor } = options ?? {};
   if ((givenKey === undefined) === (prefix === undefined))
     throw badRequest('history() needs either a key or a prefix, as in history({ key })');
-  const key = givenKey === undefined ? undefined : keyBytes(givenKey).slice();
+  const key = givenKey === undefined ? undefined : scope.key(givenKey).slice();
   const limit = checkLimit(options.limit);
-  const range = key ? rangeOfKey(key) : keyRange({ prefix });
+  const range = key ? rangeOfKey(key) : scope.range(keyRange({ prefix }));
   const sinceWallMs = checkSince(since);
   const layout = context.core.layout ?? (await context.ready(options));
   const isDetailed = supports(layout, 'undo') || undefined;
@@ -100,6 +102,7 @@ export async function* readHistory(
     spent = [next];
     await timeSlice();
     yield entryOf(
+      scope,
       change,
       next.group,
       subject,
@@ -134,6 +137,7 @@ function startsOf(layout: Layout, key: Uint8Array | undefined, subject: string, 
 }
 
 function entryOf(
+  scope: KeyScope,
   change: PastChange,
   group: GroupId,
   subject: string,
@@ -142,7 +146,7 @@ function entryOf(
   const { type, key, revision, wallMs, author, value, previous, details } = change;
   const entry = {
     type,
-    key: new Uint8Array(key),
+    key: scope.localKey(key),
     version: revision,
     time: new Date(wallMs),
     transaction: details?.decidedAt ? `${details.home || group}-${details.decidedAt}` : undefined,

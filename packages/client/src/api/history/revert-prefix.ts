@@ -21,6 +21,8 @@ import { momentOf } from './moment.ts';
 import { commitInParts, commitWrites, keepsPreviousValues, RevertBatch } from './revert-batch.ts';
 import type { Goal } from './revert-plan.ts';
 import { RevertPlan } from './revert-plan.ts';
+import type { KeyScope } from '../options/key-scope.ts';
+import type { View } from '../view.ts';
 
 const LISTED_KEYS_MAX = 100;
 const LISTED_BYTES_MAX = 1024 * 1024;
@@ -28,7 +30,7 @@ const RENEWAL_MS = HISTORY_HOLD_MS / 60;
 const INTERNAL_OPTIONS = { currentBytesMax: true } as const;
 
 export async function revertPrefix(
-  context: ClientContext,
+  view: View,
   prefix: Bytes,
   options: RevertPrefixOptions,
 ): Promise<RevertPrefixResult> {
@@ -44,9 +46,10 @@ export async function revertPrefix(
     ...known.call,
     ...INTERNAL_OPTIONS,
   });
+  const { context, scope } = view;
   const goal = goalOf(options ?? {}, context.clock.wallMs());
-  const range = keysWith(new Uint8Array(rangeBytes(prefix, 'the prefix')));
-  if (range.start.length === 0 && options.all !== true)
+  const range = scope.range(keysWith(new Uint8Array(rangeBytes(prefix, 'the prefix'))));
+  if (prefix.length === 0 && options.all !== true)
     throw badRequest('the empty prefix reverts every key; pass { all: true } to confirm that');
   const call = { signal: options.signal, timeoutMs: options.timeoutMs, onServed: options.onServed };
   const layout = await requireFeature(context, 'undo', 'a revert of a prefix', call).catch(throwAsNotApplied);
@@ -54,7 +57,7 @@ export async function revertPrefix(
   if (options.restoreTtl !== undefined && options.restoreTtl !== plan.restoreTtl)
     throw badRequest('the plan was made with another setting for restoring TTLs; omit the setting, or make a new plan');
   plan.isPartial ||= options.partial === true;
-  return new PrefixRevert(context, call, plan, options).run();
+  return new PrefixRevert(view, call, plan, options).run();
 }
 
 function goalOf(options: RevertPrefixOptions, nowMs: number): Goal | string {
@@ -72,6 +75,7 @@ function goalOf(options: RevertPrefixOptions, nowMs: number): Goal | string {
 
 class PrefixRevert {
   readonly #context: ClientContext;
+  readonly #scope: KeyScope;
   readonly #call: CallOptions;
   readonly #plan: RevertPlan;
   readonly #options: RevertPrefixOptions;
@@ -85,8 +89,9 @@ class PrefixRevert {
   #mayHaveWritten = false;
   #heldAtMs = -Infinity;
 
-  constructor(context: ClientContext, call: CallOptions, plan: RevertPlan, options: RevertPrefixOptions) {
+  constructor({ context, scope }: View, call: CallOptions, plan: RevertPlan, options: RevertPrefixOptions) {
     this.#context = context;
+    this.#scope = scope;
     this.#call = call;
     this.#plan = plan;
     this.#options = options;
@@ -117,9 +122,15 @@ class PrefixRevert {
       isAtomic: this.#batches <= 1,
       keys: this.#keys,
       skippedKeys: this.#skippedKeys,
-      excluded: [...this.#plan.excluded].sort().map((prefix) => textDecoder.decode(mapKeyToBytes(prefix))),
+      excluded: this.#excludedPrefixes(),
       ...(this.#plan.isPartial && { skippedPartitions: this.#plan.skippedGroups }),
     };
+  }
+
+  /** An excluded prefix that covers the whole namespace becomes the empty one. */
+  #excludedPrefixes(): string[] {
+    const local = new Set(Array.from(this.#plan.excluded, (prefix) => prefix.slice(this.#scope.addedBytes)));
+    return [...local].sort().map((prefix) => textDecoder.decode(mapKeyToBytes(prefix)));
   }
 
   /**
@@ -195,7 +206,7 @@ class PrefixRevert {
     const action = reason !== undefined ? 'skip' : value === undefined ? 'delete' : 'restore';
     const current = this.#options.dryRun === true && 'present' in outcome ? outcome.present : undefined;
     const reverted = withKeyText(
-      withText({ key: outcome.key, action, value, reason, ...(current && { current }) } as const),
+      withText({ key: this.#scope.localKey(outcome.key), action, value, reason, ...(current && { current }) } as const),
     );
     this.#counts[action] += 1;
     if ('isTtlLost' in outcome) this.#withoutTtl += 1;

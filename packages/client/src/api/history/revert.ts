@@ -7,7 +7,7 @@ import { bytesToMapKey, encodeUtf8, equalBytes, groupOfKey, KvorumError } from '
 import type { HistoryPosition } from '@kvorum/common/internal';
 import { linkOf, supports } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
-import { checkFlag, checkInteger, checkVersion, keyBytes } from '../options/arguments.ts';
+import { checkFlag, checkInteger, checkVersion } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
 import { requireFeature } from '../current-layout.ts';
 import type { Bytes, CallOptions } from '../key-value.ts';
@@ -21,6 +21,8 @@ import { readHead, relinkSteps, rereadHead } from './collection-head.ts';
 import { isCompleteAfter, isTtl } from './differences.ts';
 import { PageStore } from './page-store.ts';
 import { filterOf, GroupHistory, rangeOfKey } from './read-history.ts';
+import type { View } from '../view.ts';
+import { wholeView } from '../view.ts';
 
 const UNREACHED_VERSION = Number.MAX_SAFE_INTEGER;
 /** The maximum number of a key's versions that an error message lists. */
@@ -49,7 +51,7 @@ export interface BucketRevertOptions extends RevertOptions {
 }
 
 export async function revert(
-  context: ClientContext,
+  { context, scope }: View,
   givenKey: Bytes,
   version: Version,
   options: BucketRevertOptions,
@@ -62,12 +64,12 @@ export async function revert(
     ...known.internal,
   });
   const { expectedVersion, signal, timeoutMs, onServed } = options;
-  const key = keyBytes(givenKey).slice();
+  const key = scope.key(givenKey).slice();
   checkInteger('the version', version, 1, Number.MAX_SAFE_INTEGER);
   if (expectedVersion !== undefined) checkVersion(expectedVersion);
   const restoreTtl = checkFlag('restoreTtl', options.restoreTtl) === true;
   const request = `revert ${version} ${expectedVersion}${restoreTtl ? ' ttl' : ''}`;
-  const idempotency = idempotencyOf(options, [encodeUtf8(request), key]);
+  const idempotency = idempotencyOf(options, [encodeUtf8(request), key], scope);
   const call = { signal, timeoutMs, onServed };
   const target = await lookUp(context, key, version, restoreTtl, call).catch(throwAsNotApplied);
   if (target === undefined && idempotency === undefined) throw await notInHistory(context, key, version, call);
@@ -84,7 +86,7 @@ export async function revert(
   const expected = target === undefined || lacksPages ? UNREACHED_VERSION : (expectedVersion ?? target.currentVersion);
   const kept = expected === 0 && rules?.ttlMs !== undefined ? { ttlMs: rules.ttlMs } : { keepTtl: true };
   const write = (linked: CollectionHead | undefined) => {
-    const atomic = new AtomicBuilder(context).check(key, { version: expected });
+    const atomic = new AtomicBuilder(wholeView(context)).check(key, { version: expected });
     if (target?.value === undefined) atomic.delete(key);
     else atomic.put(key, target.value, target.ttlMs === 'keep' ? kept : { ttlMs: target.ttlMs });
     for (const step of linked === undefined ? [] : relinkSteps(linked)) {

@@ -17,7 +17,9 @@ export async function grantLease(context: LeaseContext, options: LeaseOptions, h
   if (typeof renew !== 'boolean') throw badArgument('renew must be a boolean', renew);
   const { engine } = context;
   const grant = idempotency === undefined ? engine.grant(ttlMs, renew, home) : engine.grantOnce(ttlMs, idempotency);
-  return new LeaseHandle(context, await context.request(options, grant));
+  const lease = await context.request(options, grant);
+  if (renew && idempotency === undefined) context.endOnClose(lease, 'owned');
+  return new LeaseHandle(context, lease);
 }
 
 export function leasesById(context: LeaseContext): Leases {
@@ -50,7 +52,9 @@ export function leasesById(context: LeaseContext): Leases {
 
     async keep(id, options = {}) {
       refuseUnknownOptions('leases.keep', options, known.wait);
-      return new LeaseHandle(context, await context.request(options, engine.keep(checkLeaseId(id))));
+      const lease = await context.request(options, engine.keep(checkLeaseId(id)));
+      context.endOnClose(lease, 'adopted');
+      return new LeaseHandle(context, lease);
     },
 
     async revoke(id, options = {}) {

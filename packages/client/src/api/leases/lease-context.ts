@@ -1,6 +1,6 @@
 /**
- * Connects the lease engine to a client: the admission of its actions, the step before a write that names a lease, and
- * the close hook.
+ * Connects the lease engine to a client or a namespace: the admission of its actions, the step before a write that names
+ * a lease, and the close hooks.
  *
  * Invariant: a promise settles only when the engine calls back, so a cancelled claim is withdrawn before its caller
  * hears of it.
@@ -16,6 +16,8 @@ import { throwIfAborted, toPromise } from '../calls/bridge.ts';
 import type { Calls } from '../calls/calls.ts';
 import type { ClientContext } from '../context.ts';
 import type { RequestOptions } from './leases.ts';
+import type { CloseHook } from '../calls/shutdown.ts';
+import type { View } from '../view.ts';
 
 /**
  * The most calls in flight. Further calls with the default timeout wait in a queue, so that a burst of any size does
@@ -26,18 +28,50 @@ const CALLS_IN_FLIGHT_MAX = 1024;
 export class LeaseContext {
   readonly engine: LeaseEngine;
   readonly calls: Calls;
+  readonly view: View;
   readonly #client: ClientContext;
   readonly #pacer: Pacer;
   /** The leases of the locks whose `run` has not ended. */
-  readonly #inUse = new Set<KeptLease>();
+  readonly #inUse: Set<KeptLease>;
+  /** How many calls have asked to renew each lease, without those of closed namespaces. */
+  readonly #renewers: WeakMap<KeptLease, number>;
 
-  constructor(client: ClientContext) {
-    this.engine = new LeaseEngine(client, client.core);
-    this.calls = client.calls;
+  /** A namespace shares the engine and all state with its `parent`. */
+  constructor(view: View, parent?: LeaseContext) {
+    const client = view.context;
+    this.view = view;
+    this.calls = view.shutdown.calls;
     this.#client = client;
-    this.#pacer = new Pacer(client.clock, CALLS_IN_FLIGHT_MAX);
+    this.engine = parent ? parent.engine : new LeaseEngine(client, client.core);
+    this.#pacer = parent ? parent.#pacer : new Pacer(client.clock, CALLS_IN_FLIGHT_MAX);
+    this.#inUse = parent ? parent.#inUse : new Set();
+    this.#renewers = parent ? parent.#renewers : new WeakMap();
+    if (parent !== undefined) return;
     client.prepareLease = (id, group, options) => this.#attach(id, group, options);
     client.onClose(() => this.#close());
+  }
+
+  /**
+   * Ties a renewed lease to the namespace that asked for it. The namespace's close then does to the lease what the
+   * engine does to all leases when the client closes.
+   */
+  endOnClose(lease: KeptLease, tenure: 'owned' | 'adopted'): void {
+    this.#renewers.set(lease, (this.#renewers.get(lease) ?? 0) + 1);
+    const { shutdown } = this.view;
+    if (shutdown === this.#client.shutdown) return;
+    const onClose: CloseHook = (isForced) => {
+      removeHook();
+      const renewers = (this.#renewers.get(lease) ?? 1) - 1;
+      this.#renewers.set(lease, renewers);
+      if (!lease.isHeld || (tenure === 'adopted' && renewers > 0)) return;
+      const revokes = tenure === 'owned' && !isForced && !this.#inUse.has(lease);
+      const revoked = revokes ? new Promise<void>((resolve) => this.engine.discard(lease, resolve)) : undefined;
+      lease.end(clientClosed());
+      return revoked;
+    };
+    const removeHook = shutdown.onClose(onClose);
+    lease.onEnd(removeHook);
+    if (shutdown.isClosing || !lease.isHeld) void onClose(false);
   }
 
   nowMs(): number {

@@ -3,7 +3,7 @@ import { formatLeaseId, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ListedHolder, ListedLock } from '@kvorum/common/internal';
 import { breakClaim, describeLock, listLocks } from '../../core/leases/lock-listing.ts';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
-import { badRequest, checkInteger, keyBytes, scanRange } from '../options/arguments.ts';
+import { badRequest, checkInteger, scanRange } from '../options/arguments.ts';
 import type { Bytes } from '../key-value.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
 import type { RequestOptions } from '../leases/leases.ts';
@@ -11,29 +11,31 @@ import { textDecoder } from '../calls/results.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import { holderOf } from './leader-observer.ts';
 import type { LockHolderInfo, LockInfo, Locks } from './lock-directory.ts';
+import type { KeyScope } from '../options/key-scope.ts';
 
 const DEFAULT_LIMIT = 100;
 
 export function locksByName(context: LeaseContext): Locks {
   const { engine } = context;
+  const { scope } = context.view;
   const find = (given: Bytes, options: RequestOptions): Promise<ListedLock | undefined> => {
-    const name = keyBytes(given, "the lock's name").slice();
+    const name = scope.lockName(given).slice();
     return context.request(options, engine.procedure(describeLock, name)).catch(throwAsNotApplied);
   };
   return {
     async list(options = {}) {
       refuseUnknownOptions('locks.list', options, { prefix: true, limit: true, cursor: true, ...known.wait });
-      const range = scanRange(options);
+      const range = scope.range(scanRange(options));
       const limit = checkInteger('limit', options.limit ?? DEFAULT_LIMIT, 1, PAGE_KEYS_MAX);
       const page = await context.request(options, engine.procedure(listLocks, range, limit)).catch(throwAsNotApplied);
-      const locks = page.locks.map(lockInfoOf);
+      const locks = page.locks.map((lock) => lockInfoOf(scope, lock));
       return { locks, cursor: page.hasMore ? locks.at(-1)?.name : undefined };
     },
 
     async get(name, options = {}) {
       refuseUnknownOptions('locks.get', options, known.wait);
       const lock = await find(name, options);
-      return lock && lockInfoOf(lock);
+      return lock && lockInfoOf(scope, lock);
     },
 
     async break(name, options = {}) {
@@ -66,9 +68,9 @@ function choose(holders: readonly ListedHolder[], token: number | undefined): Li
   throw badRequest(message);
 }
 
-function lockInfoOf({ name, permits, holders, waiting }: ListedLock): LockInfo {
-  const nameText = textDecoder.decode(name);
-  return { name: new Uint8Array(name), nameText, permits, holders: holders.map(holderInfoOf), waiting };
+function lockInfoOf(scope: KeyScope, { name: stored, permits, holders, waiting }: ListedLock): LockInfo {
+  const name = scope.localKey(stored);
+  return { name, nameText: textDecoder.decode(name), permits, holders: holders.map(holderInfoOf), waiting };
 }
 
 function holderInfoOf(holder: ListedHolder): LockHolderInfo {

@@ -5,18 +5,19 @@
  * one leader is buffered; consecutive results differ; `return` takes effect at once, also while a `next` waits.
  */
 import type { KvorumError } from '@kvorum/common';
-import type { Holder, LeaseEngine, Stop } from '../../core/index.ts';
+import type { Holder, Stop } from '../../core/index.ts';
 import { cancelled, onAbort } from '../calls/bridge.ts';
 import { textDecoder } from '../calls/results.ts';
 import { timeSlice } from '../calls/time-slices.ts';
 import type { LockHolder } from './locks.ts';
+import type { LeaseContext } from '../leases/lease-context.ts';
 
 export function holderOf({ token, value }: Holder): LockHolder {
   return { token, value: new Uint8Array(value), text: textDecoder.decode(value) };
 }
 
 export function observeLeader(
-  engine: LeaseEngine,
+  { engine, view }: LeaseContext,
   name: Uint8Array,
   signal: AbortSignal | undefined,
 ): AsyncIterableIterator<LockHolder | undefined> {
@@ -24,7 +25,7 @@ export function observeLeader(
   let latest: { readonly holder: Holder | undefined } | undefined;
   let yieldedToken: number | undefined;
   let stop: Stop | undefined;
-  let removeListener: (() => void) | undefined;
+  const cleanups: (() => void)[] = [];
   let isOver = false;
   let failure: KvorumError | undefined;
 
@@ -36,7 +37,7 @@ export function observeLeader(
   const onEnd = (error: KvorumError): void => {
     isOver = true;
     if (error.code !== 'cancelled' && error.code !== 'closed') failure = error;
-    removeListener?.();
+    for (const cleanup of cleanups) cleanup();
     wake();
   };
   const cancel = (): void => {
@@ -44,8 +45,10 @@ export function observeLeader(
     stop?.(cancelled(signal, 'the observation'));
   };
   const start = (): void => {
-    removeListener = onAbort(signal, cancel);
-    if (!isOver) stop = engine.observe(name, onHolder, onEnd);
+    cleanups.push(onAbort(signal, cancel));
+    if (isOver) return;
+    cleanups.push(view.shutdown.onClose(cancel));
+    stop = engine.observe(name, onHolder, onEnd);
   };
 
   const iterator: AsyncIterableIterator<LockHolder | undefined> = {

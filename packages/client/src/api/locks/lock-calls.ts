@@ -23,6 +23,7 @@ interface Definition {
   readonly context: LeaseContext;
   /** The name as the caller gave it. */
   readonly given: Bytes;
+  /** The stored name. */
   readonly name: Uint8Array;
   readonly ttlMs: number;
   readonly permits: number;
@@ -53,7 +54,7 @@ export function createElection(context: LeaseContext, name: Bytes, options: Lock
     leader: async (options = {}) => (await stateOf(lock, options)).holders[0],
     observe(options = {}) {
       refuseUnknownOptions('observe', options, { signal: true });
-      return observeLeader(context.engine, lock.name, checkSignal(options));
+      return observeLeader(context, lock.name, checkSignal(options));
     },
   };
 }
@@ -66,7 +67,7 @@ function define(context: LeaseContext, given: Bytes, permits: number, options: L
   return {
     context,
     given: typeof given === 'string' ? given : name.slice(),
-    name,
+    name: context.view.scope.lockName(name).slice(),
     ttlMs,
     permits,
     label: checkLabel(options.label),
@@ -103,7 +104,9 @@ async function claim(
 ): Promise<LockHandle | undefined> {
   const spec = { name, ttlMs, permits, value, waits, label, idempotency: options.idempotency };
   const held = await context.waitFor(options, context.engine.claim(spec));
-  return held && new LockHandle(context, given, held);
+  if (held === undefined) return undefined;
+  context.endOnClose(held.lease, 'owned');
+  return new LockHandle(context, given, name, held);
 }
 
 async function stateOf({ context, name }: Definition, options: RequestOptions): Promise<LockState> {

@@ -16,12 +16,14 @@ import type { RequestOptions } from '../leases/leases.ts';
 import { lossSignal } from '../leases/loss-signal.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { Leadership } from './locks.ts';
+import { STORED_NAME } from '../writes/write-options.ts';
 
 export class LockHandle implements Leadership {
   readonly name: Bytes;
   readonly token: number;
   readonly lease: LeaseHandle;
   readonly #context: LeaseContext;
+  readonly #storedName: Uint8Array;
   readonly #kept: KeptLease;
   #signal: AbortSignal | undefined;
   /** `release` was called while the lease was held. */
@@ -29,11 +31,12 @@ export class LockHandle implements Leadership {
   /** The release found that the claim had already ended, for instance because another process revoked its lease. */
   #wasGone = false;
 
-  constructor(context: LeaseContext, name: Bytes, { token, lease }: HeldClaim) {
+  constructor(context: LeaseContext, name: Bytes, storedName: Uint8Array, { token, lease }: HeldClaim) {
     this.name = name;
     this.token = token;
     this.lease = new LeaseHandle(context, lease);
     this.#context = context;
+    this.#storedName = storedName;
     this.#kept = lease;
   }
 
@@ -55,6 +58,10 @@ export class LockHandle implements Leadership {
     if (cause === undefined && !held.#wasGone) return result;
     const message = `the lock was lost while the function ran: ${cause?.message ?? 'its lease was revoked'}`;
     throw new KvorumError('lock-lost', message, { cause, outcome: 'unknown' });
+  }
+
+  get [STORED_NAME](): Uint8Array {
+    return this.#storedName;
   }
 
   get signal(): AbortSignal {

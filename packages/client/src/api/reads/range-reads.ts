@@ -11,34 +11,33 @@ import type { AskForPage, Scanned } from './scan.ts';
 import { countGroups, scanGroups } from './scan.ts';
 import { runReads, wantsSnapshot } from './snapshot-reads.ts';
 import { known, warnOfUnknownOptions } from '../options/unknown-options.ts';
+import { KeyScope } from '../options/key-scope.ts';
+import type { View } from '../view.ts';
 
-export async function* scanValues(
-  context: ClientContext,
-  options: ScanOptions,
-): AsyncGenerator<ScanResult, void, undefined> {
+export async function* scanValues(view: View, options: ScanOptions): AsyncGenerator<ScanResult, void, undefined> {
   warnOfUnknownOptions('scan', options, known.scan);
-  for await (const entry of scan(context, options, 'values')) yield scanResultOf(entry);
+  for await (const entry of scan(view, options, 'values')) yield scanResultOf(entry, view.scope);
 }
 
-export function scanResultOf({ key, version, value, served, expiresInMs, lease }: Scanned): ScanResult {
+export function scanResultOf(
+  { key, version, value, served, expiresInMs, lease }: Scanned,
+  scope = KeyScope.WHOLE,
+): ScanResult {
   if (value === undefined) throw unexpected({ type: 'page without values' });
-  const entry = { key: new Uint8Array(key), value: new Uint8Array(value), version, served };
+  const entry = { key: scope.localKey(key), value: new Uint8Array(value), version, served };
   const hasLifetime = (expiresInMs ?? lease) !== undefined;
   return withKeyText(withText(hasLifetime ? { ...entry, lifetime: { expiresInMs, lease } } : entry));
 }
 
-export async function* scanKeys(
-  context: ClientContext,
-  options: ScanOptions,
-): AsyncGenerator<KeyResult, void, undefined> {
+export async function* scanKeys(view: View, options: ScanOptions): AsyncGenerator<KeyResult, void, undefined> {
   warnOfUnknownOptions('keys', options, known.scan);
-  for await (const { key, version, served } of scan(context, options, 'keys'))
-    yield withKeyText({ key: new Uint8Array(key), version, served });
+  for await (const { key, version, served } of scan(view, options, 'keys'))
+    yield withKeyText({ key: view.scope.localKey(key), version, served });
 }
 
-export async function countKeys(context: ClientContext, options: RangeOptions): Promise<number> {
+export async function countKeys({ context, scope }: View, options: RangeOptions): Promise<number> {
   warnOfUnknownOptions('count', options, known.range);
-  const wanted = { range: keyRange(options), reverse: false, limit: Infinity };
+  const wanted = { range: scope.range(keyRange(options)), reverse: false, limit: Infinity };
   const { groups, ask, snapshot } = await sourceOf(context, options);
   try {
     return await countGroups(groups, ask, wanted);
@@ -48,11 +47,12 @@ export async function countKeys(context: ClientContext, options: RangeOptions): 
 }
 
 async function* scan(
-  context: ClientContext,
+  { context, scope }: View,
   options: ScanOptions,
   detail: ScanDetail,
 ): AsyncGenerator<Scanned, void, undefined> {
-  const wanted = { range: scanRange(options), reverse: options.reverse === true, limit: checkLimit(options.limit) };
+  const range = scope.range(scanRange(options));
+  const wanted = { range, reverse: options.reverse === true, limit: checkLimit(options.limit) };
   const { groups, ask, snapshot } = await sourceOf(context, options);
   try {
     for await (const entry of scanGroups(groups, ask, wanted, detail)) {

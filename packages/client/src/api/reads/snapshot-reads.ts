@@ -4,12 +4,13 @@ import { readHost } from '../../core/procedures/read-host.ts';
 import { readSnapshot } from '../../core/procedures/snapshot-read.ts';
 import type { Action, Steps } from '../../core/steps/steps.ts';
 import { run } from '../../core/steps/steps.ts';
-import { badRequest, checkFlag, checkLevel, checkSignal, keyBytes } from '../options/arguments.ts';
+import { badRequest, checkFlag, checkLevel, checkSignal } from '../options/arguments.ts';
 import { toPromise } from '../calls/bridge.ts';
 import type { ClientContext } from '../context.ts';
 import { requireLog } from '../current-layout.ts';
 import type { Bytes, CallOptions, GetManyOptions, GetResult } from '../key-value.ts';
 import { getResult } from '../calls/results.ts';
+import type { View } from '../view.ts';
 
 /** Returns the option `snapshot`. Throws if it is not a boolean, or is combined with a weaker level. */
 export function wantsSnapshot(options: GetManyOptions | null): boolean {
@@ -20,11 +21,11 @@ export function wantsSnapshot(options: GetManyOptions | null): boolean {
 }
 
 export async function getSnapshot(
-  context: ClientContext,
+  { context, scope }: View,
   keys: readonly Bytes[],
   options: GetManyOptions,
 ): Promise<(GetResult | undefined)[]> {
-  const names = Array.from(keys, (key) => keyBytes(key));
+  const names = Array.from(keys, (key) => scope.key(key));
   requireLog(context.core.layout ?? (await context.ready(options)), 'snapshot reads');
   const reads = await runReads(context, readSnapshot(readHost(context.core), names), options);
   return reads.map(({ found, group, served }) => {

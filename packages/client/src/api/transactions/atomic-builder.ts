@@ -26,49 +26,53 @@ import type {
   CounterOptions,
   KeyState,
 } from './transactions.ts';
+import type { KeyScope } from '../options/key-scope.ts';
+import type { View } from '../view.ts';
 
 export class AtomicBuilder implements Atomic {
   readonly #context: ClientContext;
+  readonly #keys: KeyScope;
   readonly #checks: TransactionCheck[] = [];
   readonly #operations: TransactionOperation[] = [];
   #validations: Promise<unknown>[] | undefined;
   #isCommitted = false;
 
-  constructor(context: ClientContext) {
+  constructor({ context, scope }: View) {
     this.#context = context;
+    this.#keys = scope;
   }
 
   check(key: Bytes, check: Check, options?: unknown, extra?: unknown): this {
     refuseUnknownOptions("a transaction's check", options, {}, extra);
     return this.#append(
       this.#checks,
-      checkStep(key, check, (value) => value),
+      checkStep(this.#keys.key(key), check, (value) => value),
     );
   }
 
   guard(guard: Guard, extra?: unknown): this {
     refuseExtra('guard', extra, undefined);
-    return this.#append(this.#checks, guardCheck(guard));
+    return this.#append(this.#checks, guardCheck(guard, this.#keys));
   }
 
   put(key: Bytes, value: Bytes, options?: ExpiryOptions, extra?: unknown): this {
     refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
-    return this.#append(this.#operations, putStep(key, value, options));
+    return this.#append(this.#operations, putStep(this.#keys.key(key), value, options));
   }
 
   add(key: Bytes, delta: number | bigint, options?: CounterOptions, extra?: unknown): this {
     refuseUnknownOptions("a transaction's add", options, known.counter, extra);
-    return this.#append(this.#operations, addStep(key, delta, options));
+    return this.#append(this.#operations, addStep(this.#keys.key(key), delta, options));
   }
 
   delete(key: Bytes, options?: unknown, extra?: unknown): this {
     refuseUnknownOptions("a transaction's delete", options, {}, extra);
-    return this.#append(this.#operations, { type: 'delete', key: keyBytes(key) });
+    return this.#append(this.#operations, { type: 'delete', key: this.#keys.key(key) });
   }
 
   get(key: Bytes, options?: unknown): this {
     refuseUnknownOptions("a transaction's get", options, {});
-    return this.#append(this.#operations, { type: 'get', key: keyBytes(key) });
+    return this.#append(this.#operations, { type: 'get', key: this.#keys.key(key) });
   }
 
   in<Output, Input>(bucket: Bucket<Output, Input>): BucketAtomic<Input> {
@@ -90,7 +94,8 @@ export class AtomicBuilder implements Atomic {
         return view;
       },
       delete: (key, options?: unknown, extra?: unknown) => {
-        this.delete(format.fullKey(key), options, extra);
+        refuseUnknownOptions("a transaction's delete", options, {}, extra);
+        this.#append(this.#operations, { type: 'delete', key: keyBytes(format.fullKey(key)) });
         return view;
       },
       in: (other) => this.in(other),
@@ -105,7 +110,7 @@ export class AtomicBuilder implements Atomic {
       refuseUnknownOptions('commit', options, known.repeatable);
       this.#requireOpen();
       this.#isCommitted = true;
-      const command = atomicCommand(this.#checks, this.#operations, checkOptions(options));
+      const command = atomicCommand(this.#checks, this.#operations, checkOptions(options), this.#keys);
       if (this.#validations === undefined) return this.#send(command, options);
       return Promise.all(this.#validations).then(() => this.#send(command, options));
     } catch (error) {
@@ -114,7 +119,7 @@ export class AtomicBuilder implements Atomic {
   }
 
   #send(command: AtomicCommand, options: GuardOptions): Promise<AtomicResult> {
-    return commit(this.#context, command, options, (verdict, served) => this.#resultOf(verdict, served));
+    return commit(this.#context, command, options, (verdict, served) => this.#resultOf(verdict, served), this.#keys);
   }
 
   #append<Step>(steps: Step[], step: Step): this {
@@ -131,16 +136,22 @@ export class AtomicBuilder implements Atomic {
   #resultOf(verdict: Verdict, served: ServedBy): AtomicResult {
     if (verdict.type === 'rejected') {
       const failed = verdict.failed.map(({ index, version, value }) =>
-        keyState({}, this.#checks[index], version, value),
+        keyState(this.#keys, {}, this.#checks[index], version, value),
       );
       return { applied: false, failed, served };
     }
-    const results = verdict.results.map((result, index) => operationResult(result, this.#operations[index]));
+    const results = verdict.results.map((result, index) =>
+      operationResult(this.#keys, result, this.#operations[index]),
+    );
     return { applied: true, version: verdict.version, results, served };
   }
 }
 
-function operationResult(result: StepResult, operation: TransactionOperation | undefined): AtomicOperationResult {
+function operationResult(
+  scope: KeyScope,
+  result: StepResult,
+  operation: TransactionOperation | undefined,
+): AtomicOperationResult {
   switch (result.type) {
     case 'written':
       return { type: 'put', version: result.version };
@@ -149,13 +160,14 @@ function operationResult(result: StepResult, operation: TransactionOperation | u
     case 'added':
       return withCounterJson({ type: 'add', value: result.value, version: result.version } as const);
     case 'value':
-      return keyState({ type: 'get' } as const, operation, result.found?.version ?? 0, result.found?.value);
+      return keyState(scope, { type: 'get' } as const, operation, result.found?.version ?? 0, result.found?.value);
     case 'touched':
       throw unexpected(result);
   }
 }
 
 function keyState<Head extends object>(
+  scope: KeyScope,
   head: Head,
   step: { readonly key: Uint8Array } | undefined,
   version: Version,
@@ -163,6 +175,6 @@ function keyState<Head extends object>(
 ): Head & KeyState {
   if (step === undefined) throw unexpected({ type: 'result of a step that was not sent' });
   return withKeyText(
-    withText({ ...head, key: new Uint8Array(step.key), version, value: value && new Uint8Array(value) }),
+    withText({ ...head, key: scope.localKey(step.key), version, value: value && new Uint8Array(value) }),
   );
 }

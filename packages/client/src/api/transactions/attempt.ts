@@ -20,8 +20,11 @@ import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import { addStep, putStep } from './steps.ts';
 import type { BucketTransaction, CounterOptions, Transaction, TransactionRead } from './transactions.ts';
 import { goesUnhandled } from './unhandled-rejection.ts';
+import type { KeyScope } from '../options/key-scope.ts';
 
 interface TransactionScope<Result> {
+  /** Translates the keys of `get`, `put`, `add` and `delete`. All others are stored ones. */
+  readonly keys: KeyScope;
   readonly guard: TransactionCheck | undefined;
   readonly body: (tx: Transaction) => Result | Promise<Result>;
   /**
@@ -64,25 +67,25 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   }
 
   get(key: Bytes, options?: unknown): Promise<TransactionRead | undefined> {
-    return this.#track(() => this.#read(key, options));
+    return this.#track(async () => this.#read(this.#scope.keys.key(key), options));
   }
 
   put(key: Bytes, value: Bytes, options?: ExpiryOptions, extra?: unknown): void {
     if (!this.#admitsWrite()) return;
     refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
-    this.#buffer(putStep(key, value, options));
+    this.#buffer(putStep(this.#scope.keys.key(key), value, options));
   }
 
   add(key: Bytes, delta: number | bigint, options?: CounterOptions, extra?: unknown): void {
     if (!this.#admitsWrite()) return;
     refuseUnknownOptions("a transaction's add", options, known.counter, extra);
-    this.#buffer(addStep(key, delta, options));
+    this.#buffer(addStep(this.#scope.keys.key(key), delta, options));
   }
 
   delete(key: Bytes, options?: unknown, extra?: unknown): void {
     if (!this.#admitsWrite()) return;
     refuseUnknownOptions("a transaction's delete", options, {}, extra);
-    this.#buffer({ type: 'delete', key: keyBytes(key) });
+    this.#buffer({ type: 'delete', key: this.#scope.keys.key(key) });
   }
 
   in<Output, Input>(bucket: Bucket<Output, Input>): BucketTransaction<Output, Input> {
@@ -100,7 +103,11 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
         this.#buffer(putStep(format.fullKey(key), bytes, options, format.expiry));
         if (validation !== undefined) this.#validations.push(validation);
       },
-      delete: (key, options?: unknown, extra?: unknown) => this.delete(format.fullKey(key), options, extra),
+      delete: (key, options?: unknown, extra?: unknown) => {
+        if (!this.#admitsWrite()) return;
+        refuseUnknownOptions("a transaction's delete", options, {}, extra);
+        this.#buffer({ type: 'delete', key: keyBytes(format.fullKey(key)) });
+      },
     };
   }
 

@@ -25,6 +25,8 @@ import { guardOf } from '../writes/write-options.ts';
 import { Attempt } from './attempt.ts';
 import { reserve } from './reserve.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
+import { withLocalErrors } from '../calls/scoped-boundary.ts';
+import type { View } from '../view.ts';
 
 const DEFAULT_ATTEMPTS = 100;
 /**
@@ -41,7 +43,7 @@ const RESERVING_TRANSACTIONS = 32;
 export const ON_PROGRESS = Symbol('onProgress');
 
 export async function runTransaction<Result>(
-  context: ClientContext,
+  { context, scope }: View,
   body: (tx: Transaction) => Result | Promise<Result>,
   options: TransactionOptions & { readonly [ON_PROGRESS]?: () => void },
 ): Promise<Result> {
@@ -50,7 +52,7 @@ export async function runTransaction<Result>(
   const signal = checkSignal(options);
   const attemptsMax = checkAttempts(options.attempts ?? DEFAULT_ATTEMPTS);
   const deadlineMs = options.timeoutMs === undefined ? Infinity : clock.monotonicMs() + checkTimeout(options.timeoutMs);
-  const guard = guardOf(options);
+  const guard = guardOf(options, scope);
   let layout = context.core.layout ?? (await context.ready(options));
   requireLog(layout, 'transactions');
 
@@ -130,7 +132,8 @@ export async function runTransaction<Result>(
     if (context.isClosing) throw clientClosed();
     throwIfAborted(signal, 'the transaction');
     traceAttempt(number);
-    latest = new Attempt({ guard, body, nextTurn, read: (key, firstKey) => read(reader, key, firstKey) }, number);
+    const readKey = (key: Uint8Array, firstKey: Uint8Array) => withLocalErrors(scope, read(reader, key, firstKey));
+    latest = new Attempt({ keys: scope, guard, body, nextTurn, read: readKey }, number);
     return latest;
   });
   return runProcedure(steps).finally(() => position?.end());

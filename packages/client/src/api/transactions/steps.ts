@@ -1,6 +1,6 @@
 /**
  * Builds the checks and operations of a transaction from a caller's arguments. Every function validates them and copies
- * their bytes.
+ * their bytes. The keys are stored ones.
  */
 import type { Expiry, TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { NO_EXPIRY } from '@kvorum/common';

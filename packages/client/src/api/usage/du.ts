@@ -22,6 +22,8 @@ import { requireFeature } from '../current-layout.ts';
 import { textDecoder, unexpected } from '../calls/results.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { UsageOptions, UsageReport } from './usage.ts';
+import { rangeOf } from '../../core/watch/key-selection.ts';
+import type { View } from '../view.ts';
 
 type Segments = Pick<UsageQuery, 'offset' | 'separators'>;
 
@@ -40,11 +42,11 @@ const HEADS_AT_ONCE = 8;
 /** The segmentation that sums a range into one row: every key begins with the empty separator. */
 const ONE_ROW: Segments = { offset: 0, separators: [new Uint8Array(0)] };
 
-export async function du(context: ClientContext, options: UsageOptions): Promise<UsageReport> {
+export async function du({ context, scope }: View, options: UsageOptions): Promise<UsageReport> {
   refuseUnknownOptions('du', options, { ...known.call, prefix: true, separator: true, limit: true });
   const { limit = LIMIT.default } = options;
   checkInteger('limit', limit, 1, LIMIT.max);
-  const prefix = rangeBytes(options.prefix ?? '', 'the prefix').slice();
+  const prefix = scope.keyPrefix(options.prefix ?? '').slice();
   const separators = [options.separator ?? ['/', ':']].flat().map((each) => rangeBytes(each, 'a separator').slice());
   checkInteger('the number of separators', separators.length, 1, SEPARATORS_MAX);
   for (const { length } of separators) checkInteger('the length of a separator', length, 1, SEPARATOR_BYTES_MAX);
@@ -61,8 +63,9 @@ export async function du(context: ClientContext, options: UsageOptions): Promise
     const space = database === 0 ? '' : hiddenKinds.named + database.toString(DATABASES);
     const keyBytesMax = defaultLimits.keyBytesMax + (supports(layout, 'longNames') ? space.length : 0);
     const starts = prefixes.map((each) => mapKeyToBytes(space + each)).filter(({ length }) => length <= keyBytesMax);
+    const namespaceBytes = scope.addedBytes === 0 ? 0 : space.length + scope.addedBytes;
     await reader.eachSegment(
-      starts.map(keysWith),
+      starts.map((bytes) => rangeOf({ type: 'prefix', bytes, namespaceBytes })),
       { offset: space.length + prefix.length, separators },
       (name, use) => {
         addUse(total, use);
@@ -74,7 +77,7 @@ export async function du(context: ClientContext, options: UsageOptions): Promise
   }
   trim();
   const entries = largest.map((entry) => {
-    const name = mapKeyToBytes(entry.name);
+    const name = scope.localKey(mapKeyToBytes(entry.name));
     return { ...entry, name, nameText: textDecoder.decode(name) };
   });
   const others = {

@@ -7,25 +7,19 @@
  */
 import { inspect } from 'node:util';
 import type { Change, GroupId, Version } from '@kvorum/common';
-import type { ChangeItem, Trail, WatchItem } from '../../core/index.ts';
+import type { ChangeItem, KeySelection, WatchItem } from '../../core/index.ts';
 import { shown, textDecoder, withGetter } from '../calls/results.ts';
 import type { WatchEvent, WatchKeyEvent, WatchPutEvent, WatchRemoveEvent } from './watch.ts';
+import { formatCursor } from './cursor-text.ts';
 
-export type FormatTrail = (trail: Trail) => string;
-
-export function eventOf(item: WatchItem, format: FormatTrail, isShared = false): WatchEvent {
+export function eventOf(item: WatchItem, keys: KeySelection, isShared = false): WatchEvent {
   if (item.type !== 'change') {
     const { trail, ...status } = item;
-    return { ...status, cursor: format(trail) };
+    return { ...status, cursor: formatCursor(trail.cursor, keys) };
   }
   const { change } = item;
-  if (change.type === 'put') return new PutEvent(item, format, isShared, change.value);
-  return new KeyEvent<WatchRemoveEvent['type']>(
-    change.type === 'expired' ? 'expired' : 'delete',
-    item,
-    format,
-    isShared,
-  );
+  if (change.type === 'put') return new PutEvent(item, keys, isShared, change.value);
+  return new KeyEvent<WatchRemoveEvent['type']>(change.type === 'expired' ? 'expired' : 'delete', item, keys, isShared);
 }
 
 /** The events that watches share, keyed by the list of changes that they were made from. */
@@ -35,12 +29,12 @@ const commonEvents = new WeakMap<readonly Change[], WatchEvent[]>();
  * The watches of a subscription share the events of their batches. A waiting loop retains its last batch, so events of
  * their own would outlive the young generation, and the garbage collector would take most of the time.
  */
-export function batchEventOf(item: WatchItem, format: FormatTrail): WatchEvent {
+export function batchEventOf(item: WatchItem, keys: KeySelection): WatchEvent {
   const list = item.type === 'change' ? item.commonList : undefined;
-  if (item.type !== 'change' || list === undefined) return eventOf(item, format);
+  if (item.type !== 'change' || list === undefined) return eventOf(item, keys);
   let events = commonEvents.get(list);
   if (events === undefined) commonEvents.set(list, (events = []));
-  return (events[item.index] ??= eventOf(item, format, true));
+  return (events[item.index] ??= eventOf(item, keys, true));
 }
 
 class KeyEvent<Type extends string> implements WatchKeyEvent {
@@ -50,32 +44,39 @@ class KeyEvent<Type extends string> implements WatchKeyEvent {
   readonly group: GroupId;
   readonly hasMore: boolean;
   readonly #item: ChangeItem;
-  readonly #format: FormatTrail;
+  readonly #keys: KeySelection;
   /** A shared event keeps no copy, so that no consumer can change the bytes of another. */
   readonly #isShared: boolean;
   #key: Uint8Array | undefined;
 
-  constructor(type: Type, item: ChangeItem, format: FormatTrail, isShared: boolean) {
+  constructor(type: Type, item: ChangeItem, keys: KeySelection, isShared: boolean) {
     this.#isShared = isShared;
     this.type = type;
     this.version = this.revision = item.change.revision;
     this.group = item.group;
     this.hasMore = item.hasMore;
     this.#item = item;
-    this.#format = format;
+    this.#keys = keys;
+  }
+
+  /** The key without the prefix of the watch's namespace. */
+  get #localKey(): Uint8Array {
+    const { key } = this.#item.change;
+    const { namespaceBytes = 0 } = this.#keys;
+    return namespaceBytes === 0 ? key : key.subarray(namespaceBytes);
   }
 
   get key(): Uint8Array {
-    const key = this.#key ?? new Uint8Array(this.#item.change.key);
+    const key = this.#key ?? new Uint8Array(this.#localKey);
     return this.#isShared ? key : (this.#key = key);
   }
 
   get keyText(): string {
-    return textDecoder.decode(this.#item.change.key);
+    return textDecoder.decode(this.#localKey);
   }
 
   get cursor(): string {
-    return this.#format(this.#item.trail);
+    return formatCursor(this.#item.trail.cursor, this.#keys);
   }
 
   toJSON(): object {
@@ -94,8 +95,8 @@ class PutEvent extends KeyEvent<'put'> implements WatchPutEvent {
   readonly #isShared: boolean;
   #value: Uint8Array | undefined;
 
-  constructor(item: ChangeItem, format: FormatTrail, isShared: boolean, value: Uint8Array) {
-    super('put', item, format, isShared);
+  constructor(item: ChangeItem, keys: KeySelection, isShared: boolean, value: Uint8Array) {
+    super('put', item, keys, isShared);
     this.#isShared = isShared;
     this.isState = item.isState;
     this.#view = value;

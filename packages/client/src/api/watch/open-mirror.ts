@@ -13,13 +13,15 @@ import { forEachInSlices } from '../calls/time-slices.ts';
 import { MirroredKeys } from './mirrored-keys.ts';
 import { OpenWatch } from './open-watch.ts';
 import type { Mirror, MirrorChange, MirrorEntry, MirrorOptions, Watch } from './watch.ts';
+import type { View } from '../view.ts';
 
-export async function openMirror(context: ClientContext, prefix: Bytes, options: MirrorOptions): Promise<Mirror> {
+export async function openMirror(view: View, prefix: Bytes, options: MirrorOptions): Promise<Mirror> {
+  const { context } = view;
   const signal = checkSignal(options);
   const timeoutMs = context.timeoutOf(options);
   const given: unknown = prefix;
   if (given === undefined) throw badRequest("mirror takes a prefix; use '' for all keys");
-  const watch = new OpenWatch(context, { prefix, start: 'state', signal });
+  const watch = new OpenWatch(view, { prefix, start: 'state', signal });
   return new OpenMirror(watch, await load(context, watch, timeoutMs));
 }
 

@@ -11,14 +11,13 @@ import { clientClosed } from '../../core/steps/errors.ts';
 import { checkSignal } from '../options/arguments.ts';
 import { cancelled, onAbort } from '../calls/bridge.ts';
 import { rejectInCaller } from '../calls/call-error.ts';
-import type { ClientContext } from '../context.ts';
 import { runInSlice } from '../calls/time-slices.ts';
 import { formatCursor } from './cursor-text.ts';
-import type { FormatTrail } from './events.ts';
 import { batchEventOf, eventOf, withOwnFields } from './events.ts';
 import { WatchIterator } from './watch-iterator.ts';
 import { specOf } from './watch-options.ts';
 import type { Watch, WatchEvent, WatchOptions } from './watch.ts';
+import type { View } from '../view.ts';
 
 type Next<Value = WatchEvent> = IteratorResult<Value, undefined>;
 
@@ -42,7 +41,6 @@ export class OpenWatch extends WatchIterator implements Watch {
   readonly #keys: KeySelection;
   /** The key or prefix that errors name. */
   readonly #subject: unknown;
-  readonly #format: FormatTrail;
   readonly #watcher: Watcher;
   readonly #waiters: Reader[] = [];
   readonly #cleanups: (() => void)[] = [];
@@ -52,17 +50,13 @@ export class OpenWatch extends WatchIterator implements Watch {
   #isEnded = false;
   #isScheduled = false;
 
-  constructor(
-    context: ClientContext,
-    options: WatchOptions,
-    narrowing?: Pick<KeySelection, 'isExpiryFeed' | 'beside'>,
-  ) {
+  constructor(view: View, options: WatchOptions, narrowing?: Pick<KeySelection, 'isExpiryFeed' | 'beside'>) {
     super();
+    const { context, scope, shutdown } = view;
     const signal = checkSignal(options);
-    const spec = specOf(options);
+    const spec = specOf(options, scope);
     const keys = { ...spec.keys, ...narrowing };
     this.#keys = keys;
-    this.#format = ({ cursor }) => formatCursor(cursor, keys);
     this.#subject = options.key ?? options.prefix;
     this.ready = new Promise((resolve) => {
       this.#readiness = { resolve, reject: (error) => resolve(this.#failReady(error)) };
@@ -79,8 +73,8 @@ export class OpenWatch extends WatchIterator implements Watch {
       },
     );
     if (signal?.aborted === true) this.#discard(cancelled(signal, 'the watch'));
-    else if (context.calls.isDraining) this.#discard(clientClosed());
-    if (!this.#isEnded) this.#listenForEnd(context, signal);
+    else if (shutdown.calls.isDraining) this.#discard(clientClosed());
+    if (!this.#isEnded) this.#listenForEnd(view, signal);
   }
 
   get cursor(): string | undefined {
@@ -93,7 +87,7 @@ export class OpenWatch extends WatchIterator implements Watch {
   }
 
   next(): Promise<Next> {
-    return this.#read((item) => withOwnFields(eventOf(item, this.#format)));
+    return this.#read((item) => withOwnFields(eventOf(item, this.#keys)));
   }
 
   batches(): AsyncIterableIterator<WatchEvent[]> {
@@ -105,9 +99,9 @@ export class OpenWatch extends WatchIterator implements Watch {
     return Promise.resolve();
   }
 
-  #listenForEnd(context: ClientContext, signal: AbortSignal | undefined): void {
+  #listenForEnd({ context, shutdown }: View, signal: AbortSignal | undefined): void {
     this.#cleanups.push(
-      context.calls.onDrain(() => this.#discard()),
+      shutdown.calls.onDrain(() => this.#discard()),
       context.watchSeeds((error) => this.#discard(error)),
       onAbort(signal, () => this.#discard(cancelled(signal, 'the watch'))),
     );
@@ -135,7 +129,7 @@ export class OpenWatch extends WatchIterator implements Watch {
   #batchFrom(first: WatchItem): WatchEvent[] {
     const events: WatchEvent[] = [];
     for (let item: WatchItem | undefined = first; item !== undefined; item = this.#watcher.take()) {
-      events.push(batchEventOf(item, this.#format));
+      events.push(batchEventOf(item, this.#keys));
       if (events.length >= BATCH_EVENTS_MAX && !(item.type === 'change' && item.hasMore)) break;
     }
     return events;

@@ -5,16 +5,16 @@ import { KvorumError } from '@kvorum/common';
 import { waiting } from '../../core/steps/steps.ts';
 import { badArgument, checkSignal, checkTimeout, keyBytes } from '../options/arguments.ts';
 import { toPromise } from '../calls/bridge.ts';
-import type { ClientContext } from '../context.ts';
 import type { Bytes } from '../key-value.ts';
 import { entryOf } from './mirror-entry.ts';
 import { OpenWatch } from './open-watch.ts';
 import type { MirrorEntry, WaitForOptions, Watch, Watching } from './watch.ts';
+import type { View } from '../view.ts';
 
 type Predicate = Parameters<Watching['waitFor']>[1];
 
 export async function waitFor(
-  context: ClientContext,
+  view: View,
   key: Bytes,
   predicate: Predicate,
   options: WaitForOptions,
@@ -22,14 +22,16 @@ export async function waitFor(
   const signal = checkSignal(options);
   const timeoutMs = checkTimeout(options.timeoutMs ?? Infinity);
   if (typeof predicate !== 'function') throw badArgument('the predicate must be a function', predicate);
-  const watch = new OpenWatch(context, { key: keyBytes(key), start: 'state' });
+  const watch = new OpenWatch(view, { key: keyBytes(key), start: 'state' });
   const match = firstMatch(watch, predicate);
   // The timer and the signal also end the wait while an asynchronous predicate is running.
   const wait = waiting<void>((finish) => {
     void Promise.allSettled([match]).then(() => finish());
     const message = `the key did not satisfy the predicate within ${timeoutMs} ms`;
     return [
-      context.clock.setTimer(timeoutMs, () => finish(new KvorumError('timeout', message, { outcome: 'not-applied' }))),
+      view.context.clock.setTimer(timeoutMs, () =>
+        finish(new KvorumError('timeout', message, { outcome: 'not-applied' })),
+      ),
     ];
   });
   try {

@@ -2,12 +2,13 @@
  * Validates the options of a watch.
  */
 import type { KeySelection, WatchSpec } from '../../core/index.ts';
-import { badArgument, badRequest, keyBytes, rangeBytes } from '../options/arguments.ts';
+import { badArgument, badRequest } from '../options/arguments.ts';
 import { parseCursor } from './cursor-text.ts';
 import type { WatchOptions } from './watch.ts';
+import type { KeyScope } from '../options/key-scope.ts';
 
-export function specOf(options: WatchOptions): WatchSpec {
-  const keys = selectionOf(options);
+export function specOf(options: WatchOptions, scope: KeyScope): WatchSpec {
+  const keys = { ...selectionOf(options, scope), namespaceBytes: scope.addedBytes };
   const start: unknown = options.start ?? 'now';
   if (start !== 'now' && start !== 'state') throw badArgument('start must be "now" or "state"', start);
   // Null is what a program gets from storage that has no cursor yet.
@@ -16,12 +17,12 @@ export function specOf(options: WatchOptions): WatchSpec {
 }
 
 /** The bytes are copied out of the arena, because a watch lives long. */
-function selectionOf({
-  key,
-  prefix,
-}: Partial<Record<'key' | 'prefix', string | Uint8Array | undefined>>): KeySelection {
-  if (key !== undefined && prefix === undefined) return { type: 'key', bytes: new Uint8Array(keyBytes(key)) };
+function selectionOf(
+  { key, prefix }: Partial<Record<'key' | 'prefix', string | Uint8Array | undefined>>,
+  scope: KeyScope,
+): KeySelection {
+  if (key !== undefined && prefix === undefined) return { type: 'key', bytes: new Uint8Array(scope.key(key)) };
   if (prefix !== undefined && key === undefined)
-    return { type: 'prefix', bytes: new Uint8Array(rangeBytes(prefix, 'the prefix')) };
+    return { type: 'prefix', bytes: new Uint8Array(scope.keyPrefix(prefix)) };
   throw badRequest("watch takes either { key } or { prefix }; use { prefix: '' } for all keys");
 }

@@ -23,6 +23,7 @@ import type { Convert } from '../calls/results.ts';
 import { resultIn, unexpected } from '../calls/results.ts';
 import { idempotencyOf } from './idempotency-key.ts';
 import { guardOf } from './write-options.ts';
+import { KeyScope } from '../options/key-scope.ts';
 
 export type Verdict = Committed | Rejected;
 
@@ -34,24 +35,27 @@ export function atomicCommand(
   ownChecks: readonly TransactionCheck[],
   operations: readonly TransactionOperation[],
   options: GuardOptions,
+  scope = KeyScope.WHOLE,
 ): AtomicCommand {
-  const guard = guardOf(options);
+  const guard = guardOf(options, scope);
   const checks = guard === undefined ? ownChecks : [...ownChecks, guard];
   const first = checks[0] ?? operations[0];
   if (first === undefined) throw badRequest('the transaction is empty; add a check or an operation');
   return { type: 'atomic', key: first.key, checks, operations };
 }
 
+/** The command has stored keys. `scope` is that of the idempotency key in `options`. */
 export function commit<Result>(
   context: ClientContext,
   command: AtomicCommand,
   options: Omit<GuardOptions, 'guard'>,
   convert: (verdict: Verdict, served: ServedBy) => Result,
+  scope = KeyScope.WHOLE,
 ): Promise<Result> {
   const { layout } = context.core;
   if (layout === undefined || hasDistributed(layout) || tagProblem(layout, command) === undefined)
-    return prepareAndSend(context, command, options, convert);
-  return currentLayout(context, layout, options).then(() => prepareAndSend(context, command, options, convert));
+    return prepareAndSend(context, command, options, convert, scope);
+  return currentLayout(context, layout, options).then(() => prepareAndSend(context, command, options, convert, scope));
 }
 
 function prepareAndSend<Result>(
@@ -59,13 +63,14 @@ function prepareAndSend<Result>(
   command: AtomicCommand,
   options: Omit<GuardOptions, 'guard'>,
   convert: (verdict: Verdict, served: ServedBy) => Result,
+  scope: KeyScope,
 ): Promise<Result> {
   const convertReply: Convert<Result> = (reply, served) => {
     const result = resultIn(reply);
     if (result.type !== 'committed' && result.type !== 'rejected') throw unexpected(result);
     return convert(result, served);
   };
-  const idempotency = idempotencyOf(options, command);
+  const idempotency = idempotencyOf(options, command, scope);
   const send = (sent: AtomicCommand, rest: CallOptions): Promise<Result> =>
     context.call(() => withIdempotency(sent, idempotency), rest, convertReply);
   if (!command.operations.some(hasLease)) return send(command, options);

@@ -14,11 +14,12 @@ import type { Bytes, CallOptions } from '../key-value.ts';
 import { resultIn, unexpected } from '../calls/results.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from './prefix-deletion.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
+import type { View } from '../view.ts';
 
 const GROUPS_AT_ONCE = 8;
 
 export async function deletePrefix(
-  context: ClientContext,
+  { context, scope }: View,
   prefix: Bytes,
   options: DeletePrefixOptions,
 ): Promise<DeletePrefixResult> {
@@ -26,8 +27,8 @@ export async function deletePrefix(
     throw badRequest('deletePrefix cannot be guarded; delete the keys in a guarded transaction');
   refuseUnknownOptions('deletePrefix', options, { all: true, onProgress: true, ...known.call });
   const { all, onProgress } = options;
-  const range = keysWith(rangeBytes(prefix, 'the prefix'));
-  if (range.start.length === 0 && all !== true)
+  const range = scope.range(keysWith(rangeBytes(prefix, 'the prefix')));
+  if (prefix.length === 0 && all !== true)
     throw badRequest('the empty prefix deletes every key; pass { all: true } to confirm that');
   if (onProgress !== undefined && typeof onProgress !== 'function')
     throw badArgument('onProgress must be a function', onProgress);

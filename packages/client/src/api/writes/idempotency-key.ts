@@ -21,6 +21,7 @@ import { backgroundClock } from '../../adapters/system-clock.ts';
 import { badArgument, badRequest } from '../options/arguments.ts';
 import { IDEMPOTENCY_KEY_FORMS } from '../options/risky-options.ts';
 import type { IdempotencyOptions } from '../key-value.ts';
+import type { KeyScope } from '../options/key-scope.ts';
 
 /**
  * How long a key is valid: half the retention. The other half covers a retry that the network delays, and clocks that
@@ -106,19 +107,22 @@ export function hasIdempotencyKeys(layout: Layout): boolean {
 export function idempotencyOf(
   { idempotency, idempotencyKey, isFirstAttempt }: IdempotencyOptions,
   request: Command | readonly Uint8Array[],
+  scope: KeyScope,
 ): Idempotency | undefined {
   if (idempotencyKey === undefined) return idempotency;
   const expiresAtMs = idempotencyKeyExpiryMs(idempotencyKey);
   return {
-    key: digestOfKey(idempotencyKey),
+    key: digestOfKey(idempotencyKey, scope),
     fingerprint: digestOf('type' in request ? [encodeCommands([{ sequence: 1, command: request }]).bytes] : request),
     expiresAtMs: isFirstAttempt === true ? undefined : expiresAtMs,
   };
 }
 
-function digestOfKey(key: string): Uint8Array {
-  if (isOwnKey(key)) return digestOf([checkIdBytes(key.slice(OWN_KEY_TAG.length))]);
-  return digestOf([encodeUtf8('client'), encodeUtf8(key)]);
+/** The key of a namespace has two more parts, so it equals no key of another namespace, nor of a plain client. */
+function digestOfKey(key: string, { prefix }: KeyScope): Uint8Array {
+  const namespace = prefix === '' ? [] : [encodeUtf8('namespace'), encodeUtf8(prefix)];
+  if (isOwnKey(key)) return digestOf([checkIdBytes(key.slice(OWN_KEY_TAG.length)), ...namespace]);
+  return digestOf([encodeUtf8('client'), encodeUtf8(key), ...namespace]);
 }
 
 export function digestOf(parts: readonly Uint8Array[]): Uint8Array {

@@ -6,8 +6,7 @@ import type { BasicCommand, StepResult, TransactionOperation } from '@kvorum/com
 import { formatLeaseId, KEEP_EXPIRY, NO_EXPIRY, withIdempotency } from '@kvorum/common';
 import type { OperationResult } from '../../core/index.ts';
 import { checksOf } from '../../core/data-path/stand-in.ts';
-import { badRequest, checkOptions, checkVersion, counterDelta, keyBytes, valueBytes } from '../options/arguments.ts';
-import type { ClientContext } from '../context.ts';
+import { badRequest, checkOptions, checkVersion, counterDelta, valueBytes } from '../options/arguments.ts';
 import type { Bytes, CallOptions, Expectation, GuardOptions, ServedBy, WriteOptions } from '../key-value.ts';
 import type { Convert } from '../calls/results.ts';
 import { unexpected } from '../calls/results.ts';
@@ -19,6 +18,8 @@ import { atomicCommand, commit } from './commit.ts';
 import { idempotencyOf, isIdempotencyKey, malformedKey } from './idempotency-key.ts';
 import type { TouchResult, TtlResult } from './key-expiry.ts';
 import { checkCounterExpiry, checkExpiry, guardOf, hasExpiryOrGuard, ttlExpiry } from './write-options.ts';
+import type { KeyScope } from '../options/key-scope.ts';
+import type { View } from '../view.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -49,15 +50,21 @@ export function checkWriteOptions(method: keyof typeof WRITES, options: WriteOpt
   return Object.fromEntries(kept.map((name) => [name, options[name as keyof WriteOptions]]));
 }
 
-export function putCommand(key: Bytes, value: Bytes): BasicCommand {
-  return { type: 'put', key: keyBytes(key), value: valueBytes(value) };
+export function putCommand(scope: KeyScope, key: Bytes, value: Bytes): BasicCommand {
+  return { type: 'put', key: scope.key(key), value: valueBytes(value) };
 }
 
-export function addCommand(key: Bytes, delta: number | bigint): BasicCommand {
-  return { type: 'add', key: keyBytes(key), delta: counterDelta(delta) };
+export function addCommand(scope: KeyScope, key: Bytes, delta: number | bigint): BasicCommand {
+  return { type: 'add', key: scope.key(key), delta: counterDelta(delta) };
 }
 
-export function casCommand(key: Bytes, expectation: Expectation, next: Bytes, options?: WriteOptions): BasicCommand {
+export function casCommand(
+  scope: KeyScope,
+  key: Bytes,
+  expectation: Expectation,
+  next: Bytes,
+  options?: WriteOptions,
+): BasicCommand {
   const given: unknown = expectation;
   const named = typeof given === 'object' && given !== null ? given : {};
   const byVersion = 'expectedVersion' in named;
@@ -73,7 +80,7 @@ export function casCommand(key: Bytes, expectation: Expectation, next: Bytes, op
   for (const name of ['expected', 'expectedVersion'])
     if (![undefined, (named as Fields)[name]].includes((options as Fields | undefined)?.[name]))
       throw badRequest(`cas() got another "${name}" in its options; give the condition only as its second argument`);
-  const common = { key: keyBytes(key), next: valueBytes(next, 'the next value') };
+  const common = { key: scope.key(key), next: valueBytes(next, 'the next value') };
   if (byVersion) return { type: 'cas-version', ...common, expectedVersion: checkVersion(named.expectedVersion) };
   const { expected } = named as { expected: Bytes | undefined | null };
   const absent = expected === undefined || expected === null;
@@ -87,7 +94,7 @@ export function isPlainWrite(options: WriteOptions): boolean {
 
 /** `convert` gets the result that the basic command would have had, whichever way it is sent. */
 export async function writeWithOptions<Result>(
-  context: ClientContext,
+  { context, scope }: View,
   create: () => BasicCommand,
   options: WriteOptions,
   convert: Convert<Result>,
@@ -96,16 +103,16 @@ export async function writeWithOptions<Result>(
   const usual = basic.type === 'add' ? KEEP_EXPIRY : NO_EXPIRY;
   const expiry =
     basic.type === 'delete' ? usual : basic.type === 'add' ? checkCounterExpiry(options) : checkExpiry(options, usual);
-  if (expiry === usual && guardOf(options) === undefined)
-    return context.call(() => withIdempotency(basic, idempotencyOf(options, basic)), options, convert);
+  if (expiry === usual && guardOf(options, scope) === undefined)
+    return context.call(() => withIdempotency(basic, idempotencyOf(options, basic, scope)), options, convert);
   const operation: TransactionOperation =
     'next' in basic
       ? { type: 'put', key: basic.key, value: basic.next, expiry }
       : basic.type === 'delete'
         ? basic
         : { ...basic, expiry };
-  const command = atomicCommand(checksOf(basic), [operation], options);
-  return commit(context, command, options, (verdict, served) => convert(basicReply(verdict, served), served));
+  const command = atomicCommand(checksOf(basic), [operation], options, scope);
+  return commit(context, command, options, (verdict, served) => convert(basicReply(verdict, served), served), scope);
 }
 
 function basicReply(verdict: Verdict, served: ServedBy): OperationResult {
@@ -123,33 +130,31 @@ function onlyResult(verdict: Verdict): StepResult {
   return result;
 }
 
-export async function touch(
-  context: ClientContext,
-  key: Bytes,
-  ttlMs: number,
-  options: GuardOptions,
-): Promise<TouchResult> {
-  return changeExpiry(context, { type: 'touch', key: keyBytes(key), expiry: ttlExpiry(ttlMs) }, options);
+export async function touch(view: View, key: Bytes, ttlMs: number, options: GuardOptions): Promise<TouchResult> {
+  return changeExpiry(view, { type: 'touch', key: view.scope.key(key), expiry: ttlExpiry(ttlMs) }, options);
 }
 
-export async function persist(context: ClientContext, key: Bytes, options: GuardOptions): Promise<TouchResult> {
-  return changeExpiry(context, { type: 'touch', key: keyBytes(key), expiry: NO_EXPIRY }, options);
+export async function persist(view: View, key: Bytes, options: GuardOptions): Promise<TouchResult> {
+  return changeExpiry(view, { type: 'touch', key: view.scope.key(key), expiry: NO_EXPIRY }, options);
 }
 
 function changeExpiry(
-  context: ClientContext,
+  { context, scope }: View,
   operation: TransactionOperation,
   options: GuardOptions,
 ): Promise<TouchResult> {
-  return commit(context, atomicCommand([], [operation], checkOptions(options)), options, (verdict, served) => {
-    const result = onlyResult(verdict);
-    if (result.type !== 'touched') throw unexpected(result);
-    return { existed: result.existed, served };
-  });
+  const command = atomicCommand([], [operation], checkOptions(options), scope);
+  return commit(context, command, options, touchResult, scope);
 }
 
-export function readTtl(context: ClientContext, key: Bytes, options: CallOptions): Promise<TtlResult | undefined> {
-  return context.call(() => ({ type: 'ttl', key: keyBytes(key) }), options, ttlResult);
+function touchResult(verdict: Verdict, served: ServedBy): TouchResult {
+  const result = onlyResult(verdict);
+  if (result.type !== 'touched') throw unexpected(result);
+  return { existed: result.existed, served };
+}
+
+export function readTtl({ context, scope }: View, key: Bytes, options: CallOptions): Promise<TtlResult | undefined> {
+  return context.call(() => ({ type: 'ttl', key: scope.key(key) }), options, ttlResult);
 }
 
 function ttlResult(reply: OperationResult, served: ServedBy): TtlResult | undefined {

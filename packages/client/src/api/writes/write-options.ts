@@ -11,8 +11,12 @@ import {
   NO_EXPIRY,
   parseLeaseId,
 } from '@kvorum/common';
-import { badArgument, badRequest, checkFlag, checkOptions, describe, keyBytes } from '../options/arguments.ts';
+import { badArgument, badRequest, checkFlag, checkOptions, describe } from '../options/arguments.ts';
 import type { ExpiryOptions, Guard, GuardOptions, WriteOptions } from '../key-value.ts';
+import type { KeyScope } from '../options/key-scope.ts';
+
+/** The property of a held lock that has its name with the namespace's prefix. */
+export const STORED_NAME = Symbol.for('kvorum.storedLockName');
 
 /** `ttl` has no unit. It is refused rather than ignored, because the key would silently never expire. */
 type WithTtl<Options> = Options & { readonly ttl?: unknown };
@@ -65,12 +69,16 @@ function leaseExpiry(given: unknown): Expiry {
 }
 
 /** Undefined only if the options have no `guard` at all: an undefined one is usually a lock that was not acquired. */
-export function guardOf(options: GuardOptions): TransactionCheck | undefined {
+export function guardOf(options: GuardOptions, scope: KeyScope): TransactionCheck | undefined {
   if ('lock' in options) throw badRequest('there is no option lock; pass a held lock as guard');
-  return 'guard' in options ? guardCheck(options.guard) : undefined;
+  return 'guard' in options ? guardCheck(options.guard, scope) : undefined;
 }
 
-export function guardCheck(guard: Guard | undefined | null): TransactionCheck {
+/** A held lock names itself in every namespace. The name of any other guard is one of `scope`. */
+export function guardCheck(
+  guard: (Guard & { readonly [STORED_NAME]?: Uint8Array }) | undefined | null,
+  scope: KeyScope,
+): TransactionCheck {
   if (guard === undefined || guard === null)
     throw badRequest(
       `the guard is ${describe(guard)}; check that the lock was acquired, or omit the guard to write without one`,
@@ -79,5 +87,5 @@ export function guardCheck(guard: Guard | undefined | null): TransactionCheck {
     throw badArgument('a guard must be a held lock or { name, token }', guard);
   const { name, token } = guard;
   if (!Number.isSafeInteger(token) || token < 1) throw badArgument('a fencing token must be a positive integer', token);
-  return { type: 'lock', key: keyBytes(name, "the lock's name"), token };
+  return { type: 'lock', key: guard[STORED_NAME] ?? scope.lockName(name), token };
 }
