@@ -18,7 +18,7 @@ const common = fromRoot('packages/common/dist/bundle');
 const client = fromRoot('packages/client/dist/bundle');
 const kvorum = fromRoot('packages/kvorum/bundle');
 const CLIENT_EXPORTS = ['index', 'internal', 'core/index', 'core/internal'];
-const KVORUM_EXPORTS = ['index', 'cluster-file', 'file-source', 'testing'];
+const KVORUM_EXPORTS = ['index', 'cluster-file', 'file-source', 'local', 'testing'];
 
 export async function bundleAll() {
   for (const directory of [common, client, kvorum]) rmSync(directory, { recursive: true, force: true });

@@ -17,6 +17,10 @@ export async function main(): Promise<void> {
     await salvage.main();
   } else {
     catchSignals();
+    if (subcommand === 'embedded') {
+      const { prepareEmbedding } = await import('./embedded/main.ts');
+      await prepareEmbedding(process.argv.slice(3));
+    }
     // Importing server-start.ts parses the flags, and importing server.ts starts the server.
     await import('./server-start.ts');
     startStorageThreadEarly();

@@ -23,7 +23,7 @@ export class NodeActivity implements NodeObserver {
   readonly #metrics: MetricsRegistry;
   readonly #disk: Readonly<DiskSpace>;
   readonly #memoryBudgetBytes: number;
-  readonly #redisPort: number | undefined;
+  readonly #redisPort: () => number | undefined;
   readonly #startedAtMs: number;
   readonly #events: { readonly atMs: number; readonly fields: StatusEvent }[] = [];
   #elections = 0;
@@ -33,7 +33,7 @@ export class NodeActivity implements NodeObserver {
     metrics: MetricsRegistry,
     disk: Readonly<DiskSpace>,
     memoryBudgetBytes: number,
-    redisPort?: number,
+    redisPort: () => number | undefined = () => undefined,
   ) {
     this.#redisPort = redisPort;
     this.#clock = clock;
@@ -64,7 +64,7 @@ export class NodeActivity implements NodeObserver {
       bucketCounts(operations.map((operation) => this.#servedBuckets(operation)));
     const attempts = (outcome: string): number => this.#metrics.value('transaction_attempts_total', { outcome }) ?? 0;
     return {
-      redisPort: this.#redisPort,
+      redisPort: this.#redisPort(),
       transactionAttempts: {
         decided: attempts('decided'),
         conflict: attempts('conflict'),

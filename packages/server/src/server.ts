@@ -60,6 +60,7 @@ import { seesQuota, withVisibleQuotas } from './core/access/visible-quotas.ts';
 import { counted } from './core/counted.ts';
 import { CorruptRecord, Node, protocols } from './core/index.ts';
 import { warnUnlessLinearizable } from './core/lab/consistency-warning.ts';
+import { embedding } from './embedding.ts';
 import type { ServerFlags } from './flags.ts';
 import { defaultDataDir, exposureWarning, packageVersion } from './flags.ts';
 import { flags } from './command-line.ts';
@@ -124,8 +125,9 @@ const shutdown = new Shutdown(logger, logWriter, settings.timings);
 useNativeCrc32(crc32);
 
 /** Stops the node at once, and ends the process once the reason is logged. */
-function fail(failure: Failure): void {
+function fail(failure: Failure, cause?: unknown): void {
   running.node?.stop();
+  embedding?.onFailure(failure, cause);
   shutdown.fail(failure);
 }
 
@@ -154,7 +156,7 @@ watchFromMainThread(
   (lines) => logOutput().stream.write(lines),
   () => void giveUpStart(),
 );
-startServer(flags, logger).catch((error: unknown) => fail(describeFailure(error, flags)));
+startServer(flags, logger).catch((error: unknown) => fail(describeFailure(error, flags), error));
 
 /** Loads the certificates, opens the storage and then the ports, and starts the node on them. */
 async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise<void> {
@@ -170,7 +172,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
 
   startProgress.enter('lock');
   const claim = flags.dataDir === defaultDataDir(flags.port) ? claimIgnoredDirectory : claimDirectory;
-  const directory = claim(path.resolve(flags.dataDir));
+  const directory = embedding?.directory ?? claim(path.resolve(flags.dataDir));
   process.on('exit', () => directory.release());
   checkDataFormat(directory.path);
   const onStorageFailure = (error: Error): void => {
@@ -224,7 +226,8 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
 
   const guard = security && new RequestGuard(security.tls, { logger, metrics, node: () => running.node });
   startProgress.enter('port');
-  const redis = await startRedis(flags, budget, registry, guard);
+  const serveRedis = (port: number): Promise<RedisPort> => startRedis(port, budget, registry, guard);
+  const redis = flags.redisPort === undefined ? undefined : await serveRedis(flags.redisPort);
   const web = await startWeb(flags, port, security, processMetrics, budget, registry, guard);
   const address = advertisedAddress(flags, web.address);
   // Programs that pass `-p 0` read the port from the first line of the log.
@@ -265,10 +268,11 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       protocols: warnUnlessLinearizable(protocols, flags.protocol, logger),
       ...(flags.protocol === undefined ? {} : { protocol: flags.protocol }),
       ...(flags.replace === undefined ? {} : { replaces: flags.replace }),
+      allowsCopies: embedding !== undefined,
       settings,
       release: packageVersion(),
       clients: registry,
-      observer: new NodeActivity(systemClock, metrics, processMetrics.disk, flags.memory.bytes, redis?.address.port),
+      observer: new NodeActivity(systemClock, metrics, processMetrics.disk, flags.memory.bytes, redisPort),
       warnings: () => {
         const certificateWarnings = security?.certificates.warnings ?? [];
         const warnings = [storages.warning, memory.warning, budget.warning, redis?.warning, ...certificateWarnings];
@@ -292,6 +296,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     },
   );
 
+  embedding?.checkNode(node);
   running.storages = storages;
   running.transport = transport;
   running.node = node;
@@ -299,9 +304,26 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   redis?.attach(node, address);
   node.start();
   startProgress.enter('done');
-  warnOfIgnoredFlags(flags, node);
+  if (embedding === undefined) warnOfIgnoredFlags(flags, node);
   if (security !== undefined) logSecurity(security);
-  shutdown.onStarted({ node, transport, web, redis, storages, directory }, flags.shutdownDelayMs ?? 0);
+  shutdown.onStarted(
+    { node, transport, web, redis: () => running.redis, storages, directory },
+    flags.shutdownDelayMs ?? 0,
+  );
+  await embedding?.onStarted({
+    node,
+    address,
+    serveRedis: async (port) => {
+      const late = await serveRedis(port);
+      late.attach(node, address);
+      logger.info(`serves the Redis protocol on ${formatAddress(late.address)}`);
+      return late.address.port;
+    },
+  });
+}
+
+function redisPort(): number | undefined {
+  return running.redis?.address.port;
 }
 
 function logListening(flags: ServerFlags, web: WebServer, redis: RedisPort | undefined, directory: string): void {
@@ -337,13 +359,11 @@ function acceptedHostNames(flags: ServerFlags, security: NodeSecurity | undefine
 }
 
 async function startRedis(
-  flags: ServerFlags,
+  port: number,
   budget: SocketBudget,
   registry: ClientRegistry,
   guard: RequestGuard | undefined,
-): Promise<RedisPort | undefined> {
-  const { host, redisPort: port } = flags;
-  if (port === undefined) return undefined;
+): Promise<RedisPort> {
   const { openRedisPort } = await import('./redis-port.ts');
   const dialingNode = () => {
     const { node, address, memory } = running;
@@ -351,7 +371,7 @@ async function startRedis(
     return { node, address, tls: guard?.tls, registry, memory };
   };
   running.redis = await openRedisPort(
-    { host, port },
+    { host: flags.host, port },
     {
       flags,
       settings,
@@ -450,7 +470,7 @@ function pageSources(processMetrics: ProcessMetrics, collect: () => void): PageS
       ...withVisibleQuotas(prefixesOf(caller), running.node?.report() ?? {}),
       pid: process.pid,
       droppedPeerFrames: running.transport?.dropped,
-      redisPort: running.redis?.address.port,
+      redisPort: redisPort(),
     }),
     metrics: (caller) => {
       collect();

@@ -20,7 +20,8 @@ export interface RunningServer {
   readonly node: Node;
   readonly transport: WsPeerTransport;
   readonly web: WebServer;
-  readonly redis?: RedisPort | undefined;
+  /** An embedded server may open the port later. */
+  readonly redis: () => RedisPort | undefined;
   readonly storages: Pick<Storages, 'log' | 'close'>;
   readonly directory: DataDirectory;
 }
@@ -95,7 +96,7 @@ export class Shutdown {
       });
     }
     this.#logger.info(`${signal}: shuts down`);
-    await Promise.all([web.drainApi(shutdownMsMax), redis?.drain(shutdownMsMax)]);
+    await Promise.all([web.drainApi(shutdownMsMax), redis()?.drain(shutdownMsMax)]);
     await waitAtMost(shutdownMsMax, (end) => node.prepareToStop(end));
     // The rest takes as long as the disk does. Another signal ends that wait.
     releaseStopSignals();

@@ -212,12 +212,12 @@ function rootClientOf(target: Target, { method, servers, options, extra }: Argum
   );
 }
 
-function nameOf(options: ConnectOptions): string {
+export function nameOf(options: ConnectOptions): string {
   // Releases before 0.4 ignored `name`, so no value may be refused.
   return toClientName(typeof options.name === 'string' ? options.name : (process.env[NAME_VARIABLE] ?? ''));
 }
 
-function settingsOf(
+export function settingsOf(
   options: ConnectOptions,
   defaultTimeoutMs = DEFAULT_TIMEOUT_MS,
 ): Pick<ContextOptions, 'timeoutMs' | 'after' | 'giveUpRefusedMs'> {

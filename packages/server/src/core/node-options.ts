@@ -69,6 +69,8 @@ export interface NodeOptions extends FormationOptions {
   readonly zone?: string | undefined;
   /** A member that lost its data. If this node has no data, it replaces that member and catches up from the others. */
   readonly replaces?: NodeId;
+  /** Whether a copy of this node's data is a store of its own, which may run beside it. Only for one node. @internal */
+  readonly allowsCopies?: boolean;
   /** Called when this node cannot be part of the cluster. The caller should stop the process. */
   readonly onRejected: (reason: string) => void;
   /**

@@ -115,7 +115,7 @@ export class NodeCore {
       timings,
       enter: (layout: Layout, node: NodeId, done: () => void) => this.#enter(layout, node, done),
     };
-    this.#claim = new AddressClaim(ports, timings, options.address, (evidence) => this.#onDuplicate(evidence));
+    this.#claim = new AddressClaim(ports, timings, options, (evidence) => this.#onDuplicate(evidence));
     this.#joiner = new Joiner(ports, options, { ...host, onCheckIn: () => this.#redis?.update() });
     this.#foreignCallers = new ForeignCallers(ports);
     this.#bootstrap = new Bootstrap(ports, options, { ...host, joiner: this.#joiner });

@@ -19,6 +19,11 @@ export function logOutput(): LogOutput {
   return (output ??= open());
 }
 
+/** Replaces the standard error. Call it before anything is logged. */
+export function redirectLog(to: LogOutput): void {
+  output = to;
+}
+
 function open(): LogOutput {
   const { stdout, stderr } = process;
   for (const stream of [stdout, stderr]) stream.on('error', () => undefined);

@@ -54,12 +54,17 @@ export function claimDirectory(directory: string): DataDirectory {
   return claim(directory, makeDirectory);
 }
 
-/** Like {@link claimDirectory}, but Git ignores a directory that this call creates. @internal */
-export function claimIgnoredDirectory(directory: string): DataDirectory {
-  return claim(directory, makeIgnoredDirectory);
+/**
+ * Like {@link claimDirectory}, but Git ignores a directory that this call creates. The lock file also gets the fields
+ * of `note`.
+ *
+ * @internal
+ */
+export function claimIgnoredDirectory(directory: string, note?: object): DataDirectory {
+  return claim(directory, makeIgnoredDirectory, note);
 }
 
-function claim(directory: string, make: (directory: string) => void): DataDirectory {
+function claim(directory: string, make: (directory: string) => void, note: object = {}): DataDirectory {
   try {
     checkPath(directory);
     make(directory);
@@ -68,7 +73,7 @@ function claim(directory: string, make: (directory: string) => void): DataDirect
     const unlockInSystem = lockInSystem(directory);
     try {
       checkRoom(directory);
-      const release = lockDirectory(directory);
+      const release = lockDirectory(directory, note);
       let isReleased = false;
       return {
         path: directory,
@@ -190,10 +195,10 @@ export function lockInSystem(directory: string): () => void {
 }
 
 /** Returns a function that releases the lock. */
-function lockDirectory(directory: string): () => void {
+function lockDirectory(directory: string, note: object): () => void {
   const lock = path.join(directory, 'LOCK');
   const own = path.join(directory, `LOCK.${process.pid}.${randomUUID()}`);
-  const content = JSON.stringify({ pid: process.pid, startedAt: startOf(process.pid) } satisfies Owner);
+  const content = JSON.stringify({ pid: process.pid, startedAt: startOf(process.pid), ...note } satisfies Owner);
   try {
     writeMakingRoom(directory, () => writeFileSync(own, content));
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {

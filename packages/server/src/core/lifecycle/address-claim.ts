@@ -7,6 +7,7 @@
  */
 import type { Address, ErrorCode, Layout, Logger, NodeId, Timings } from '@kvorum/common';
 import { decodeIdentityReply, encodeIdentityRequest, formatAddress, isSameAddress, nodeName } from '@kvorum/common';
+import type { NodeOptions } from '../node-options.ts';
 import type { CallerPorts } from '../peers/node-caller.ts';
 import { callNode } from '../peers/node-caller.ts';
 
@@ -20,16 +21,23 @@ export class AddressClaim {
   readonly #ports: ClaimPorts;
   readonly #timings: Timings;
   readonly #ownAddress: Address;
+  readonly #allowsCopies: boolean;
   readonly #onDuplicate: (evidence: string) => void;
   /** The address that is being asked, or where no other process was found. */
   #checkedAddress: Address | undefined;
   #hasMoved = false;
   #cancel: (() => void) | undefined;
 
-  constructor(ports: ClaimPorts, timings: Timings, own: Address, onDuplicate: (evidence: string) => void) {
+  constructor(
+    ports: ClaimPorts,
+    timings: Timings,
+    own: Pick<NodeOptions, 'address' | 'allowsCopies'>,
+    onDuplicate: (evidence: string) => void,
+  ) {
     this.#ports = ports;
     this.#timings = timings;
-    this.#ownAddress = own;
+    this.#ownAddress = own.address;
+    this.#allowsCopies = own.allowsCopies === true;
     this.#onDuplicate = onDuplicate;
   }
 
@@ -49,6 +57,10 @@ export class AddressClaim {
     this.#hasMoved ||= this.#checkedAddress !== undefined;
     this.#checkedAddress = isSameAddress(address, this.#ownAddress) ? undefined : address;
     if (this.#checkedAddress === undefined) return false;
+    if (this.#allowsCopies) {
+      this.#cancel = this.#ports.clock.setTimer(0, onVacant);
+      return true;
+    }
     this.#ports.logger.info(
       `the layout has ${nodeName(self)} at ${formatAddress(address)}; checking that it no longer runs there`,
     );

@@ -13,7 +13,7 @@ function rig() {
   const dialer = new FakeDialer();
   const events: string[] = [];
   const ports = { clock, dialer, logger: new ListLogger() };
-  const claim = new AddressClaim(ports, defaultTimings, own, () => events.push('duplicate'));
+  const claim = new AddressClaim(ports, defaultTimings, { address: own }, () => events.push('duplicate'));
   claim.check(layout, 1, () => events.push('vacant'));
   const refuseFor = (ms: number, code?: 'busy'): void => {
     const endMs = clock.monotonicMs() + ms;

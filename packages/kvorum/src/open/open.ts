@@ -1,0 +1,83 @@
+/** `open`: checks its arguments, and connects to a cluster or to the embedded server of a directory. */
+import type { Client, ConnectOptions } from '@kvorum/client';
+import { connect, KvorumError } from '@kvorum/client';
+import { connectEmbedded, refuseUnknownOptions } from '@kvorum/client/internal';
+import { EmbeddedServer } from './embedded-server.ts';
+import { parseLocation } from './location.ts';
+
+/** The path or `file:` URL of a directory, or a connection URL. */
+export type OpenLocation = string | { readonly href: string };
+
+/**
+ * Options of {@link open}. A directory ignores `tls`, `token`, `tokenFile` and `localPort`, so that a program can pass
+ * the same options everywhere.
+ */
+export interface OpenOptions extends Omit<ConnectOptions, 'servers'> {
+  /** Whether a directory's server also serves the Redis protocol, at `redisUrl`. Default: false. */
+  readonly redis?: boolean | undefined;
+}
+
+/** The result of {@link open}. */
+export interface OpenedClient extends Client {
+  /**
+   * The URL of the Redis port, such as `redis://127.0.0.1:40123`. Only a directory that was opened with `redis: true`
+   * has one: a cluster's Redis port has its own address and credentials.
+   */
+  readonly redisUrl?: string;
+}
+
+const OPEN_OPTIONS = {
+  redis: true,
+  name: true,
+  timeoutMs: true,
+  signal: true,
+  after: true,
+  tls: true,
+  token: true,
+  tokenFile: true,
+  localPort: true,
+  giveUpRefusedMs: true,
+} as const;
+
+/** Opens a temporary directory with a Redis port. */
+export function open(
+  options: OpenOptions & { readonly redis: true },
+): Promise<OpenedClient & { readonly redisUrl: string }>;
+/** Opens a directory with a Redis port. Only for these paths does the compiler know that they are not URLs. */
+export function open(
+  directory: `.${string}` | `/${string}` | undefined,
+  options: OpenOptions & { readonly redis: true },
+): Promise<OpenedClient & { readonly redisUrl: string }>;
+/** Opens a temporary directory, which is removed when the client closes or its process ends. */
+export function open(options?: OpenOptions): Promise<OpenedClient>;
+/**
+ * Opens a directory, and creates it if it is missing. Its server is a child process that all openers share, and that
+ * ends after the last of them. Every user of the machine can reach that server on loopback. Given a URL, `open` is
+ * `connect`; given `undefined`, it opens a temporary directory.
+ *
+ * @returns A ready client, which keeps the process alive. Call `close` when done, or declare it with `await using`.
+ * @throws A `KvorumError`: `bad-request` for an invalid argument and for a directory that is foreign or unwritable,
+ *   `unsupported-version` for a directory of a later release, `unavailable` if another server uses the directory or
+ *   the start fails, `unsupported` if this program cannot start a server, `cancelled` if `signal` is aborted. For a
+ *   URL, the errors of `connect`.
+ */
+export function open(location: OpenLocation | undefined, options?: OpenOptions): Promise<OpenedClient>;
+export async function open(first?: unknown, second?: OpenOptions): Promise<OpenedClient> {
+  const isOptionsFirst = second === undefined && isPlainObject(first) && !('href' in first);
+  const options = isOptionsFirst ? (first as OpenOptions) : second;
+  // An ignored `{ directory }` would put the data in a temporary directory.
+  refuseUnknownOptions('open', options, OPEN_OPTIONS);
+  const { redis = false, ...connectOptions } = options ?? {};
+  if (typeof redis !== 'boolean') throw new KvorumError('bad-request', 'the option redis must be true or false');
+
+  const location = parseLocation(isOptionsFirst ? undefined : first);
+  if (location.type === 'url') return connect(location.url, connectOptions);
+  const server = new EmbeddedServer(location, { redis });
+  const client = await connectEmbedded(server, connectOptions);
+  return redis ? Object.defineProperty(client, 'redisUrl', { get: () => server.redisUrl, enumerable: true }) : client;
+}
+
+/** Also true for an object of another realm, as in Jest. */
+function isPlainObject(value: unknown): value is object {
+  return Object.prototype.toString.call(value) === '[object Object]';
+}

@@ -1,0 +1,65 @@
+/**
+ * Claims the directory of an embedded server. An application's path is easily wrong, so unlike `kvorum server` this
+ * accepts only a directory that is new, empty or Kvorum's.
+ */
+import { realpathSync } from 'node:fs';
+import { KvorumError } from '@kvorum/common';
+import type { DataDirectory } from '../adapters/storage/data-directory.ts';
+import { claimIgnoredDirectory, DirectoryInUse, runningOwner } from '../adapters/storage/data-directory.ts';
+import { namesIn } from '../adapters/storage/data-parts.ts';
+import { holdsLmdbFiles } from '../adapters/storage/lmdb-directory.ts';
+import type { HoldNote } from './protocol.ts';
+
+/** What a first start writes before FORMAT. */
+const FIRST_FILES = /^(?:LOCK(?:\.\d+\..+)?|FORMAT\.new)$/;
+/** The folders in the directory of `kvorum local`. */
+const LOCAL_FOLDERS = ['n1', 'n2'];
+
+/** The result has the directory's real path. */
+export function claimForEmbedding(directory: string, note: HoldNote): DataDirectory {
+  refuseForeign(directory);
+  try {
+    return { ...claimIgnoredDirectory(directory, note), path: realpathSync.native(directory) };
+  } catch (error) {
+    throw error instanceof DirectoryInUse ? inUse(directory) : error;
+  }
+}
+
+function refuseForeign(directory: string): void {
+  const names = list(directory);
+  // The server checks a directory with these marks itself, and knows the remedies.
+  if (names.includes('FORMAT') || names.includes('records') || holdsLmdbFiles(directory)) return;
+  if (LOCAL_FOLDERS.every((name) => names.includes(name))) {
+    throw unusable(
+      directory,
+      'it holds the nodes of "kvorum local"; run that command and open its kvorum:// URL, or name another directory',
+    );
+  }
+  const foreign = names.find((name) => !FIRST_FILES.test(name));
+  if (foreign !== undefined)
+    throw unusable(directory, `it holds ${JSON.stringify(foreign)} and no Kvorum data; name a new or empty directory`);
+}
+
+function list(directory: string): string[] {
+  try {
+    return namesIn(directory);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ENOTDIR') throw unusable(directory, 'it is a file; name a directory');
+    throw unusable(directory, `it cannot be read (${code}); name a directory that this user may read and write`);
+  }
+}
+
+function unusable(directory: string, causeAndRemedy: string): KvorumError {
+  return new KvorumError('bad-request', `${directory} cannot be opened: ${causeAndRemedy}`);
+}
+
+function inUse(directory: string): KvorumError {
+  const pid = runningOwner(directory);
+  const owner = pid === undefined ? 'a process in another container' : `process ${pid}`;
+  return new KvorumError(
+    'unavailable',
+    `${directory} is in use by ${owner}, which does not share it; if that is "kvorum server" or "kvorum local", stop it ` +
+      'or open its kvorum:// URL. If the directory was copied while it was open, close the original and copy it again',
+  );
+}
