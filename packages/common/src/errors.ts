@@ -88,7 +88,13 @@ export type ErrorCode =
    * The idempotency key is too old to prevent a second execution, or a purge has erased its result. An earlier attempt
    * may have applied the write.
    */
-  | 'idempotency-expired';
+  | 'idempotency-expired'
+  /** A bucket's `create` found that the key exists. */
+  | 'already-exists'
+  /** Another record of the bucket has the same value in a unique index. */
+  | 'unique-violation'
+  /** An index does not cover the existing records of its bucket. Call the bucket's `reindex()`. */
+  | 'index-not-built';
 
 interface CodeFacts {
   readonly retryable: boolean;
@@ -127,6 +133,9 @@ const facts: Record<ErrorCode, CodeFacts> = {
   'snapshot-expired': { retryable: true, outcome: 'not-applied' },
   'not-in-history': { retryable: false, outcome: 'not-applied' },
   'idempotency-expired': { retryable: false, outcome: 'unknown' },
+  'already-exists': { retryable: false, outcome: 'not-applied' },
+  'unique-violation': { retryable: false, outcome: 'not-applied' },
+  'index-not-built': { retryable: false, outcome: 'not-applied' },
 };
 
 /** The codes in wire order. A code's index is its number in a frame, so new codes are appended. */

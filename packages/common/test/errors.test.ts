@@ -35,6 +35,9 @@ const table: readonly (readonly [ErrorCode, retryable: boolean, Outcome])[] = [
   ['snapshot-expired', true, 'not-applied'],
   ['not-in-history', false, 'not-applied'],
   ['idempotency-expired', false, 'unknown'],
+  ['already-exists', false, 'not-applied'],
+  ['unique-violation', false, 'not-applied'],
+  ['index-not-built', false, 'not-applied'],
 ];
 
 describe('errors', () => {
