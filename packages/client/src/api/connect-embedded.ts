@@ -11,6 +11,7 @@ import { webSocketTransport } from './connections/transport.ts';
 import { ClientContext } from './context.ts';
 import { NetworkClient } from './network-client.ts';
 import { checkSignal } from './options/arguments.ts';
+import { wholeView } from './view.ts';
 
 export interface HeldServer {
   /** Where the server listens now. Valid once `acquire` has resolved. */
@@ -28,7 +29,8 @@ export async function connectEmbedded(server: HeldServer, options: ConnectOption
     const signal = checkSignal(options);
     await acquire(server, signal);
     const transport = following(server, webSocketTransport({ name: nameOf(options) }));
-    client = new NetworkClient(new ClientContext({ servers: [server.address], transport, ...settings }));
+    const context = new ClientContext({ servers: [server.address], transport, ...settings });
+    client = new NetworkClient(wholeView(context));
     await client.ready({ signal });
     return client;
   } catch (error) {
