@@ -14,14 +14,21 @@ const OTHER_FATAL_SIGNALS: readonly Signal[] = ['SIGUSR2', 'SIGALRM', 'SIGVTALRM
 const SIGNALS = [...STOP_SIGNALS, ...OTHER_FATAL_SIGNALS];
 const SIGNALLED = 128;
 
+/** The signals that do not end the process: `stop` only aborts `stopping`, and `ignore` does nothing. */
+type SignalRules = Partial<Record<Signal, 'stop' | 'ignore'>>;
+
 /** Aborts `stopping` on a signal or an uncaught error, waits for `run`, and then ends the process by that cause. */
-export async function deferExit(run: (stopping: AbortSignal) => Promise<number>): Promise<number> {
+export async function deferExit(
+  run: (stopping: AbortSignal) => Promise<number>,
+  rules: SignalRules = {},
+): Promise<number> {
   const stopping = new AbortController();
   let signal: Signal | undefined;
   let failure: string | undefined;
   const onSignal = (name: Signal): void => {
     if (OTHER_FATAL_SIGNALS.includes(name) && process.listenerCount(name) > 1) return;
-    signal ??= name;
+    if (rules[name] === 'ignore') return;
+    if (rules[name] !== 'stop') signal ??= name;
     stopping.abort();
   };
   const onError = (error: unknown): void => {

@@ -8,7 +8,6 @@
  */
 import { addAbortListener } from 'node:events';
 import { chmodSync, existsSync } from 'node:fs';
-import { createServer } from 'node:net';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
@@ -16,15 +15,14 @@ import { connect, EventStream } from '@kvorum/client';
 import { makeDirectory, runningOwner } from '@kvorum/server';
 import { describeOwner } from './describe-owner.ts';
 import { ADDED_FOLDERS, mayNeedMigration, NODE_FOLDERS } from './folders.ts';
+import { HOST, PortChooser } from './ports.ts';
 import type { ServerProcessOptions } from './server-process.ts';
 import { ServerProcess } from './server-process.ts';
 
 const NODES = NODE_FOLDERS.length;
 export const NODES_MAX = NODES + ADDED_FOLDERS.length;
-export const HOST = '127.0.0.1';
 /** Where clients look first; other ports are used where these are taken. */
 export const FIRST_PORT = 45678;
-export const PORT_MAX = 65535;
 /**
  * The timeout for each step of the start. A step takes a second on an idle machine, and ten times as long on a busy
  * one.
@@ -41,7 +39,11 @@ const OWNER_ONLY = 0o700;
 export interface LocalClusterOptions {
   /** The servers listen there and on the two ports above it, or elsewhere if one is taken. 0: the system chooses. */
   readonly firstPort?: number;
-  /** The first server also serves the Redis protocol on this port. 0: the system chooses. @internal */
+  /**
+   * The first server also serves the Redis protocol on this port, and the others on free ones. 0: the system chooses.
+   *
+   * @internal
+   */
   readonly redisPort?: number | undefined;
   /** The script that the servers run instead of that of `@kvorum/server`. @internal */
   readonly program?: string | undefined;
@@ -60,7 +62,9 @@ export class LocalCluster {
   readonly news = new EventStream<string>();
   readonly #directory: string;
   readonly #firstPort: number;
+  /** The Redis port of the first server. */
   readonly #redisPort: number | undefined;
+  readonly #ports: PortChooser;
   readonly #program: string | undefined;
   readonly #signal: AbortSignal | undefined;
   readonly #servers: ServerProcess[] = [];
@@ -73,12 +77,13 @@ export class LocalCluster {
   private constructor(
     directory: string,
     firstPort: number,
-    redisPort: number | undefined,
-    { program, signal }: LocalClusterOptions,
+    ports: PortChooser,
+    { redisPort, program, signal }: LocalClusterOptions,
   ) {
     this.#directory = directory;
     this.#firstPort = firstPort;
     this.#redisPort = redisPort;
+    this.#ports = ports;
     this.#program = program;
     this.#signal = signal;
   }
@@ -95,6 +100,11 @@ export class LocalCluster {
   /** @internal */
   get redisUrl(): string | undefined {
     return this.#redisPort === undefined ? undefined : `redis://${HOST}:${this.#redisPort}`;
+  }
+
+  /** "host:port" of each server's Redis port; empty without `redisPort`. @internal */
+  get redisAddresses(): string[] {
+    return this.#servers.flatMap((server) => server.redisAddress ?? []);
   }
 
   /**
@@ -133,20 +143,21 @@ export class LocalCluster {
   }
 
   static async #launch(directory: string, firstPort: number, options: LocalClusterOptions): Promise<LocalCluster> {
-    const { redisPort, signal } = options;
-    signal?.throwIfAborted();
-    // A server that restarts must keep its port.
-    const cluster = new LocalCluster(directory, firstPort, redisPort === 0 ? await tryPort(0) : redisPort, options);
+    options.signal?.throwIfAborted();
+    // A server that restarts must keep its ports, so none is left for the server to choose.
+    const chooser = new PortChooser();
+    const redisPort = options.redisPort === undefined ? undefined : await chooser.exactly(options.redisPort);
+    const cluster = new LocalCluster(directory, firstPort, chooser, { ...options, redisPort });
     const added = ADDED_FOLDERS.filter((name) => existsSync(path.join(directory, name)));
-    const ports = (
-      await Promise.all([freePorts(firstPort), ...added.map((name) => cluster.#portOfAdded(name))])
-    ).flat();
+    const ports = await chooser.preferably(firstPort, NODES);
+    for (const name of added) ports.push(await cluster.#portOfAdded(name));
     const seeds = ports.map((port) => `${HOST}:${port}`);
     for (const [index, name] of [...NODE_FOLDERS, ...added].entries()) {
       // Every port may have changed, and only the metadata group can record that. In a grown cluster n1 may be no
       // member of that group, so each server needs all addresses.
       const contacts = added.length > 0 ? { join: undefined, seeds } : { join: index === 0 ? undefined : seeds[0] };
-      cluster.#create(name, ports[index] ?? 0, contacts);
+      const ownRedisPort = index === 0 ? redisPort : await cluster.#freeRedisPort();
+      cluster.#create({ name, port: ports[index] ?? 0, redisPort: ownRedisPort, ...contacts });
     }
     try {
       // The first one has its number without checking in.
@@ -207,35 +218,33 @@ export class LocalCluster {
     const name = ADDED_FOLDERS.find((folder) => !this.#servers.some((server) => server.name === folder));
     if (name === undefined) throw new Error(`a local cluster has at most ${NODES_MAX} nodes`);
     const port = await this.#portOfAdded(name);
+    const redisPort = await this.#freeRedisPort();
     this.#stopping.signal.throwIfAborted();
-    const server = this.#create(name, port, { join: member.address });
+    const server = this.#create({ name, port, redisPort, join: member.address });
     server.onExit = () => this.#onDied(server);
     server.start();
+    if (server.redisAddress !== undefined) this.news.push(`${name} serves Redis at ${server.redisAddress}`);
     return server;
   }
 
-  #create(name: string, port: number, contacts: Pick<ServerProcessOptions, 'join' | 'seeds'>): ServerProcess {
-    const dataDir = path.join(this.#directory, name);
+  #create(options: Omit<ServerProcessOptions, 'host' | 'dataDir' | 'program'>): ServerProcess {
+    const dataDir = path.join(this.#directory, options.name);
     makePrivate(dataDir);
-    const redisPort = this.#servers.length === 0 ? this.#redisPort : undefined;
-    const server = new ServerProcess({
-      name,
-      host: HOST,
-      port,
-      dataDir,
-      redisPort,
-      program: this.#program,
-      ...contacts,
-    });
+    const server = new ServerProcess({ ...options, host: HOST, dataDir, program: this.#program });
     this.#servers.push(server);
     return server;
   }
 
   /** The port that continues the usual ones if it is free, else whichever the system gives. */
   async #portOfAdded(name: string): Promise<number> {
-    const usual = this.#firstPort + NODES + ADDED_FOLDERS.indexOf(name);
-    const isValid = this.#firstPort !== 0 && usual <= PORT_MAX;
-    return (isValid ? await tryPort(usual) : undefined) ?? (await tryPort(0)) ?? 0;
+    const usual = this.#firstPort === 0 ? 0 : this.#firstPort + NODES + ADDED_FOLDERS.indexOf(name);
+    const [port = 0] = await this.#ports.preferably(usual, 1);
+    return port;
+  }
+
+  /** Undefined if the cluster does not serve Redis. */
+  async #freeRedisPort(): Promise<number | undefined> {
+    return this.#redisPort === undefined ? undefined : this.#ports.any();
   }
 
   /** Whether that many nodes are known to the first server, or the cluster was formed earlier. */
@@ -293,25 +302,4 @@ function explainEnd(server: ServerProcess): string {
 function makePrivate(directory: string): void {
   makeDirectory(directory);
   chmodSync(directory, OWNER_ONLY);
-}
-
-/** The usual ports if all of them are free, else whichever the system gives. */
-async function freePorts(first: number): Promise<number[]> {
-  const usual = Array.from({ length: NODES }, (_, index) => (first === 0 ? 0 : first + index));
-  const free = await Promise.all(usual.map(tryPort));
-  if (first !== 0 && !free.includes(undefined)) return usual;
-  const any = await Promise.all(usual.map(() => tryPort(0)));
-  return any.map((port) => port ?? 0);
-}
-
-/** The port if it can be listened on. */
-function tryPort(port: number): Promise<number | undefined> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(undefined));
-    server.listen(port, HOST, () => {
-      const address = server.address();
-      server.close(() => resolve(typeof address === 'object' ? address?.port : undefined));
-    });
-  });
 }

@@ -63,6 +63,12 @@ export class ServerProcess {
     return this.#name;
   }
 
+  /** @internal */
+  get redisAddress(): string | undefined {
+    const { host, redisPort } = this.#options;
+    return redisPort === undefined ? undefined : `${host}:${redisPort}`;
+  }
+
   get pid(): number | undefined {
     return this.#child?.pid;
   }

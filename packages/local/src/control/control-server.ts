@@ -15,7 +15,7 @@ import { isPageRequest } from '@kvorum/dashboard';
 import { refusalByOrigin } from '@kvorum/server';
 import { controlPage } from '../control-page.ts';
 import type { LocalCluster } from '../local-cluster.ts';
-import { HOST } from '../local-cluster.ts';
+import { HOST } from '../ports.ts';
 import { answerControl } from './control-routes.ts';
 import { Controls } from './controls.ts';
 import { LiveNode } from './live-node.ts';

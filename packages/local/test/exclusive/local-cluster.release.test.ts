@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } f
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
 import { RespClient } from '@kvorum/test-support/redis/resp-client';
 import { asPlatform, isLinux, isPosix } from '@kvorum/test-support/servers/platform';
@@ -199,6 +200,28 @@ test('--redis-port prints a URL that serves the keys of the cluster', async () =
   local.stdin.end('get city\n');
   expect(await ended, stderr).toBe(0);
   expect(stdout).toBe('Stockholm\n');
+});
+
+test('a Sentinel client fails over from the first node, and restarted nodes keep their Redis ports', async () => {
+  const cluster = await LocalCluster.start(newDirectory(), { firstPort: 0, redisPort: 0 });
+  cleanups.push(() => cluster.stop());
+  await cluster.ready();
+  const ports = cluster.redisAddresses.map((address) => Number(address.split(':')[1]));
+  const redis = new Redis({ name: 'kvorum', sentinels: ports.map((port) => ({ host: '127.0.0.1', port })) });
+  cleanups.push(() => redis.disconnect());
+  redis.on('error', () => undefined);
+  await redis.set('city', 'Stockholm');
+
+  // Every node is killed in turn, so one of them is the node that the Sentinels name.
+  for (const [index, server] of cluster.servers.entries()) {
+    await cluster.kill(server);
+    expect(await redis.get('city')).toBe('Stockholm');
+    expect(redis.stream.remotePort).not.toBe(ports[index]);
+    await cluster.restart(server);
+    await expect.poll(() => server.isHealthy(), { timeout: 30_000 }).toBe(true);
+    using direct = await RespClient.open(ports[index]!);
+    expect(await direct.call('ping')).toBe('+PONG\r\n');
+  }
 });
 
 test('a server that cannot start is reported with its exit status and last output', async () => {

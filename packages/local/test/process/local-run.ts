@@ -9,8 +9,8 @@ import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 const KVORUM = fileURLToPath(new URL('../../../kvorum/bin/kvorum.js', import.meta.url));
 export const PATIENCE = { timeout: 60_000 };
 
-export function startLocal({ cwd = temporaryDirectory(), nodeFlags = [] as string[] } = {}) {
-  const child = spawn(process.execPath, [...nodeFlags, KVORUM, 'local', '-p', '0'], { cwd });
+export function startLocal({ cwd = temporaryDirectory(), nodeFlags = [] as string[], flags = [] as string[] } = {}) {
+  const child = spawn(process.execPath, [...nodeFlags, KVORUM, 'local', '-p', '0', ...flags], { cwd });
   onTestFinished(() => void child.kill('SIGKILL'));
   let errors = '';
   child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()));
@@ -22,6 +22,13 @@ export function startLocal({ cwd = temporaryDirectory(), nodeFlags = [] as strin
     child,
     servers,
     says: (text: string) => expect.poll(() => errors, PATIENCE).toContain(text),
+    /** Reads standard output, and resolves with all of it once it matches. */
+    prints: async (pattern: RegExp): Promise<string> => {
+      let output = '';
+      child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
+      await expect.poll(() => output, PATIENCE).toMatch(pattern);
+      return output;
+    },
     /** The signal or exit status, and the servers that still ran at the exit. */
     ended: once(child, 'exit').then(() => ({ by: child.signalCode ?? child.exitCode, left: servers() })),
   };
