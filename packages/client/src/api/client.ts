@@ -313,9 +313,6 @@ export interface Client
    * resolves once all other calls have ended, and the client disconnects after the body. It is safe to call more than
    * once; the options of a later call can shorten the wait.
    *
-   * On a result of {@link Client.namespace}, it does all that to what was started through the namespace, and leaves the
-   * connection open.
-   *
    * @throws `bad-request` if `timeoutMs` is negative or not a number. The client then stays open.
    */
   close(options?: CloseOptions): Promise<void>;
@@ -388,4 +385,13 @@ export interface Client
  * A client that is confined to a prefix: the result of {@link Client.namespace}. It lacks the calls that concern the
  * whole cluster. A {@link Client} is a `Namespace` too, so code that takes this type works with both.
  */
-export interface Namespace extends Omit<Client, 'backup' | 'restore' | 'verify' | 'inspect' | 'cluster' | 'tokens'> {}
+export interface Namespace extends Omit<Client, 'backup' | 'restore' | 'verify' | 'inspect' | 'cluster' | 'tokens'> {
+  /**
+   * Ends the calls, watches, leases and locks that were started through this namespace or one within it, in the steps
+   * of {@link Client.close}. The shared connection stays open, and a call that outlasts `timeoutMs` continues. A
+   * namespace that has nothing open needs no `close`.
+   *
+   * @throws `bad-request` if `timeoutMs` is negative or not a number.
+   */
+  close(options?: CloseOptions): Promise<void>;
+}

@@ -2,8 +2,8 @@
  * Closes a client or a namespace: refuses new calls, gives the started ones a grace period, runs the close hooks, and
  * then ends.
  *
- * State: the hooks, and how far the close has come. Invariants: the end waits for the hooks, unless the close is forced;
- * a parent knows of a namespace only through its calls and hooks, so an idle namespace is garbage without a close.
+ * State: the hooks, and how far the close has come. Invariants: the end waits for the hooks, unless the close is
+ * forced; a parent knows a namespace only by its calls and hooks, so an idle namespace needs no close to be collected.
  */
 import type { Clock } from '@kvorum/common';
 import { defaultClientTimings } from '../../core/index.ts';

@@ -7,6 +7,7 @@ import { textDecoder, unexpected } from '../calls/results.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
 import { filterOf } from './read-history.ts';
+import type { View } from '../view.ts';
 
 const GROUPS_MAX = 4;
 const PAGES_PER_GROUP_MAX = 8;
@@ -16,20 +17,21 @@ const ALL_KEYS: KeyRange = { start: NO_KEY, end: undefined };
 
 /**
  * Returns a clause that names the keys; undefined if there are none, or a read fails. A token that may not read all
- * keys learns only of those in `ownRange`.
+ * keys learns only of those in `ownRange`, and so does a namespace.
  */
 export async function fillingKeysText(
-  context: ClientContext,
+  { context, scope }: View,
   options: CallOptions,
   groups: readonly GroupId[],
   ownRange: KeyRange,
 ): Promise<string | undefined> {
-  for (const range of [ALL_KEYS, ownRange]) {
+  for (const range of scope.prefix === '' ? [ALL_KEYS, ownRange] : [ownRange]) {
     try {
       const keys = await largestKeys(context, options, groups.slice(0, GROUPS_MAX), range);
       const named = keys.length === 0 ? undefined : `the most space goes to ${keys.join(', ')}`;
       if (range === ALL_KEYS) return named && `among the latest changes there, ${named}`;
-      return `keys that the token may not read can fill that history${named ? `, and under the prefix ${named}` : ''}`;
+      const unseen = scope.prefix === '' ? 'that the token may not read' : 'outside the namespace';
+      return `keys ${unseen} can fill that history${named ? `, and under the prefix ${named}` : ''}`;
     } catch (error) {
       if (!(error instanceof KvorumError) || error.code === 'cancelled') throw error;
       if (error.code !== 'forbidden') break;

@@ -16,6 +16,7 @@ import { unexpected } from '../calls/results.ts';
 import { fillingKeysText } from './filling-keys.ts';
 import { PageStore } from './page-store.ts';
 import { filterOf, withChecksum } from './read-history.ts';
+import type { View } from '../view.ts';
 
 /**
  * The options of the requests that end a hold. An aborted or failed revert ends its holds too, and should not wait long
@@ -49,6 +50,7 @@ export class RevertPlan {
   isPartial: boolean;
   /** The groups that it leaves out. */
   skippedGroups: readonly GroupId[] = [];
+  readonly #view: View;
   readonly #context: ClientContext;
   readonly #options: CallOptions;
   readonly #layout: Layout;
@@ -57,8 +59,9 @@ export class RevertPlan {
   #revisions: readonly Version[] | undefined;
 
   /** `goal` may be the text of an earlier plan. */
-  constructor(context: ClientContext, options: CallOptions, layout: Layout, range: KeyRange, goal: Goal | string) {
-    this.#context = context;
+  constructor(view: View, options: CallOptions, layout: Layout, range: KeyRange, goal: Goal | string) {
+    this.#view = view;
+    this.#context = view.context;
     this.#options = options;
     this.#subject = `${layout.clusterId} ${range.start.join()}`;
     this.range = range;
@@ -67,7 +70,7 @@ export class RevertPlan {
     const { toMs, restoreTtl, isPartial = false, revisions } = typeof goal === 'string' ? this.#parse(goal) : goal;
     this.toMs = toMs;
     this.isPartial = isPartial;
-    this.pages = new PageStore(context, options);
+    this.pages = new PageStore(view.context, options);
     this.restoreTtl = restoreTtl;
     this.#revisions = revisions;
   }
@@ -168,7 +171,7 @@ export class RevertPlan {
     const cause = `the history does not reach back to ${timeText(this.toMs)}`;
     const earliest = `the earliest moment is ${timeText(sinceMs)}`;
     if (this.toMs < bornMs) return refusal(cause, earliest);
-    const filling = await fillingKeysText(this.#context, this.#options, short, this.range);
+    const filling = await fillingKeysText(this.#view, this.#options, short, this.range);
     return refusal(`${cause} in ${partitionsText(short)}`, filling, remedy, earliest);
   }
 

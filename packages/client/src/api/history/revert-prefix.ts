@@ -53,7 +53,7 @@ export async function revertPrefix(
     throw badRequest('the empty prefix reverts every key; pass { all: true } to confirm that');
   const call = { signal: options.signal, timeoutMs: options.timeoutMs, onServed: options.onServed };
   const layout = await requireFeature(context, 'undo', 'a revert of a prefix', call).catch(throwAsNotApplied);
-  const plan = new RevertPlan(context, call, layout, range, goal);
+  const plan = new RevertPlan(view, call, layout, range, goal);
   if (options.restoreTtl !== undefined && options.restoreTtl !== plan.restoreTtl)
     throw badRequest('the plan was made with another setting for restoring TTLs; omit the setting, or make a new plan');
   plan.isPartial ||= options.partial === true;

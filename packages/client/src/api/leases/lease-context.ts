@@ -1,6 +1,6 @@
 /**
- * Connects the lease engine to a client or a namespace: the admission of its actions, the step before a write that names
- * a lease, and the close hooks.
+ * Connects the lease engine to a client or a namespace: the admission of its actions, the step before a write that
+ * names a lease, and the close hooks.
  *
  * Invariant: a promise settles only when the engine calls back, so a cancelled claim is withdrawn before its caller
  * hears of it.
