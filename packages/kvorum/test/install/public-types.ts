@@ -2,7 +2,7 @@
  * Assertions on public types. The install check compiles this file against the installed packages, and never runs it.
  */
 import type * as cli from '@kvorum/cli';
-import type { Bucket, Client } from '@kvorum/client';
+import type { Bucket, Client, Namespace } from '@kvorum/client';
 import { bytes, idempotencyKeyFrom, json, text } from '@kvorum/client';
 import type * as deprecatedCli from '@kvorum/client/cli';
 import { z } from 'zod';
@@ -39,6 +39,16 @@ export async function ownKeysTakeOneString(client: Client, header: string | stri
   if (!Array.isArray(header)) idempotencyKeyFrom(header);
   // @ts-expect-error The header may be repeated.
   if (header !== undefined) idempotencyKeyFrom(header);
+}
+
+export async function namespacesLackTheClusterCalls(client: Client): Promise<Namespace[]> {
+  await using shop = client.namespace('shop/');
+  typeOf(shop.namespace('eu/')).is<Namespace>(true);
+  typeOf(shop.bucket<number[]>('b')).is<Bucket<number[]>>(true);
+  typeOf(await shop.transaction(() => 'done')).is<string>(true);
+  const lacking = [] as Exclude<keyof Client, keyof Namespace>[];
+  typeOf(lacking).is<('backup' | 'restore' | 'verify' | 'inspect' | 'cluster' | 'tokens')[]>(true);
+  return [client, shop];
 }
 
 export function cliFitsTheDeprecatedEntryPoint(current: typeof cli): typeof deprecatedCli {
