@@ -35,6 +35,7 @@ export type {
   BucketTransaction,
   Check,
   CounterOptions,
+  IndexedBucketTransaction,
   KeyState,
   StepOptions,
   Transaction,
@@ -55,12 +56,31 @@ export type {
   BucketOptions,
   BucketRangeOptions,
   BucketResult,
-  Buckets,
   BucketScanOptions,
   BucketWatchOptions,
   SchemaBucketOptions,
   UpdateOptions,
 } from './api/buckets/buckets.ts';
+export type { Buckets } from './api/open-bucket.ts';
+export type {
+  BucketIndex,
+  IndexBound,
+  IndexDefinition,
+  IndexDefinitions,
+  IndexedBucket,
+  IndexPageOptions,
+  IndexResult,
+  IndexScalar,
+  IndexScanOptions,
+  IndexValue,
+  IndexValueOf,
+  ReindexResult,
+  TransactionIndex,
+  UniqueBucketIndex,
+  UniqueIndexName,
+} from './api/indexes/indexes.ts';
+export type { IndexDuplicate } from './api/indexes/unique-violation-error.ts';
+export { UniqueViolationError } from './api/indexes/unique-violation-error.ts';
 export type { Codec } from './api/buckets/codecs.ts';
 export { bytes, json, richJson, text } from './api/buckets/codecs.ts';
 export { InvalidValueError } from './api/buckets/invalid-value-error.ts';

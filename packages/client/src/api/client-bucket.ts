@@ -1,5 +1,6 @@
 /** Implements a bucket: forwards each call to the client, with keys and values translated by its `BucketFormat`. */
 import type { Version } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
 import { badArgument, badRequest, checkLimit, checkOptions } from './options/arguments.ts';
 import type { Client } from './client.ts';
 import type { RevertOptions, RevertResult } from './history-calls.ts';
@@ -18,6 +19,7 @@ import type {
   ScanOptions,
   WriteOptions,
 } from './key-value.ts';
+import type { Attempt } from './transactions/attempt.ts';
 import type { UpdateQueue } from './transactions/update-queue.ts';
 import { known, refuseUnknownOptions } from './options/unknown-options.ts';
 import type { MirrorOptions, Watch } from './watch/watch.ts';
@@ -30,7 +32,6 @@ import { decodeChange } from './buckets/bucket-history.ts';
 import { DecodedMirror } from './buckets/bucket-mirror.ts';
 import { BucketWatch } from './buckets/bucket-watch.ts';
 import type {
-  Bucket,
   BucketCasResult,
   BucketEvent,
   BucketExpectation,
@@ -44,21 +45,39 @@ import type {
   UpdateOptions,
 } from './buckets/buckets.ts';
 import { InvalidValueError } from './buckets/invalid-value-error.ts';
-import type { KeyScope } from './options/key-scope.ts';
+import { afterWrite } from './calls/after-write.ts';
+import { BucketIndexes, indexNamed, registerIndexes } from './indexes/bucket-indexes.ts';
+import { indexReads } from './indexes/index-reads.ts';
+import type { IndexedBucket, ReindexResult, UniqueBucketIndex } from './indexes/indexes.ts';
+import { KeySource } from './indexes/key-source.ts';
+import { Reindex } from './indexes/reindex.ts';
+import { IndexedWrites } from './transactions/indexed-writes.ts';
+import type { View } from './view.ts';
+import { isIdempotencyKey, malformedKey } from './writes/idempotency-key.ts';
 
-export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
+export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input> {
   readonly name: string;
   readonly #client: Client;
   readonly #updates: UpdateQueue;
   readonly #format: BucketFormat<Output>;
+  readonly #view: View;
+  readonly #indexes: BucketIndexes<Output> | undefined;
+  /** Set if there is an index to maintain. It then takes the writes of single keys in place of the client. */
+  readonly #indexed: IndexedWrites | undefined;
 
-  /** `client` takes stored keys. */
-  constructor(client: Client, updates: UpdateQueue, name: string, options: FormatOptions<Output>, scope: KeyScope) {
+  /** `client` and its `view` take stored keys. */
+  constructor(client: Client, view: View, updates: UpdateQueue, name: string, options: FormatOptions<Output>) {
     this.name = name;
     this.#client = client;
     this.#updates = updates;
-    this.#format = new BucketFormat(name, options, scope);
+    this.#format = new BucketFormat(name, options, view.scope);
+    this.#view = view;
     registerFormat(this, this.#format);
+    if (options.indexes === undefined) return;
+    this.#indexes = new BucketIndexes(view.context, this.#format, options.indexes);
+    if (this.#indexes.all.length === 0) return;
+    this.#indexed = new IndexedWrites(view, updates, this.#indexes);
+    registerIndexes(this, this.#indexes);
   }
 
   async get(key: string, options?: GetOptions): Promise<BucketResult<Output> | undefined> {
@@ -82,7 +101,19 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
     refuseUnknownOptions("a bucket's put", options, known.write);
     const { bytes, validation } = this.#format.prepare(key, value);
     if (validation !== undefined) await validation;
-    return this.#client.put(this.#format.fullKey(key), bytes, this.#withDefaultTtl(options));
+    return this.#writes.put(this.#format.fullKey(key), bytes, this.#withDefaultTtl(options));
+  }
+
+  async create(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {
+    refuseUnknownOptions("a bucket's create", options, known.write);
+    const { idempotencyKey } = options;
+    if (idempotencyKey !== undefined && !isIdempotencyKey(idempotencyKey)) throw malformedKey(idempotencyKey);
+    const { bytes, validation } = this.#format.prepare(key, value);
+    if (validation !== undefined) await validation;
+    const fullKey = this.#format.fullKey(key);
+    const result = await this.#writes.cas(fullKey, { expectedVersion: 0 }, bytes, this.#withDefaultTtl(options));
+    if (result.applied) return { version: result.version, served: result.served };
+    throw new KvorumError('already-exists', 'the key exists, so nothing was written; use put or update to replace it');
   }
 
   async cas(
@@ -96,7 +127,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
     const { bytes, validation } = format.prepare(key, next);
     const encoded = this.#encodeExpectation(key, expectation);
     if (validation !== undefined) await validation;
-    const result = await this.#client.cas(format.fullKey(key), encoded, bytes, this.#withDefaultTtl(options));
+    const result = await this.#writes.cas(format.fullKey(key), encoded, bytes, this.#withDefaultTtl(options));
     if (result.applied) return result;
     const { version, value, served } = result;
     return { applied: false, version, value: value && (await format.entryOf(key, { version, value })).value, served };
@@ -121,11 +152,12 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
         async (tx) => {
           const found = await tx.in(this).get(key);
           const next = await supervise(() => change(found?.value));
-          if (next === undefined) return void tx.delete(fullKey);
+          if (next === undefined) return void tx.in(this).delete(key);
           const value = format.encode(key, next);
           // Validates the value as a reader will see it, which also yields the schema's output.
           const output = await format.decode(key, value);
-          tx.put(fullKey, value, keeps && found !== undefined ? { keepTtl: true } : { ttlMs, lease });
+          const expiry = keeps && found !== undefined ? { keepTtl: true } : { ttlMs, lease };
+          (tx as Attempt<unknown>).putEncoded(this, key, value, expiry);
           return output.value;
         },
         { ...callOptions, attempts, ...guarded },
@@ -136,15 +168,18 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
 
   async delete(key: string, options?: GuardOptions): Promise<DeleteResult> {
     refuseUnknownOptions("a bucket's delete", options, known.guarded);
-    return this.#client.delete(this.#format.fullKey(key), options);
+    return this.#writes.delete(this.#format.fullKey(key), options);
   }
 
-  async touch(key: string, ttlMs: number, options?: GuardOptions): Promise<TouchResult> {
-    return this.#client.touch(this.#format.fullKey(key), ttlMs, options);
+  async touch(key: string, ownTtlMs?: number, options?: GuardOptions): Promise<TouchResult> {
+    const { expiry } = this.#format;
+    const ttlMs = ownTtlMs === undefined && expiry.type === 'ttl' ? expiry.ttlMs : ownTtlMs;
+    if (ttlMs === undefined) throw badRequest('touch needs ttlMs, because the bucket has none; give one to either');
+    return this.#writes.touch(this.#format.fullKey(key), ttlMs, options);
   }
 
   async persist(key: string, options?: GuardOptions): Promise<TouchResult> {
-    return this.#client.persist(this.#format.fullKey(key), options);
+    return this.#writes.persist(this.#format.fullKey(key), options);
   }
 
   async ttl(key: string, options?: CallOptions): Promise<TtlResult | undefined> {
@@ -165,8 +200,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
         cursor = found.key;
         const entry = await format.entryOrError(format.shortKey(found.keyText), found);
         if (entry instanceof InvalidValueError) {
-          if (format.onInvalid === 'throw') throw entry;
-          format.report(entry);
+          format.skip(entry);
           hasSkipped = left !== Infinity && !isOneScan;
         } else {
           left -= 1;
@@ -197,15 +231,32 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
     checkOptions(options);
     const format = this.#format;
     const check = (value: Uint8Array) => format.entryOf(key, { version, value });
+    const commit = this.#indexed?.commitOf(format.fullKey(key));
     const ruled: BucketRevertOptions = {
       ...options,
-      [BUCKET_RULES]: { check, ttlMs: this.#withDefaultTtl<ExpiryOptions>({}).ttlMs },
+      [BUCKET_RULES]: { check, ttlMs: this.#withDefaultTtl<ExpiryOptions>({}).ttlMs, commit },
     };
     return this.#client.revert(format.fullKey(key), version, ruled);
   }
 
-  clear(options?: Omit<DeletePrefixOptions, 'all'>): Promise<DeletePrefixResult> {
-    return this.#client.deletePrefix(this.#format.prefix, options);
+  async clear(options: Omit<DeletePrefixOptions, 'all'> = {}): Promise<DeletePrefixResult> {
+    const result = await this.#client.deletePrefix(this.#format.prefix, options);
+    const indexes = this.#indexes;
+    if (indexes === undefined) return result;
+    const progress = 'the records were deleted, and a repeat or reindex() deletes their index entries';
+    await afterWrite(progress, async () => (await this.#repairOf(indexes, options)).sweep());
+    return result;
+  }
+
+  index(name: string): UniqueBucketIndex<Output> {
+    return indexReads(this.#view.context, indexNamed(this.#indexes, name));
+  }
+
+  async reindex(options: CallOptions = {}): Promise<ReindexResult> {
+    refuseUnknownOptions('reindex', options, known.call);
+    if (this.#indexes === undefined)
+      throw badRequest('the bucket has no option indexes; declare them, or give indexes: {} to drop all stored ones');
+    return (await this.#repairOf(this.#indexes, options)).run();
   }
 
   watch(options: BucketWatchOptions = {}): Watch<BucketEvent<Output>> {
@@ -214,6 +265,16 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
 
   async mirror(options?: MirrorOptions): Promise<BucketMirror<Output>> {
     return DecodedMirror.open(await this.#client.mirror(this.#format.prefix, options), this.#format);
+  }
+
+  get #writes(): Pick<IndexedWrites, 'put' | 'cas' | 'delete' | 'touch' | 'persist'> {
+    return this.#indexed ?? this.#client;
+  }
+
+  async #repairOf(indexes: BucketIndexes, { signal, timeoutMs, onServed }: CallOptions): Promise<Reindex> {
+    const options = { signal, timeoutMs, onServed };
+    const source = await KeySource.open(this.#view.context, options);
+    return new Reindex(source, indexes, (body) => this.#client.transaction(body, options));
   }
 
   async #resultOf(key: string, found: GetResult | undefined): Promise<BucketResult<Output> | undefined> {

@@ -5,7 +5,7 @@
 import type { Address, GroupId, Layout, NodeId } from '@kvorum/common';
 import type { EnforceResult, Tokens } from './access/access.ts';
 import type { BackupOptions, RestoreOptions, TakeBackupOptions } from './backup/backup.ts';
-import type { Buckets } from './buckets/buckets.ts';
+import type { Buckets } from './open-bucket.ts';
 import type { ClusterChanges, ClusterOptions, FinalizeResult } from './cluster/cluster.ts';
 import type { Verification } from './backup/verify.ts';
 import type { ConnectionEvent } from '../core/index.ts';

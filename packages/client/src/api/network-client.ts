@@ -15,7 +15,7 @@ import type { BackupOptions, RestoreOptions, TakeBackupOptions } from './backup/
 import type { BackupRecordUpdate } from './backup-record.ts';
 import { updateBackupRecord } from './backup-record.ts';
 import type { FormatOptions } from './buckets/bucket-format.ts';
-import type { Bucket } from './buckets/buckets.ts';
+import type { IndexedBucket } from './indexes/indexes.ts';
 import { keepingErrors, rejectInCaller } from './calls/call-error.ts';
 import type { Boundary } from './calls/calls.ts';
 import { withinCall } from './calls/calls.ts';
@@ -110,6 +110,7 @@ import { scopedBoundary } from './calls/scoped-boundary.ts';
 import type { View } from './view.ts';
 
 const NO_OPTIONS = {};
+const BUCKET_OPTIONS = { codec: true, schema: true, ttlMs: true, onInvalid: true, indexes: true } as const;
 const LOCK_OPTIONS = { ttlMs: true, label: true } as const;
 
 export class NetworkClient implements Client {
@@ -288,14 +289,15 @@ export class NetworkClient implements Client {
     });
   }
 
-  bucket<Output, Input>(name: string, options: FormatOptions<Output> = {}, extra?: unknown): Bucket<Output, Input> {
-    refuseUnknownOptions('bucket', options, { codec: true, schema: true, ttlMs: true, onInvalid: true }, extra);
-    const { scope } = this.#view;
-    this.#inner ??= new NetworkClient({ ...this.#view, scope: scope.withStoredKeys() }, this, withinCall);
-    return publicBucket<Output, Input>(
-      this.#boundary,
-      new ClientBucket<Output, Input>(this.#inner, this.#updates, name, options, scope),
-    );
+  bucket<Output, Input>(
+    name: string,
+    options: FormatOptions<Output> = {},
+    extra?: unknown,
+  ): IndexedBucket<Output, Input> {
+    refuseUnknownOptions('bucket', options, BUCKET_OPTIONS, extra);
+    this.#inner ??= new NetworkClient({ ...this.#view, scope: this.#view.scope.withStoredKeys() }, this, withinCall);
+    const bucket = new ClientBucket<Output, Input>(this.#inner, this.#inner.#view, this.#updates, name, options);
+    return publicBucket(this.#boundary, bucket);
   }
 
   #call<Result>(

@@ -2,7 +2,6 @@
  * Puts the methods of buckets, locks and the client's groups of calls behind the call boundary of calls.ts.
  */
 import type { KvorumError } from '@kvorum/common';
-import type { Bucket } from './buckets/buckets.ts';
 import { keepingErrors, rejectInCaller } from './calls/call-error.ts';
 import type { Boundary, CallKind } from './calls/calls.ts';
 import type { Bytes } from './key-value.ts';
@@ -21,7 +20,7 @@ const ITERATING = new Set(['scan', 'keys', 'history', 'observe']);
 /** The methods that write, by their number of arguments, including the options. */
 const WRITING = [
   [],
-  ['commit', 'clear', 'acquire', 'tryAcquire', 'finalize', 'enforceSecurity', 'purgeHistory'],
+  ['commit', 'clear', 'reindex', 'acquire', 'tryAcquire', 'finalize', 'enforceSecurity', 'purgeHistory'],
   [
     'delete',
     'persist',
@@ -59,13 +58,19 @@ export function publicLock<Lock extends object>(boundary: Boundary, prefix: stri
   return publicMethods(boundary, prefix, lock, () => key);
 }
 
-export function publicBucket<Output, Input>(boundary: Boundary, bucket: Bucket<Output, Input>): Bucket<Output, Input> {
+export function publicBucket<Target extends { readonly name: string; index(name: string): object }>(
+  boundary: Boundary,
+  bucket: Target,
+): Target {
   const prefix = `${bucket.name}/`;
   const fullKey: KeyOf = (key) => (typeof key === 'string' ? prefix + key : undefined);
   for (const name of ['get', 'getMany', 'put', 'cas', 'update', 'delete', 'touch', 'persist', 'ttl', 'revert'])
     wrap(boundary, 'bucket', bucket, name, fullKey);
-  for (const name of ['scan', 'keys', 'count', 'history', 'clear', 'mirror'])
+  wrap(boundary, 'bucket', bucket, 'create', fullKey, 3);
+  for (const name of ['scan', 'keys', 'count', 'history', 'clear', 'mirror', 'reindex'])
     wrap(boundary, 'bucket', bucket, name, () => prefix);
+  const index = bucket.index.bind(bucket);
+  bucket.index = (name) => publicMethods(boundary, 'index', index(name), () => prefix);
   return bucket;
 }
 
@@ -95,12 +100,18 @@ export function refusedMethods<Target extends object>(prefix: string, target: Ta
   return refusing as Target;
 }
 
-function wrap(boundary: Boundary, prefix: string, target: object, name: string, keyOf: KeyOf): void {
+function wrap(
+  boundary: Boundary,
+  prefix: string,
+  target: object,
+  name: string,
+  keyOf: KeyOf,
+  argumentCount = WRITING.findIndex((names) => names.includes(name)),
+): void {
   const methods = target as Record<string, unknown>;
   const method = methods[name] as Method;
   const operation = `${prefix}.${name}`;
   const kind: CallKind = WAITING.has(name) ? 'waiting' : 'finite';
-  const argumentCount = WRITING.findIndex((names) => names.includes(name));
   methods[name] = (...args: unknown[]): unknown => {
     const start = () => {
       if (argumentCount > 0) refuseExtra(operation, args[argumentCount], args[argumentCount - 1]);

@@ -77,6 +77,7 @@ const LAYERS = {
     'writes',
     'watch',
     'buckets',
+    'indexes',
     'transactions',
     'leases',
     'locks',

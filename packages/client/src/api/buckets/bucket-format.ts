@@ -14,7 +14,10 @@ import { InvalidValueError } from './invalid-value-error.ts';
 import type { SchemaResult, StandardSchema } from './standard-schema.ts';
 import type { KeyScope } from '../options/key-scope.ts';
 
-export type FormatOptions<Output> = BucketOptions & { readonly schema?: StandardSchema<unknown, Output> | undefined };
+export type FormatOptions<Output> = BucketOptions & {
+  readonly schema?: StandardSchema<unknown, Output> | undefined;
+  readonly indexes?: unknown;
+};
 
 export interface Prepared {
   readonly bytes: Uint8Array;
@@ -110,6 +113,12 @@ export class BucketFormat<Output> {
   report(error: InvalidValueError): void {
     const { onInvalid } = this;
     if (typeof onInvalid === 'function') onInvalid(error);
+  }
+
+  /** Throws the error of a value that a scan has met, unless the bucket skips such values. */
+  skip(error: InvalidValueError): void {
+    if (this.onInvalid === 'throw') throw error;
+    this.report(error);
   }
 
   #validate(key: string, value: unknown, stored?: Versioned): { value: Output } | Promise<{ value: Output }> {

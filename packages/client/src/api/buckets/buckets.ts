@@ -219,6 +219,13 @@ export interface Bucket<Output = unknown, Input = Output> {
    */
   put(key: string, value: Input, options?: WriteOptions): Promise<PutResult>;
   /**
+   * Like {@link Bucket.put}, but writes only if the key is absent.
+   *
+   * @returns The key's version.
+   * @throws `already-exists` if the key exists; the errors of {@link Bucket.put}.
+   */
+  create(key: string, value: Input, options?: WriteOptions): Promise<PutResult>;
+  /**
    * Compare-and-swap: atomically writes `next` if the key matches `expectation`. A mismatch is not an error. The
    * bucket's TTL applies as in {@link Bucket.put}.
    *
@@ -257,10 +264,12 @@ export interface Bucket<Output = unknown, Input = Output> {
   /**
    * Makes a key expire `ttlMs` from now, in place of its current TTL or lease. Its value and version stay.
    *
+   * @param ttlMs - Default: the bucket's TTL.
    * @returns Whether the key existed.
-   * @throws `bad-request` for an invalid `ttlMs`; `lock-lost` if `guard` no longer holds its lock.
+   * @throws `bad-request` for an invalid `ttlMs`, or if neither the call nor the bucket has one; `lock-lost` if `guard`
+   *   no longer holds its lock.
    */
-  touch(key: string, ttlMs: number, options?: GuardOptions): Promise<TouchResult>;
+  touch(key: string, ttlMs?: number, options?: GuardOptions): Promise<TouchResult>;
   /**
    * Removes the TTL or lease of a key. Its value and version stay. A later `put` applies the bucket's TTL again.
    *
@@ -325,31 +334,4 @@ export interface Bucket<Output = unknown, Input = Output> {
    * @throws `unavailable` if loading makes no progress for `timeoutMs`; the errors of {@link Client.watch}.
    */
   mirror(options?: MirrorOptions): Promise<BucketMirror<Output>>;
-}
-
-/** The part of {@link Client} that opens buckets. */
-export interface Buckets {
-  /**
-   * Returns a typed view of the keys under `name/`. It sends nothing: a bucket exists only in the client.
-   *
-   * @param name - With a `{tag}` in it, all keys of the bucket are in one partition, which makes their transactions
-   *   faster.
-   * @throws `bad-request` for an invalid name or option.
-   * @example
-   * ```ts
-   * const users = client.bucket('users', { schema: z.object({ name: z.string() }) });
-   * await users.put('ada', { name: 'Ada' });
-   * ```
-   */
-  bucket<Output, Input>(name: string, options: SchemaBucketOptions<Output, Input>): Bucket<Output, Input>;
-  /**
-   * Returns a view of the keys under `name/` without a schema. Only the codec checks values, so the type `Value` is not
-   * enforced at run time. Sends no request.
-   *
-   * @throws `bad-request` for an invalid name or option.
-   */
-  bucket<Value = unknown>(
-    name: string,
-    options?: BucketOptions<Value> & { readonly schema?: undefined },
-  ): Bucket<Value>;
 }

@@ -31,6 +31,9 @@ const copiesWithStack = new WeakSet<object>();
 /** The calls whose errors already name a server and its state, and are displayed as that server's status. */
 const ABOUT_SERVERS = new Set(['connect', 'ready', 'inspect']);
 
+/** The codes of the subclasses that buckets throw. */
+const OF_BUCKETS = new Set(['invalid-value', 'unique-violation']);
+
 /** Errors that a function of the application has thrown. */
 const thrownByApplication = new WeakSet<object>();
 
@@ -55,7 +58,7 @@ export function callError(error: unknown, operation: string, key?: unknown): unk
   if (!(error instanceof KvorumError) || thrownByApplication.has(error)) return error;
   // A copy would lose the fields of a subclass.
   if (error.constructor !== KvorumError)
-    return error.code === 'invalid-value' ? withCallerStack(Object.assign(error, { operation }), error.stack) : error;
+    return OF_BUCKETS.has(error.code) ? withCallerStack(Object.assign(error, { operation }), error.stack) : error;
   const { code, detail, cause, outcome, reason, symptom } = error;
   const named = boundedKey(key ?? error.key);
   const call = named === undefined ? operation : `${operation} ${quote(named)}`;

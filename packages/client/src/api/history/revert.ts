@@ -14,6 +14,7 @@ import type { Bytes, CallOptions } from '../key-value.ts';
 import { unexpected } from '../calls/results.ts';
 import { AtomicBuilder } from '../transactions/atomic-builder.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
+import type { Commit } from '../writes/commit.ts';
 import { idempotencyOf } from '../writes/idempotency-key.ts';
 import type { RevertOptions, RevertResult } from '../history-calls.ts';
 import type { CollectionHead } from './collection-head.ts';
@@ -47,6 +48,8 @@ export interface BucketRevertOptions extends RevertOptions {
     readonly check: (value: Uint8Array) => Promise<unknown>;
     /** The TTL of a key that the revert creates, unless it restores one. */
     readonly ttlMs: number | undefined;
+    /** Set if the bucket has indexes. */
+    readonly commit: Commit | undefined;
   };
 }
 
@@ -86,7 +89,9 @@ export async function revert(
   const expected = target === undefined || lacksPages ? UNREACHED_VERSION : (expectedVersion ?? target.currentVersion);
   const kept = expected === 0 && rules?.ttlMs !== undefined ? { ttlMs: rules.ttlMs } : { keepTtl: true };
   const write = (linked: CollectionHead | undefined) => {
-    const atomic = new AtomicBuilder(wholeView(context)).check(key, { version: expected });
+    const atomic = new AtomicBuilder({ ...wholeView(context), commit: rules?.commit }).check(key, {
+      version: expected,
+    });
     if (target?.value === undefined) atomic.delete(key);
     else atomic.put(key, target.value, target.ttlMs === 'keep' ? kept : { ttlMs: target.ttlMs });
     for (const step of linked === undefined ? [] : relinkSteps(linked)) {

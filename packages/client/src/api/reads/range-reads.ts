@@ -1,12 +1,13 @@
 /** `scan`, `keys` and `count`: validates their options and reads pages from every group, or from a cluster snapshot. */
 import type { GroupId, ScanDetail } from '@kvorum/common';
+import { groupOfKey } from '@kvorum/common';
 import type { ClusterSnapshot } from '../../core/procedures/snapshot.ts';
 import { openSnapshot } from '../../core/procedures/snapshot.ts';
 import { checkLevel, checkLimit, keyRange, scanRange } from '../options/arguments.ts';
 import { onAbort, toPromise } from '../calls/bridge.ts';
 import type { ClientContext } from '../context.ts';
-import type { CallOptions, KeyResult, RangeOptions, ScanOptions, ScanResult } from '../key-value.ts';
-import { unexpected, withKeyText, withText } from '../calls/results.ts';
+import type { CallOptions, GetResult, KeyResult, RangeOptions, ScanOptions, ScanResult } from '../key-value.ts';
+import { getResult, unexpected, withKeyText, withText } from '../calls/results.ts';
 import type { AskForPage, Scanned } from './scan.ts';
 import { countGroups, scanGroups } from './scan.ts';
 import { runReads, wantsSnapshot } from './snapshot-reads.ts';
@@ -68,7 +69,9 @@ async function* scan(
 export interface Source {
   readonly groups: readonly GroupId[];
   readonly ask: AskForPage;
-  readonly snapshot?: Pick<ClusterSnapshot, 'keepAlive' | 'release'>;
+  readonly snapshot?: Pick<ClusterSnapshot, 'keepAlive' | 'release'> & {
+    get(key: Uint8Array): Promise<GetResult | undefined>;
+  };
 }
 
 export async function sourceOf(context: ClientContext, options: RangeOptions): Promise<Source> {
@@ -83,7 +86,7 @@ export async function sourceOf(context: ClientContext, options: RangeOptions): P
 }
 
 async function snapshotSource(context: ClientContext, options: CallOptions): Promise<Source> {
-  if (context.core.layout === undefined) await context.ready(options);
+  const layout = context.core.layout ?? (await context.ready(options));
   const opening = openSnapshot(context.core, {
     isResumable: true,
     waitsBehindOwnPages: options.timeoutMs === undefined,
@@ -93,11 +96,16 @@ async function snapshotSource(context: ClientContext, options: CallOptions): Pro
     const page = await toPromise(snapshot.page(group, query), options.signal, 'the read', context.timeoutOf(options));
     return { ...page, served: context.servedBy({ ...page, type: 'page' }, group, options) };
   };
+  const get = async (key: Uint8Array): Promise<GetResult | undefined> => {
+    const read = await toPromise(snapshot.get(key), options.signal, 'the read', context.timeoutOf(options));
+    const reply = { ...read, type: 'value' } as const;
+    return getResult(reply, context.servedBy(reply, groupOfKey(layout, key), options));
+  };
   // A consumer that has gone never resumes its scan. The reads in flight must first fail as cancelled.
   const removeListener = onAbort(options.signal, () => queueMicrotask(release));
   function release(): void {
     removeListener();
     snapshot.release();
   }
-  return { groups: snapshot.groups, ask, snapshot: { keepAlive: () => snapshot.keepAlive(), release } };
+  return { groups: snapshot.groups, ask, snapshot: { get, keepAlive: () => snapshot.keepAlive(), release } };
 }

@@ -1,21 +1,23 @@
 /**
  * The builder behind `client.atomic()`.
  *
- * State: the steps so far, the schema validations that are still running, and whether it was committed. Invariant: the
- * steps are sent at most once, and do not change after `commit`.
+ * State: the steps so far, the schema validations that are still running, the records with indexes, and whether it was
+ * committed. Invariant: the steps are sent at most once, and do not change after `commit`.
  */
 import type { AtomicCommand, StepResult, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
 import { badRequest, checkOptions, keyBytes } from '../options/arguments.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
 import type { Bucket } from '../buckets/buckets.ts';
-import type { ClientContext } from '../context.ts';
+import { indexesOf } from '../indexes/bucket-indexes.ts';
 import type { Bytes, ExpiryOptions, Guard, GuardOptions, ServedBy } from '../key-value.ts';
 import { unexpected, withCounterJson, withKeyText, withText } from '../calls/results.ts';
 import { known, refuseExtra, refuseUnknownOptions } from '../options/unknown-options.ts';
 import { guardCheck } from '../writes/write-options.ts';
-import type { Verdict } from '../writes/commit.ts';
-import { atomicCommand, commit } from '../writes/commit.ts';
+import type { Verdict, WriteView } from '../writes/commit.ts';
+import { atomicCommand, commitIn } from '../writes/commit.ts';
+import { commitIndexed } from './commit-indexed.ts';
+import { IndexedRecords } from './indexed-records.ts';
 import { addStep, checkStep, putStep } from './steps.ts';
 import type {
   Atomic,
@@ -27,19 +29,19 @@ import type {
   KeyState,
 } from './transactions.ts';
 import type { KeyScope } from '../options/key-scope.ts';
-import type { View } from '../view.ts';
 
 export class AtomicBuilder implements Atomic {
-  readonly #context: ClientContext;
+  readonly #view: WriteView;
   readonly #keys: KeyScope;
   readonly #checks: TransactionCheck[] = [];
   readonly #operations: TransactionOperation[] = [];
   #validations: Promise<unknown>[] | undefined;
+  #indexed: IndexedRecords | undefined;
   #isCommitted = false;
 
-  constructor({ context, scope }: View) {
-    this.#context = context;
-    this.#keys = scope;
+  constructor(view: WriteView) {
+    this.#view = view;
+    this.#keys = view.scope;
   }
 
   check(key: Bytes, check: Check, options?: unknown, extra?: unknown): this {
@@ -77,6 +79,11 @@ export class AtomicBuilder implements Atomic {
 
   in<Output, Input>(bucket: Bucket<Output, Input>): BucketAtomic<Input> {
     const format = formatOf(bucket);
+    const indexes = indexesOf(bucket);
+    const write = (key: string, operation: TransactionOperation): void => {
+      this.#append(this.#operations, operation);
+      if (indexes !== undefined) (this.#indexed ??= new IndexedRecords()).add(indexes, key);
+    };
     const view: BucketAtomic<Input> = {
       check: (key, check, options?: unknown, extra?: unknown) => {
         refuseUnknownOptions("a transaction's check", options, {}, extra);
@@ -89,13 +96,13 @@ export class AtomicBuilder implements Atomic {
       put: (key, value, options, extra?: unknown) => {
         refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
         const { bytes, validation } = format.prepare(key, value);
-        this.#append(this.#operations, putStep(format.fullKey(key), bytes, options, format.expiry));
+        write(key, putStep(format.fullKey(key), bytes, options, format.expiry));
         if (validation !== undefined) (this.#validations ??= []).push(validation);
         return view;
       },
       delete: (key, options?: unknown, extra?: unknown) => {
         refuseUnknownOptions("a transaction's delete", options, {}, extra);
-        this.#append(this.#operations, { type: 'delete', key: keyBytes(format.fullKey(key)) });
+        write(key, { type: 'delete', key: keyBytes(format.fullKey(key)) });
         return view;
       },
       in: (other) => this.in(other),
@@ -119,7 +126,9 @@ export class AtomicBuilder implements Atomic {
   }
 
   #send(command: AtomicCommand, options: GuardOptions): Promise<AtomicResult> {
-    return commit(this.#context, command, options, (verdict, served) => this.#resultOf(verdict, served), this.#keys);
+    const convert = (verdict: Verdict, served: ServedBy): AtomicResult => this.#resultOf(verdict, served);
+    if (this.#indexed === undefined) return commitIn(this.#view, command, options, convert);
+    return commitIndexed(this.#view, this.#indexed)(command, options, convert);
   }
 
   #append<Step>(steps: Step[], step: Step): this {

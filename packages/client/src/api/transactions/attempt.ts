@@ -1,24 +1,33 @@
 /**
  * One run of a transaction's body: its reads and its buffered writes.
  *
- * State: the first read of each key, the pending reads, the writes in order, and the phase. Invariants: a key is
- * fetched once, so reads are repeatable; every value that the body has received is in `reads`; a run succeeds only with
- * no read pending, and no write since the body returned.
+ * State: the first read of each key, the pending reads, the writes in order, the written records that have indexes, and
+ * the phase. Invariants: a key is fetched once, so reads are repeatable; every value that the body has received is in
+ * `reads`; a run succeeds only with no read pending, and no write since the body returned.
  */
-import type { TransactionCheck, TransactionOperation } from '@kvorum/common';
-import { bytesToMapKey, encodeUtf8, failureText, KvorumError, parseCounter } from '@kvorum/common';
+import type { KvorumError, TransactionCheck, TransactionOperation } from '@kvorum/common';
+import { bytesToMapKey } from '@kvorum/common';
 import type { KeyRead } from '../../core/procedures/snapshot-read.ts';
 import type { Steps } from '../../core/steps/steps.ts';
 import type { BodyRun } from '../../core/procedures/transaction.ts';
 import { badRequest, keyBytes } from '../options/arguments.ts';
 import { awaiting } from '../calls/bridge.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
-import type { Bucket } from '../buckets/buckets.ts';
+import type { Bucket, BucketEntry } from '../buckets/buckets.ts';
+import { indexesOf, indexNamed } from '../indexes/bucket-indexes.ts';
+import type { EntryTransaction } from '../indexes/entry-writes.ts';
+import { holderIn, writeEntries } from '../indexes/entry-writes.ts';
+import { recordAt, uniqueEntryKey } from '../indexes/index-reads.ts';
+import type { IndexDefinitions } from '../indexes/indexes.ts';
+import type { KeySource } from '../indexes/key-source.ts';
+import { requireBuilt } from '../indexes/markers.ts';
+import type { StoredIndex } from '../indexes/stored-index.ts';
 import type { Bytes, ExpiryOptions } from '../key-value.ts';
 import { withText } from '../calls/results.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
-import { addStep, putStep } from './steps.ts';
-import type { BucketTransaction, CounterOptions, Transaction, TransactionRead } from './transactions.ts';
+import { effectOf, IndexedRecords } from './indexed-records.ts';
+import { addStep, putStep, valueAfter } from './steps.ts';
+import type { CounterOptions, IndexedBucketTransaction, Transaction, TransactionRead } from './transactions.ts';
 import { goesUnhandled } from './unhandled-rejection.ts';
 import type { KeyScope } from '../options/key-scope.ts';
 
@@ -31,6 +40,8 @@ interface TransactionScope<Result> {
    * Rejects if `key` cannot be in one transaction with `firstKey`. The commit checks the keys that are only written.
    */
   read(key: Uint8Array, firstKey: Uint8Array): Promise<KeyRead>;
+  /** Serves the reads for indexes that the commit need not check. */
+  readonly source: () => Promise<KeySource>;
   /** Resolves in a later turn of the event loop. */
   readonly nextTurn: () => Promise<void>;
 }
@@ -46,7 +57,7 @@ const LATE_READS_MAX = 10_000;
 
 export class Attempt<Result> implements Transaction, BodyRun<Result> {
   readonly attempt: number;
-  /** The fetches that completed before the run ended. */
+  /** The fetches that completed before the run ended, and those for index entries. */
   readonly reads: KeyRead[] = [];
   readonly writes: TransactionOperation[] = [];
   firstKey: Uint8Array | undefined;
@@ -56,6 +67,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   readonly #validations: Promise<unknown>[] = [];
   /** The reads in flight, as promises that never reject. */
   readonly #pendingReads = new Set<Promise<unknown>>();
+  #indexed: IndexedRecords | undefined;
   #phase: Phase = 'running';
   #lateReadCount = 0;
   #lateFailure: { readonly error: unknown } | undefined;
@@ -88,7 +100,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     this.#buffer({ type: 'delete', key: this.#scope.keys.key(key) });
   }
 
-  in<Output, Input>(bucket: Bucket<Output, Input>): BucketTransaction<Output, Input> {
+  in<Output, Input>(bucket: Bucket<Output, Input>): IndexedBucketTransaction<Output, Input, IndexDefinitions<Output>> {
     const format = formatOf(bucket);
     return {
       get: (key, options?: unknown) =>
@@ -100,18 +112,38 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
         if (!this.#admitsWrite()) return;
         refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
         const { bytes, validation } = format.prepare(key, value);
-        this.#buffer(putStep(format.fullKey(key), bytes, options, format.expiry));
+        this.#bufferRecord(bucket, key, putStep(format.fullKey(key), bytes, options, format.expiry));
         if (validation !== undefined) this.#validations.push(validation);
       },
       delete: (key, options?: unknown, extra?: unknown) => {
         if (!this.#admitsWrite()) return;
         refuseUnknownOptions("a transaction's delete", options, {}, extra);
-        this.#buffer({ type: 'delete', key: keyBytes(format.fullKey(key)) });
+        this.#bufferRecord(bucket, key, { type: 'delete', key: keyBytes(format.fullKey(key)) });
+      },
+      index: (name) => {
+        const index = indexNamed(indexesOf<Output>(bucket), name);
+        return { get: (value, options?: unknown) => this.#track(() => this.#lookUp(index, value, options)) };
       },
     };
   }
 
-  /** Runs the body, and waits for its pending reads and for the schemas of its writes. */
+  /** Like `in(bucket).put` for a value that is already validated and encoded. The bucket's TTL does not apply. */
+  putEncoded<Output, Input>(
+    bucket: Bucket<Output, Input>,
+    key: string,
+    value: Uint8Array,
+    options: ExpiryOptions,
+  ): void {
+    this.#bufferRecord(bucket, key, putStep(formatOf(bucket).fullKey(key), value, options));
+  }
+
+  /** Takes over the operations of a command, in place of a body's writes. */
+  adopt(operations: readonly TransactionOperation[], indexed: IndexedRecords): void {
+    for (const operation of operations) this.#buffer(operation);
+    this.#indexed = indexed;
+  }
+
+  /** Runs the body, and waits for its pending reads and for the schemas of its writes. Then writes index entries. */
   run(): Steps<Result> {
     return awaiting(async () => {
       try {
@@ -125,6 +157,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
         } while (this.#pendingReads.size > 0 && this.#lateFailure === undefined);
         if (this.#lateFailure !== undefined) throw this.#lateFailure.error;
         this.#phase = 'ended';
+        if (this.#indexed !== undefined) await this.#writeEntries(this.#indexed);
         return result;
       } catch (error) {
         this.#phase = this.#phase === 'running' ? 'thrown' : 'failed';
@@ -168,6 +201,38 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     return value && withText({ value: new Uint8Array(value), version: writes.length > 0 ? 0 : (found?.version ?? 0) });
   }
 
+  /** The entries are written at the end, so the records that the body has written are candidates too. */
+  async #lookUp<Output>(
+    index: StoredIndex<Output>,
+    value: unknown,
+    options: unknown,
+  ): Promise<BucketEntry<Output> | undefined> {
+    refuseUnknownOptions("a transaction's get", options, {});
+    const { format } = index;
+    const entryKey = uniqueEntryKey(index, value, 'a transaction cannot read the range of a value');
+    const written = [...(this.#indexed ?? [])].filter(({ indexes }) => indexes.format.prefix === format.prefix);
+    const built = this.#scope.source().then((source) => requireBuilt(source, index));
+    const [entry] = await Promise.all([this.#read(entryKey, undefined), built]);
+    const keys = [...written.map(({ key }) => key), ...(entry === undefined ? [] : [holderIn(entry)])];
+    const records = keys.map(async (key) => recordAt(index, entryKey, key, await this.#read(format.fullKey(key), {})));
+    return (await Promise.all(records)).find((record) => record !== undefined);
+  }
+
+  async #writeEntries(indexed: IndexedRecords): Promise<void> {
+    const tx: EntryTransaction = {
+      get: async (key) => (await this.#fetchOnce(keyBytes(key))).found,
+      put: (key, value, options) => this.#buffer(putStep(key, value, options)),
+      delete: (key) => this.#buffer({ type: 'delete', key: keyBytes(key) }),
+    };
+    const changes = Array.from(indexed, async ({ indexes, key }) => {
+      const fullKey = indexes.format.fullKey(key);
+      const before = await tx.get(fullKey);
+      const writes = this.#writesByKey.get(bytesToMapKey(keyBytes(fullKey))) ?? [];
+      return { indexes, key, before, ...effectOf(before, writes) };
+    });
+    await writeEntries(tx, ...(await Promise.all([this.#scope.source(), Promise.all(changes)])));
+  }
+
   /**
    * Returns whether a write is accepted. A write after the body has returned fails the transaction, or throws if the
    * transaction has already ended.
@@ -187,12 +252,18 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     else earlier.push(write);
   }
 
+  #bufferRecord(bucket: object, key: string, write: TransactionOperation): void {
+    this.#buffer(write);
+    const indexes = indexesOf(bucket);
+    if (indexes !== undefined) (this.#indexed ??= new IndexedRecords()).add(indexes, key);
+  }
+
   #fetchOnce(key: Uint8Array): Promise<KeyRead> {
     const name = bytesToMapKey(key);
     const fetch =
       this.#fetches.get(name) ??
       this.#scope.read(key, this.firstKey ?? key).then((read) => {
-        if (this.#phase === 'running' || this.#phase === 'returned') this.reads.push(read);
+        if (this.#phase !== 'failed' && this.#phase !== 'thrown') this.reads.push(read);
         return read;
       });
     this.#fetches.set(name, fetch);
@@ -207,12 +278,4 @@ function hasEnded(): KvorumError {
 function unawaited(action: string): KvorumError {
   const remedy = 'await all of its work, with for...of or Promise.all instead of forEach(async ...)';
   return badRequest(`the transaction's function ${action} after it had returned, so nothing was written; ${remedy}`);
-}
-
-/** The bounds of a counter are enforced by the commit. */
-function valueAfter(before: Uint8Array | undefined, write: TransactionOperation): Uint8Array | undefined {
-  if (write.type !== 'add') return write.type === 'put' ? write.value : undefined;
-  const counter = before === undefined ? 0n : parseCounter(before);
-  if (counter === undefined) throw new KvorumError('not-a-number', failureText('not-a-number'));
-  return encodeUtf8(String(counter + write.delta));
 }

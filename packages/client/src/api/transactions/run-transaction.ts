@@ -2,6 +2,7 @@
  * Implements `client.transaction()`: checks the arguments, and runs core/procedures/transaction.ts with the client's
  * requests.
  */
+import type { AtomicCommand } from '@kvorum/common';
 import { bytesToMapKey, crossPartition, KvorumError, sharePartition } from '@kvorum/common';
 import { hasDistributed } from '../../core/data-path/admission.ts';
 import { clientClosed, deadlineMissed } from '../../core/steps/errors.ts';
@@ -16,6 +17,7 @@ import { badArgument, checkSignal, checkTimeout } from '../options/arguments.ts'
 import { awaiting, runProcedure, throwIfAborted, toPromise } from '../calls/bridge.ts';
 import type { ClientContext } from '../context.ts';
 import { currentLayout, requireLog } from '../current-layout.ts';
+import { KeySource } from '../indexes/key-source.ts';
 import type { CallOptions } from '../key-value.ts';
 import { getResult } from '../calls/results.ts';
 import { runReads } from '../reads/snapshot-reads.ts';
@@ -42,10 +44,18 @@ const RESERVING_TRANSACTIONS = 32;
  */
 export const ON_PROGRESS = Symbol('onProgress');
 
+/** An internal option: sends the command of an attempt in place of `commit`. Returns false after a conflict. */
+export const SEND = Symbol('send');
+
+export interface RunOptions extends TransactionOptions {
+  readonly [ON_PROGRESS]?: (() => void) | undefined;
+  readonly [SEND]?: (command: AtomicCommand, options: CallOptions) => Promise<boolean>;
+}
+
 export async function runTransaction<Result>(
   { context, scope }: View,
   body: (tx: Transaction) => Result | Promise<Result>,
-  options: TransactionOptions & { readonly [ON_PROGRESS]?: () => void },
+  options: RunOptions,
 ): Promise<Result> {
   if (typeof body !== 'function') throw badArgument('transaction takes a function', body);
   const { clock, random, keyQueue } = context;
@@ -86,6 +96,7 @@ export async function runTransaction<Result>(
   const sleep = (delayMs: number) =>
     waiting<void>((finish) => [clock.setTimer(delayMs, finish), context.failOnClose(finish)]);
   const nextTurn = () => new Promise<void>((resolve) => clock.defer(resolve));
+  const source = async () => KeySource.open(context, callOptions());
   let position: OwnPosition | undefined;
   const waitInQueue = (keys: readonly Uint8Array[]) =>
     waiting<void>((finish) => {
@@ -116,11 +127,11 @@ export async function runTransaction<Result>(
     removals: (keys) => request(reads.removals(keys)),
     pin: () => request(reads.pin()),
     commit: (command) =>
-      awaiting(
-        async () =>
-          !mustYield(latest as Attempt<Result>) &&
-          commit(context, command, callOptions(), ({ type }) => type === 'committed'),
-      ),
+      awaiting(async () => {
+        if (mustYield(latest as Attempt<Result>)) return false;
+        const rest = callOptions();
+        return options[SEND]?.(command, rest) ?? commit(context, command, rest, ({ type }) => type === 'committed');
+      }),
     pause: (delayMs) =>
       awaiting(async () => {
         if (position !== undefined) context.reservingTransactions = RESERVING_TRANSACTIONS;
@@ -133,7 +144,7 @@ export async function runTransaction<Result>(
     throwIfAborted(signal, 'the transaction');
     traceAttempt(number);
     const readKey = (key: Uint8Array, firstKey: Uint8Array) => withLocalErrors(scope, read(reader, key, firstKey));
-    latest = new Attempt({ keys: scope, guard, body, nextTurn, read: readKey }, number);
+    latest = new Attempt({ keys: scope, guard, body, nextTurn, source, read: readKey }, number);
     return latest;
   });
   return runProcedure(steps).finally(() => position?.end());

@@ -3,7 +3,7 @@
  * their bytes. The keys are stored ones.
  */
 import type { Expiry, TransactionCheck, TransactionOperation } from '@kvorum/common';
-import { NO_EXPIRY } from '@kvorum/common';
+import { encodeUtf8, failureText, KvorumError, NO_EXPIRY, parseCounter } from '@kvorum/common';
 import { badRequest, checkVersion, counterDelta, keyBytes, valueBytes } from '../options/arguments.ts';
 import type { Bytes, ExpiryOptions } from '../key-value.ts';
 import { refuseUnknownOptions } from '../options/unknown-options.ts';
@@ -43,4 +43,14 @@ export function addStep(key: Bytes, delta: number | bigint, options: CounterOpti
   const max = options.max === undefined ? undefined : counterDelta(options.max, 'max');
   if (min !== undefined && max !== undefined && min > max) throw badRequest(`min ${min} is above max ${max}`);
   return { type: 'add', key: keyBytes(key), delta: counterDelta(delta), min, max, expiry };
+}
+
+/** The value of a key after an operation. The bounds of a counter are enforced by the commit. */
+export function valueAfter(before: Uint8Array | undefined, operation: TransactionOperation): Uint8Array | undefined {
+  if (operation.type === 'put') return operation.value;
+  if (operation.type === 'delete') return undefined;
+  if (operation.type !== 'add') return before;
+  const counter = before === undefined ? 0n : parseCounter(before);
+  if (counter === undefined) throw new KvorumError('not-a-number', failureText('not-a-number'));
+  return encodeUtf8(String(counter + operation.delta));
 }

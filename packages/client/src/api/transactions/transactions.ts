@@ -3,6 +3,7 @@
  */
 import type { Version } from '@kvorum/common';
 import type { Bucket, BucketEntry } from '../buckets/buckets.ts';
+import type { IndexedBucket, IndexValueOf, TransactionIndex, UniqueIndexName } from '../indexes/indexes.ts';
 import type { Bytes, ExpiryOptions, GetResult, Guard, GuardOptions, ServedBy } from '../key-value.ts';
 
 /** A condition on a key. `{ version: 0 }` and `{ absent: true }` mean the same. */
@@ -176,6 +177,10 @@ export interface Transaction {
    * @throws `bad-request` or `too-large` at once for an invalid key.
    */
   delete(key: Bytes): void;
+  /** Returns a view of this transaction that takes the keys and values of a bucket, and reads its unique indexes. */
+  in<Output, Input, Indexes>(
+    bucket: IndexedBucket<Output, Input, Indexes>,
+  ): IndexedBucketTransaction<Output, Input, Indexes>;
   /**
    * Returns a view of this transaction that takes the keys and values of a bucket.
    *
@@ -206,6 +211,18 @@ export interface BucketTransaction<Output, Input = Output> {
    * @throws `bad-request` or `too-large` at once for an invalid key.
    */
   delete(key: string): void;
+}
+
+/** A {@link BucketTransaction} of a bucket with indexes. The commit updates them. */
+export interface IndexedBucketTransaction<Output, Input, Indexes> extends BucketTransaction<Output, Input> {
+  /**
+   * Returns a unique index. A transaction cannot read a range, and so cannot read any other index.
+   *
+   * @throws `bad-request` if the bucket declares no index of this name.
+   */
+  index<Name extends UniqueIndexName<Indexes> & keyof Indexes>(
+    name: Name,
+  ): TransactionIndex<Output, IndexValueOf<Indexes[Name]>>;
 }
 
 /**

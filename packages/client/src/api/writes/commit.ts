@@ -24,8 +24,21 @@ import { resultIn, unexpected } from '../calls/results.ts';
 import { idempotencyOf } from './idempotency-key.ts';
 import { guardOf } from './write-options.ts';
 import { KeyScope } from '../options/key-scope.ts';
+import type { View } from '../view.ts';
 
 export type Verdict = Committed | Rejected;
+
+/** Another way to commit a command, with the results of `commit`. */
+export type Commit = <Result>(
+  command: AtomicCommand,
+  options: Omit<GuardOptions, 'guard'>,
+  convert: (verdict: Verdict, served: ServedBy) => Result,
+) => Promise<Result>;
+
+export interface WriteView extends View {
+  /** Set for the records of a bucket with indexes, whose commands need further steps. */
+  readonly commit?: Commit | undefined;
+}
 
 /**
  * The guard of `options` becomes the last check. Throws at once if the guard is invalid, or if there is nothing to
@@ -56,6 +69,16 @@ export function commit<Result>(
   if (layout === undefined || hasDistributed(layout) || tagProblem(layout, command) === undefined)
     return prepareAndSend(context, command, options, convert, scope);
   return currentLayout(context, layout, options).then(() => prepareAndSend(context, command, options, convert, scope));
+}
+
+/** Like `commit`, in the view's own way if it has one. */
+export function commitIn<Result>(
+  view: WriteView,
+  command: AtomicCommand,
+  options: Omit<GuardOptions, 'guard'>,
+  convert: (verdict: Verdict, served: ServedBy) => Result,
+): Promise<Result> {
+  return view.commit?.(command, options, convert) ?? commit(view.context, command, options, convert, view.scope);
 }
 
 function prepareAndSend<Result>(

@@ -13,8 +13,8 @@ import { unexpected } from '../calls/results.ts';
 import type { Risk } from '../options/risky-options.ts';
 import { riskOf } from '../options/risky-options.ts';
 import { known, refuseRiskyOptions, warnOfMalformedKey } from '../options/unknown-options.ts';
-import type { Verdict } from './commit.ts';
-import { atomicCommand, commit } from './commit.ts';
+import type { Verdict, WriteView } from './commit.ts';
+import { atomicCommand, commitIn } from './commit.ts';
 import { idempotencyOf, isIdempotencyKey, malformedKey } from './idempotency-key.ts';
 import type { TouchResult, TtlResult } from './key-expiry.ts';
 import { checkCounterExpiry, checkExpiry, guardOf, hasExpiryOrGuard, ttlExpiry } from './write-options.ts';
@@ -94,16 +94,17 @@ export function isPlainWrite(options: WriteOptions): boolean {
 
 /** `convert` gets the result that the basic command would have had, whichever way it is sent. */
 export async function writeWithOptions<Result>(
-  { context, scope }: View,
+  view: WriteView,
   create: () => BasicCommand,
   options: WriteOptions,
   convert: Convert<Result>,
 ): Promise<Result> {
+  const { context, scope } = view;
   const basic = create();
   const usual = basic.type === 'add' ? KEEP_EXPIRY : NO_EXPIRY;
   const expiry =
     basic.type === 'delete' ? usual : basic.type === 'add' ? checkCounterExpiry(options) : checkExpiry(options, usual);
-  if (expiry === usual && guardOf(options, scope) === undefined)
+  if (expiry === usual && guardOf(options, scope) === undefined && view.commit === undefined)
     return context.call(() => withIdempotency(basic, idempotencyOf(options, basic, scope)), options, convert);
   const operation: TransactionOperation =
     'next' in basic
@@ -112,7 +113,7 @@ export async function writeWithOptions<Result>(
         ? basic
         : { ...basic, expiry };
   const command = atomicCommand(checksOf(basic), [operation], options, scope);
-  return commit(context, command, options, (verdict, served) => convert(basicReply(verdict, served), served), scope);
+  return commitIn(view, command, options, (verdict, served) => convert(basicReply(verdict, served), served));
 }
 
 function basicReply(verdict: Verdict, served: ServedBy): OperationResult {
@@ -130,21 +131,17 @@ function onlyResult(verdict: Verdict): StepResult {
   return result;
 }
 
-export async function touch(view: View, key: Bytes, ttlMs: number, options: GuardOptions): Promise<TouchResult> {
+export async function touch(view: WriteView, key: Bytes, ttlMs: number, options: GuardOptions): Promise<TouchResult> {
   return changeExpiry(view, { type: 'touch', key: view.scope.key(key), expiry: ttlExpiry(ttlMs) }, options);
 }
 
-export async function persist(view: View, key: Bytes, options: GuardOptions): Promise<TouchResult> {
+export async function persist(view: WriteView, key: Bytes, options: GuardOptions): Promise<TouchResult> {
   return changeExpiry(view, { type: 'touch', key: view.scope.key(key), expiry: NO_EXPIRY }, options);
 }
 
-function changeExpiry(
-  { context, scope }: View,
-  operation: TransactionOperation,
-  options: GuardOptions,
-): Promise<TouchResult> {
-  const command = atomicCommand([], [operation], checkOptions(options), scope);
-  return commit(context, command, options, touchResult, scope);
+function changeExpiry(view: WriteView, operation: TransactionOperation, options: GuardOptions): Promise<TouchResult> {
+  const command = atomicCommand([], [operation], checkOptions(options), view.scope);
+  return commitIn(view, command, options, touchResult);
 }
 
 function touchResult(verdict: Verdict, served: ServedBy): TouchResult {

@@ -170,7 +170,8 @@ export interface Task {
  * avoids both.
  */
 export function reservationOf(operation: Operation): number | undefined {
-  return (operation as { readonly reservation?: number }).reservation;
+  const own = operation.type === 'idempotent' ? operation.command : operation;
+  return (own as { readonly reservation?: number }).reservation;
 }
 
 export function isOpen({ done }: Call): boolean {

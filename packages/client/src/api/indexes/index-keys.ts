@@ -1,0 +1,67 @@
+/**
+ * The keys in which a bucket's indexes are stored. docs/reference/disk-format.md describes them. Stateless.
+ *
+ * Invariant: the keys begin with the bucket's namespace, so its token and quota cover them. No slash follows it, so
+ * they are in no bucket of that namespace.
+ */
+import { createHash } from 'node:crypto';
+import type { Layout } from '@kvorum/common';
+import { defaultLimits, encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';
+import { decodeText, encodeText, HIGHEST, SHORTENED_LENGTH_MAX, TEXT_END } from './index-encoding.ts';
+
+const UNIQUE = 'u';
+const NOT_UNIQUE = 'n';
+const STAMP = 'x';
+const NEVER_WRITTEN = 'y';
+const MARKER_BYTES_MAX = defaultLimits.keyBytesMax - SHORTENED_LENGTH_MAX;
+
+/** The tries per group to find a key beside another. They all fail only if a tag in the bucket's name routes both. */
+const TRIES_PER_GROUP = 32;
+
+export class IndexKeys {
+  readonly #root: string;
+
+  constructor(namespace: string, bucket: string) {
+    this.#root = `${namespace}${bucket.replaceAll(/[#%/]/g, encodeURIComponent)}#index#`;
+  }
+
+  /** The range of the markers and entries of all indexes. */
+  get range(): { readonly from: string; readonly to: string } {
+    return { from: this.#root + NOT_UNIQUE, to: this.#root + UNIQUE + HIGHEST };
+  }
+
+  /** The key of an index's marker, which is also the prefix of its entries. */
+  marker(name: string, isUnique: boolean): string {
+    const marker = this.#root + (isUnique ? UNIQUE : NOT_UNIQUE) + encodeText(name);
+    const bytes = Buffer.byteLength(marker);
+    if (bytes <= MARKER_BYTES_MAX) return marker;
+    const cause = `the names of the namespace, the bucket and an index take ${bytes} bytes in the index's keys`;
+    throw new KvorumError('too-large', `${cause}; shorten them to ${MARKER_BYTES_MAX}`, { reason: 'key-size' });
+  }
+
+  /** The index to which a key in `range` belongs. */
+  indexOf(key: string): { readonly name: string; readonly marker: string } {
+    const nameStart = this.#root.length + 1;
+    const marker = key.slice(0, key.indexOf(TEXT_END, nameStart) + 1) || key;
+    return { name: decodeText(marker.slice(nameStart)), marker };
+  }
+
+  /** The key that `touch` and `persist` write, because they do not change the version of the record. */
+  stamp(layout: Layout, recordKey: string): string {
+    const digest = createHash('sha256').update(recordKey).digest('hex');
+    return keyBeside(layout, encodeUtf8(recordKey), `${this.#root}${STAMP}${digest}.`);
+  }
+
+  /** A key in the group of `neighbour` that is always absent. */
+  neverWritten(layout: Layout, neighbour: Uint8Array): string {
+    return keyBeside(layout, neighbour, this.#root + NEVER_WRITTEN);
+  }
+}
+
+/** Appends the first number that routes the key to the group of `neighbour`, so that it adds no group to a commit. */
+function keyBeside(layout: Layout, neighbour: Uint8Array, start: string): string {
+  const group = groupOfKey(layout, neighbour);
+  for (let number = 0; number < TRIES_PER_GROUP * layout.groups.length; number += 1)
+    if (groupOfKey(layout, encodeUtf8(start + number)) === group) return start + number;
+  return start;
+}

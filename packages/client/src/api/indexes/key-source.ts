@@ -1,0 +1,88 @@
+/** Reads the stored keys of a bucket and its indexes, all at one level or all from one cluster snapshot. */
+import type { KeyLifetime, Layout, ScanDetail, Versioned } from '@kvorum/common';
+import { groupsOfPrefix } from '@kvorum/common';
+import { getResult, textDecoder, unexpected } from '../calls/results.ts';
+import type { ClientContext } from '../context.ts';
+import type { GetManyOptions, ServedBy } from '../key-value.ts';
+import { keyBytes, keyRange } from '../options/arguments.ts';
+import type { Source } from '../reads/range-reads.ts';
+import { sourceOf } from '../reads/range-reads.ts';
+import { scanGroups } from '../reads/scan.ts';
+
+export interface Found extends Versioned {
+  readonly served: ServedBy;
+}
+
+export interface ScannedKey extends Versioned {
+  readonly key: string;
+}
+
+export interface TextRange {
+  readonly prefix?: string;
+  readonly from?: string;
+  readonly to?: string;
+  readonly reverse?: boolean;
+  readonly limit?: number;
+}
+
+const NO_VALUE = new Uint8Array();
+
+export class KeySource {
+  readonly context: ClientContext;
+  readonly options: GetManyOptions;
+  readonly layout: Layout;
+  readonly #source: Source;
+
+  /** A source with the option `snapshot` must be released. */
+  static async open(context: ClientContext, options: GetManyOptions): Promise<KeySource> {
+    const layout = context.core.layout ?? (await context.ready(options));
+    return new KeySource(context, options, layout, await sourceOf(context, options));
+  }
+
+  private constructor(context: ClientContext, options: GetManyOptions, layout: Layout, source: Source) {
+    this.context = context;
+    this.options = options;
+    this.layout = layout;
+    this.#source = source;
+  }
+
+  get(key: string): Promise<Found | undefined> {
+    const bytes = keyBytes(key);
+    return (
+      this.#source.snapshot?.get(bytes) ??
+      this.context.call(() => ({ type: 'get', key: bytes }), this.options, getResult)
+    );
+  }
+
+  /** With the detail `keys`, the values are empty. */
+  async *scan(wanted: TextRange, detail: ScanDetail = 'values'): AsyncGenerator<ScannedKey, void, undefined> {
+    const { reverse = false, limit = Infinity, prefix = '' } = wanted;
+    const groups = groupsOfPrefix(this.layout, Buffer.from(prefix));
+    const entries = scanGroups(groups, this.#source.ask, { range: keyRange(wanted), reverse, limit }, detail);
+    for await (const { key, version, value = NO_VALUE } of entries)
+      yield { key: textDecoder.decode(key), version, value: new Uint8Array(value) };
+  }
+
+  async firstKey(range: TextRange): Promise<string | undefined> {
+    for await (const { key } of this.scan({ ...range, limit: 1 }, 'keys')) return key;
+    return undefined;
+  }
+
+  keepAlive(): void {
+    this.#source.snapshot?.keepAlive();
+  }
+
+  release(): void {
+    this.#source.snapshot?.release();
+  }
+}
+
+export async function readLifetime(
+  context: ClientContext,
+  key: string,
+  options: GetManyOptions,
+): Promise<KeyLifetime | undefined> {
+  const { reply } = await context.submit({ type: 'ttl', key: keyBytes(key) }, options);
+  if (reply.type !== 'ttl') throw unexpected(reply);
+  return reply.found;
+}

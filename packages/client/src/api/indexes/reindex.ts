@@ -1,0 +1,239 @@
+/**
+ * Implements `bucket.reindex()`, and the sweep that follows `clear()`.
+ *
+ * Plain reads find the records and entries that need a repair. Each batch of repairs is then a transaction that reads
+ * them again, so it keeps the invariants of bucket-indexes.ts beside writers and other runs.
+ *
+ * State: the counts and the duplicates of one run. Invariant: a run marks an index as built only if its marker has not
+ * been dropped since before the run read the first record.
+ */
+import type { Versioned } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import { InvalidValueError } from '../buckets/invalid-value-error.ts';
+import type { BucketIndexes } from './bucket-indexes.ts';
+import { entryTtlMs, suitsRecord } from './entry-lifetime.ts';
+import type { EntryTransaction } from './entry-writes.ts';
+import { holderIn, readRecordTtlMs } from './entry-writes.ts';
+import { HIGHEST, LOWEST } from './index-encoding.ts';
+import type { ReindexResult } from './indexes.ts';
+import type { KeySource, ScannedKey } from './key-source.ts';
+import { readLifetime } from './key-source.ts';
+import { saysBuilt, setMarker } from './markers.ts';
+import type { StoredIndex } from './stored-index.ts';
+import type { IndexDuplicate } from './unique-violation-error.ts';
+import { UniqueViolationError } from './unique-violation-error.ts';
+
+/** The entries of one batch. Each needs up to four checks, and a transaction has a thousand. */
+const BATCH_ENTRIES_MAX = 200;
+/** The records of one batch, by size. A transaction looks at a bounded number of bytes. */
+const BATCH_BYTES_MAX = 4 * 1024 * 1024;
+const DUPLICATES_MAX = 1000;
+
+export type Transact = <Result>(body: (tx: EntryTransaction) => Promise<Result>) => Promise<Result>;
+
+/** A record whose entry needs a repair. */
+interface Gap {
+  readonly index: StoredIndex;
+  readonly key: string;
+}
+
+export class Reindex {
+  readonly #source: KeySource;
+  readonly #indexes: BucketIndexes;
+  readonly #transact: Transact;
+  readonly #duplicates: IndexDuplicate[] = [];
+  /** The names of the indexes that have duplicates. */
+  readonly #violated = new Set<string>();
+  #records = 0;
+  #written = 0;
+
+  constructor(source: KeySource, indexes: BucketIndexes, transact: Transact) {
+    this.#source = source;
+    this.#indexes = indexes;
+    this.#transact = transact;
+  }
+
+  async run(): Promise<ReindexResult> {
+    const { all, format } = this.#indexes;
+    const markers = await Promise.all(all.map((index) => this.#begin(index)));
+    const deleted = await this.sweep();
+    if (all.length > 0) await this.#fill();
+    for (const [at, index] of all.entries())
+      if (!this.#violated.has(index.name)) await this.#finish(index, markers[at]);
+    const [first, ...others] = this.#duplicates;
+    if (first !== undefined) {
+      const remedy = "change or delete each record in this error's duplicates, and call reindex() again";
+      throw new UniqueViolationError(format.name, [first, ...others], remedy);
+    }
+    return { records: this.#records, written: this.#written, deleted, dropped: await this.#dropUndeclared() };
+  }
+
+  /** Deletes the stale entries of the declared indexes. Returns their number. */
+  async sweep(): Promise<number> {
+    let deleted = 0;
+    for (const index of this.#indexes.all)
+      for await (const entries of batchesOf(this.#entriesOf(index.marker), BATCH_ENTRIES_MAX)) {
+        const suspects = await staleAmong(
+          this.#source,
+          index,
+          entries.map(({ key }) => key),
+        );
+        if (suspects.length === 0) continue;
+        deleted += await this.#transact(async (tx) => {
+          const stale = await staleAmong(tx, index, suspects);
+          for (const entryKey of stale) tx.delete(entryKey);
+          return stale.length;
+        });
+      }
+    return deleted;
+  }
+
+  async #begin(index: StoredIndex): Promise<Versioned | undefined> {
+    return (await this.#source.get(index.marker)) ?? setMarker(this.#source, index, 0, 'building');
+  }
+
+  async #finish(index: StoredIndex, begun: Versioned | undefined): Promise<void> {
+    const isBuilding = begun !== undefined && !saysBuilt(begun);
+    const source = this.#source;
+    const marker = await (isBuilding ? setMarker(source, index, begun.version, 'built') : source.get(index.marker));
+    if (saysBuilt(marker)) return;
+    const cause = `${index.title} was dropped meanwhile, by the reindex() of a program that does not declare it`;
+    throw new KvorumError('conflict', `${cause}; update or stop that program, and call reindex() again`);
+  }
+
+  async #fill(): Promise<void> {
+    const { all, format } = this.#indexes;
+    const size = Math.ceil(BATCH_ENTRIES_MAX / all.length);
+    for await (const records of batchesOf(this.#source.scan({ prefix: format.prefix }), size)) {
+      this.#records += records.length;
+      const gaps = (await Promise.all(records.map((record) => this.#gapsOf(record)))).flat();
+      if (gaps.length === 0) continue;
+      const { written, duplicates } = await this.#transact((tx) => this.#repair(tx, gaps));
+      this.#written += written;
+      for (const { index } of duplicates) this.#violated.add(index);
+      this.#duplicates.push(...duplicates.slice(0, DUPLICATES_MAX - this.#duplicates.length));
+    }
+  }
+
+  async #gapsOf(stored: ScannedKey): Promise<Gap[]> {
+    const { all, format } = this.#indexes;
+    const key = format.shortKey(stored.key);
+    const gaps: Gap[] = [];
+    let invalid: InvalidValueError | undefined;
+    for (const index of all) {
+      const located = await index.locate(key, stored);
+      if (located instanceof InvalidValueError) invalid ??= located;
+      else if (located !== undefined && !(await this.#hasEntry(key, located.entryKey))) gaps.push({ index, key });
+    }
+    if (invalid !== undefined) format.skip(invalid);
+    return gaps;
+  }
+
+  async #hasEntry(key: string, entryKey: string): Promise<boolean> {
+    const { context, options } = this.#source;
+    const entry = await this.#source.get(entryKey);
+    if (entry === undefined || holderIn(entry) !== key) return false;
+    const keys = [entryKey, this.#indexes.format.fullKey(key)];
+    const [ofEntry, ofRecord] = await Promise.all(keys.map((each) => readLifetime(context, each, options)));
+    const recordTtlMs = ofRecord?.lease === undefined ? ofRecord?.expiresInMs : undefined;
+    return ofEntry !== undefined && suitsRecord(ofEntry.expiresInMs, recordTtlMs);
+  }
+
+  async #repair(
+    tx: EntryTransaction,
+    gaps: readonly Gap[],
+  ): Promise<{ written: number; duplicates: IndexDuplicate[] }> {
+    const wanted = await Promise.all(gaps.map((gap) => this.#wantedEntry(tx, gap)));
+    const claims = new Map<string, string>();
+    const duplicates: IndexDuplicate[] = [];
+    for (const { index, key, entryKey, ttlMs, rival } of wanted.filter((entry) => entry !== undefined)) {
+      const holder = rival ?? claims.get(entryKey);
+      if (holder === undefined) {
+        claims.set(entryKey, key);
+        tx.put(entryKey, key, { ttlMs });
+      } else {
+        duplicates.push({ index: index.name, key, holder });
+      }
+    }
+    return { written: claims.size, duplicates };
+  }
+
+  /** Returns undefined if the record has left the index since it was scanned. */
+  async #wantedEntry(tx: EntryTransaction, { index, key }: Gap) {
+    const { format } = this.#indexes;
+    const located = await index.locate(key, await tx.get(format.fullKey(key)));
+    if (located === undefined || located instanceof InvalidValueError) return undefined;
+    const { entryKey } = located;
+    const [recordTtlMs, entry] = await Promise.all([
+      readRecordTtlMs(tx, this.#source, this.#indexes, key),
+      index.isUnique ? tx.get(entryKey) : undefined,
+    ]);
+    const holder = entry === undefined ? key : holderIn(entry);
+    const isTaken = holder !== key && (await index.belongsTo(entryKey, holder, await tx.get(format.fullKey(holder))));
+    return { index, key, entryKey, ttlMs: entryTtlMs(recordTtlMs), rival: isTaken ? holder : undefined };
+  }
+
+  async #dropUndeclared(): Promise<string[]> {
+    const { all, keys } = this.#indexes;
+    const dropped: string[] = [];
+    let key = await this.#source.firstKey(keys.range);
+    while (key !== undefined) {
+      const { name, marker } = keys.indexOf(key);
+      if (!all.some((index) => index.marker === marker)) {
+        await this.#drop(marker);
+        dropped.push(name);
+      }
+      key = await this.#source.firstKey({ ...keys.range, from: marker + HIGHEST });
+    }
+    return dropped;
+  }
+
+  /** Deletes the marker first, so that look-ups fail. Stops if another program begins to build the index again. */
+  async #drop(marker: string): Promise<void> {
+    await this.#transact((tx) => Promise.resolve(tx.delete(marker)));
+    for await (const entries of batchesOf(this.#entriesOf(marker), BATCH_ENTRIES_MAX)) {
+      const isDropped = await this.#transact(async (tx) => {
+        if ((await tx.get(marker)) !== undefined) return false;
+        for (const { key } of entries) tx.delete(key);
+        return true;
+      });
+      if (!isDropped) return;
+    }
+  }
+
+  #entriesOf(marker: string): AsyncIterable<ScannedKey> {
+    return this.#source.scan({ prefix: marker, from: marker + LOWEST }, 'keys');
+  }
+}
+
+/** Returns those of the keys whose entries exist and belong to no record. */
+async function staleAmong(
+  reader: Pick<EntryTransaction, 'get'>,
+  index: StoredIndex,
+  entryKeys: readonly string[],
+): Promise<string[]> {
+  const isStale = async (entryKey: string): Promise<boolean> => {
+    const entry = await reader.get(entryKey);
+    if (entry === undefined) return false;
+    const key = holderIn(entry);
+    return !(await index.belongsTo(entryKey, key, await reader.get(index.format.fullKey(key))));
+  };
+  const verdicts = await Promise.all(entryKeys.map(isStale));
+  return entryKeys.filter((_, at) => verdicts[at]);
+}
+
+async function* batchesOf(
+  keys: AsyncIterable<ScannedKey>,
+  size: number,
+): AsyncGenerator<ScannedKey[], void, undefined> {
+  let batch: ScannedKey[] = [];
+  let bytes = 0;
+  for await (const key of keys) {
+    batch.push(key);
+    bytes += key.value.length;
+    if (batch.length < size && bytes < BATCH_BYTES_MAX) continue;
+    yield batch;
+    [batch, bytes] = [[], 0];
+  }
+  if (batch.length > 0) yield batch;
+}

@@ -1,0 +1,60 @@
+/**
+ * The public interface for opening a bucket.
+ */
+import type { Bucket, BucketOptions, SchemaBucketOptions } from './buckets/buckets.ts';
+import type { IndexDefinitions, IndexedBucket } from './indexes/indexes.ts';
+
+/** The part of {@link Client} that opens buckets. */
+export interface Buckets {
+  /**
+   * Returns a typed view of the keys under `name/` that maintains indexes. It sends nothing. Every program that writes
+   * the bucket must declare the same indexes.
+   *
+   * @throws `bad-request` for an invalid name or option.
+   * @example
+   * ```ts
+   * const users = client.bucket('users', { schema, indexes: { email: { unique: true, key: (user) => user.email } } });
+   * const ada = await users.index('email').get('ada@example.com');
+   * ```
+   */
+  bucket<Output, Input, Indexes extends IndexDefinitions<Output> = IndexDefinitions<Output>>(
+    name: string,
+    options: SchemaBucketOptions<Output, Input> & { readonly indexes: Indexes },
+  ): IndexedBucket<Output, Input, Indexes>;
+  /**
+   * Returns a view with indexes and without a schema. With an explicit `Value`, TypeScript does not infer the indexes;
+   * give the codec a type instead, as in `json<User>()`.
+   *
+   * @throws `bad-request` for an invalid name or option.
+   */
+  bucket<Value = unknown, Indexes extends IndexDefinitions<Value> = IndexDefinitions<Value>>(
+    name: string,
+    options: BucketOptions<Value> & {
+      readonly schema?: undefined;
+      readonly indexes: Indexes & IndexDefinitions<Value>;
+    },
+  ): IndexedBucket<Value, Value, Indexes>;
+  /**
+   * Returns a typed view of the keys under `name/`. It sends nothing: a bucket exists only in the client.
+   *
+   * @param name - With a `{tag}` in it, all keys of the bucket are in one partition, which makes their transactions
+   *   faster.
+   * @throws `bad-request` for an invalid name or option.
+   * @example
+   * ```ts
+   * const users = client.bucket('users', { schema: z.object({ name: z.string() }) });
+   * await users.put('ada', { name: 'Ada' });
+   * ```
+   */
+  bucket<Output, Input>(name: string, options: SchemaBucketOptions<Output, Input>): Bucket<Output, Input>;
+  /**
+   * Returns a view of the keys under `name/` without a schema. Only the codec checks values, so the type `Value` is not
+   * enforced at run time. Sends no request.
+   *
+   * @throws `bad-request` for an invalid name or option.
+   */
+  bucket<Value = unknown>(
+    name: string,
+    options?: BucketOptions<Value> & { readonly schema?: undefined },
+  ): Bucket<Value>;
+}
