@@ -69,6 +69,7 @@ it.each([
   ['kvorum://db1,kvorum://db2', 'invalid host at position 2'],
   ['kvorums://TOKEN@db/100%', 'not percent-encoded UTF-8'],
   ['kvorums://TOKEN@db/shop # production', 'contains "#"'],
+  [`kvorum://db/${'n'.repeat(1023)}`, 'has a namespace of more than 1023 bytes'],
   ['kvorums://TOKEN@db?ca=', 'has an empty parameter ca'],
   ['kvorums://TOKEN@db?ca=a&ca=b', 'has the parameter ca twice'],
   ['kvorums://TOKEN@db?timeout=0', 'has an invalid timeout'],
@@ -81,6 +82,12 @@ it.each([
   const error = errorOf(text.replace('TOKEN', TOKEN));
   expect(error).toMatchObject({ code: 'bad-request', message: expect.stringContaining(problem) });
   expect(inspect(error)).not.toContain('S3cr3t');
+});
+
+it('hides a token of any form in a URL, but not the placeholder of a remedy', () => {
+  expect(hideTokens('not kvorums://a/b@db; write kvorums://TOKEN@HOST')).toBe(
+    'not kvorums://[hidden]@db; write kvorums://TOKEN@HOST',
+  );
 });
 
 it('tells a URL from a host named kvorum, and from a directory', () => {

@@ -5,10 +5,13 @@ import path from 'node:path';
 import { inspect } from 'node:util';
 import type { CertificateOptions } from '@kvorum/security';
 import { createAuthority, issueCertificate } from '@kvorum/security';
-import { afterAll, afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { FakeServerOptions } from '@kvorum/test-support/fake-server';
 import { FakeServer } from '@kvorum/test-support/fake-server';
+import { ClientContext } from '../src/api/context.ts';
 import { generateToken } from '../src/api/options/secret.ts';
+import { resolveTarget } from '../src/api/options/target.ts';
+import { variableNotes } from '../src/api/variable-notes.ts';
 import type { Client, ConnectOptions, TokenRequest } from '../src/index.ts';
 import { connect, createClient } from '../src/index.ts';
 
@@ -152,4 +155,78 @@ it.each<[object, string]>([
   const request: TokenRequest = { name: 'app', role: 'reader', ...fields };
   await expect(client.tokens.create(request)).rejects.toThrow(message);
   expect(server.authorizations).toEqual([]);
+});
+
+describe('a connection URL', () => {
+  const otherToken = generateToken().token;
+  const urlOf = ({ name }: FakeServer): string => `kvorums://${token}@${name}?ca=${encodeURIComponent(caFile)}`;
+
+  it('overrides the variables, is overridden by an option, and does not show when inspected', async () => {
+    const server = await secured();
+    vi.stubEnv('KVORUM_CA_FILE', file('other-ca.crt', otherCa.cert));
+    vi.stubEnv('KVORUM_TOKEN_FILE', 'missing');
+    const client = await open({ servers: new URL(urlOf(server)) });
+    await open({ servers: urlOf(server), token: otherToken });
+    expect(server.authorizations).toEqual([`Bearer ${token}`, `Bearer ${otherToken}`]);
+    expect(inspect(client, { depth: Infinity, showHidden: true, getters: true })).not.toContain(token);
+  });
+
+  it('comes from KVORUM_URL only if no server is named, so that its token goes nowhere else', async () => {
+    const [server, named] = [await secured(), await secured()];
+    vi.stubEnv('KVORUM_URL', urlOf(server));
+    await open({ servers: undefined });
+    await open({ servers: named.name, tls: { caFile } });
+    expect(server.authorizations).toEqual([`Bearer ${token}`]);
+    expect(named.authorizations.join()).not.toContain(token);
+  });
+
+  it.each([
+    ['kvorum://db', undefined, 'db'],
+    ['kvorum://db', '', 'db'],
+    ['kvorum://db', 'localhost', '127.0.0.1'],
+    ['kvorum://db', 'other', 'other'],
+    ['wss://db:7', undefined, '127.0.0.1'],
+    ['', undefined, '127.0.0.1'],
+  ])('KVORUM_URL=%s and the argument %j mean the host %s', async (variable, servers, host) => {
+    vi.stubEnv('KVORUM_URL', variable);
+    await using unconnected = createClient(servers);
+    expect(unconnected.servers).toEqual([{ host, port: 45678 }]);
+  });
+
+  it('decides between TLS and plaintext by its scheme alone', async () => {
+    const server = await start({});
+    vi.stubEnv('KVORUM_TOKEN_FILE', tokenFile);
+    await open({ servers: `kvorum://${server.name}` });
+    expect(() => createClient(`kvorum://${server.name}`, { token })).toThrow('write kvorums:// for TLS');
+    expect(() => createClient(urlOf(server), { tls: false })).toThrow('but kvorums:// in the URL requires TLS');
+  });
+
+  it('sets the timeout, unless an option does', async () => {
+    const server = await start({});
+    await server.stop();
+    const failure = { code: 'unavailable' };
+    await expect(connect(`kvorum://${server.name}?timeout=1d`, { timeoutMs: 20 })).rejects.toMatchObject(failure);
+    const timers = vi.spyOn(ClientContext.prototype, 'timeoutOf');
+    onTestFinished(() => timers.mockRestore());
+    await expect(connect(`kvorum://${server.name}?timeout=20ms`)).rejects.toMatchObject(failure);
+    expect(timers).toHaveReturnedWith(20);
+  });
+
+  it('is suggested for the variables that a failed connection has ignored', async () => {
+    const server = await secured({}, { httpStatus: '401 Unauthorized', refusal: 'unknown token' });
+    vi.stubEnv('KVORUM_TOKEN', token);
+    const connecting = open({ servers: server.name, tls: { caFile } });
+    await expect(connecting).rejects.toThrow(/does not read KVORUM_TOKEN: .*kvorums:\/\/TOKEN@HOST/);
+    await expect(open({ servers: urlOf(server) })).rejects.toThrow(/unknown token$/);
+  });
+
+  it.each([
+    [{ KVORUM_SERVERS: 'db:7' }, 'does not read KVORUM_SERVERS'],
+    [{ KVORUM_CA: 'ca.crt' }, 'does not read KVORUM_CA'],
+    [{ KVORUM_URL: '' }, 'KVORUM_URL is ignored, because it is empty'],
+    [{ KVORUM_URL: 'wss://db:7' }, 'KVORUM_URL is ignored, because it does not begin with kvorum://'],
+    [{ KVORUM_URL: 'kvorum://db' }, 'the servers come from KVORUM_URL'],
+  ])('a failure with the variables %j says: %s', (variables, note) => {
+    expect(variableNotes(resolveTarget(undefined, variables), {}, variables)).toEqual([expect.stringContaining(note)]);
+  });
 });

@@ -201,3 +201,5 @@ export { changedQuotas, filledShareOf, QUOTA_WARNING_SHARE, readQuotas, writeQuo
 export { LEASE_PARTS_PER_REPLY_MAX, NARROW, widthLimitsOf } from './key-value/width.ts';
 export { type FeatureName, SINCE, supports } from './features.ts';
 export { describeDamage, describeRebuild, isRebuildRecent, scrubStatusOf } from './scrub-status.ts';
+export { clientAdvice, inTermsOfFlags, inTermsOfOptions } from './client-advice.ts';
+export { hideTokens } from './hide-tokens.ts';

@@ -155,7 +155,8 @@ async function explainUnknown(command: string, rest: readonly string[]): Promise
   if (clusterCommand !== undefined) return `unknown command "${command}"; did you mean "${clusterCommand}"?`;
   const meant = didYouMean(command, [...Object.keys(programs), 'help']);
   const hint = meant === undefined ? '"kvorum help" lists the commands' : `did you mean "kvorum ${meant}"?`;
-  return `unknown command "${hideRedisPassword(command)}"; ${hint}`;
+  const { hideTokens } = await import('@kvorum/client');
+  return `unknown command "${hideRedisPassword(hideTokens(command))}"; ${hint}`;
 }
 
 function version(): string {

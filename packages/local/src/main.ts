@@ -6,7 +6,7 @@
 import { once } from 'node:events';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { connect } from '@kvorum/client';
+import { connect, hideTokens } from '@kvorum/client';
 import { runSession } from '@kvorum/cli';
 import { programsEnded } from '@kvorum/cli/internal';
 import { makeIgnoredDirectory, unblockTerminal } from '@kvorum/server';
@@ -24,7 +24,7 @@ export async function main(argv: readonly string[]): Promise<number> {
   try {
     flags = parseFlags(argv);
   } catch (error) {
-    process.stderr.write(`error: ${(error as Error).message}\n"kvorum local --help" explains the flags\n`);
+    process.stderr.write(`error: ${hideTokens((error as Error).message)}\n"kvorum local --help" explains the flags\n`);
     return 1;
   }
   if (flags === undefined) {

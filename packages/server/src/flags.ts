@@ -7,6 +7,7 @@ import { isIP, isIPv4 } from 'node:net';
 import { hostname } from 'node:os';
 import { Command } from 'commander';
 import type { Address, NodeId } from '@kvorum/common';
+import { hideTokens } from '@kvorum/common/internal';
 import type { LogFormat, LogLevel } from './adapters/logs/log-options.ts';
 import { logOutput } from './adapters/logs/log-output.ts';
 import type { PeerDelay } from './adapters/websocket/delayed-transport.ts';
@@ -309,6 +310,7 @@ function createCommand(): Command {
     .version(packageVersion(), '-V, --version', 'prints the version')
     .helpOption('-h, --help', 'prints this help')
     .allowExcessArguments(false)
+    .configureOutput({ outputError: (text, write) => write(hideTokens(text)) })
     .showHelpAfterError('(kvorum server --help explains the flags)')
     .addHelpText('after', examples);
 }

@@ -134,6 +134,7 @@ describe('variables', () => {
     const client = {
       KVORUM_CA_FILE: 'a',
       KVORUM_TOKEN_FILE: 'b',
+      KVORUM_URL: 'kvorum://db',
       KVORUM_HISTFILE: '',
       KVORUM_SERVERS: 'a:1,b:2',
       KVORUM_LOCK_NAME: 'a',

@@ -1,7 +1,7 @@
 /** Turns a failure to reach a server into a readable explanation. */
 import { CLIENT_SUBPROTOCOL, clientProtocols } from '@kvorum/common';
 import type { Symptom } from '@kvorum/common/internal';
-import { hasPhrase, readPhrase } from '@kvorum/common/internal';
+import { hasPhrase, inTermsOfOptions, readPhrase } from '@kvorum/common/internal';
 
 export interface DialTrouble {
   readonly reason: string;
@@ -84,7 +84,7 @@ export function explainStatus(status: number, body: string, isBusy = false): Dia
     return explainProxy(status, body);
   const requiresTls = status >= 400 && status < 500 && hasPhrase(said, 'needs-tls');
   if (status === 401 || status === 403 || requiresTls) {
-    return { reason: `access denied${said && `: ${said}`}`, refused: true, isDenied: true };
+    return { reason: `access denied${said && `: ${inTermsOfOptions(said)}`}`, refused: true, isDenied: true };
   }
   if (status === 426) return explainOtherVersion(said);
   if (status === 421) return { reason: `the server rejected the host name${said && `: ${said}`}`, refused: true };

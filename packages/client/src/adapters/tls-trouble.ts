@@ -1,12 +1,12 @@
 /**
  * Why a TLS handshake failed, with the remedy.
  */
+import { clientAdvice } from '@kvorum/common/internal';
 import type { DialTrouble } from './dial-trouble.ts';
 
 const NO_TLS =
-  'the server does not speak TLS; start it with --security-dir, or connect without wss://, a CA and a token (KVORUM_CA_FILE, KVORUM_TOKEN_FILE)';
-const UNTRUSTED =
-  "the server's certificate is not signed by a trusted CA; give the cluster's ca.crt with --ca-file, KVORUM_CA_FILE or tls.caFile";
+  'the server does not speak TLS; start it with --security-dir, or connect without kvorums://, wss://, a CA and a token (KVORUM_CA_FILE, KVORUM_TOKEN_FILE)';
+const UNTRUSTED = `the server's certificate is not signed by a trusted CA; ${clientAdvice.trustCa.options}`;
 
 /** The explanations, by the error codes of Node.js and OpenSSL. */
 const reasons: Readonly<Record<string, string>> = {

@@ -170,6 +170,7 @@ test('the environment variables for security and the configuration file are igno
   const missing = {
     KVORUM_CA_FILE: 'none',
     KVORUM_TOKEN_FILE: 'none',
+    KVORUM_URL: 'kvorum://',
     KVORUM_SECURITY_DIR: 'none',
     KVORUM_CONFIG: 'none',
   };

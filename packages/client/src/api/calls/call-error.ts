@@ -8,6 +8,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { defaultLimits, KvorumError } from '@kvorum/common';
+import { inTermsOfOptions } from '@kvorum/common/internal';
 import { backgroundClock } from '../../adapters/system-clock.ts';
 import { failure } from '../../core/data-path/tasks.ts';
 import { hideTokens } from '../options/secret.ts';
@@ -59,7 +60,8 @@ export function callError(error: unknown, operation: string, key?: unknown): unk
   // A copy would lose the fields of a subclass.
   if (error.constructor !== KvorumError)
     return OF_BUCKETS.has(error.code) ? withCallerStack(Object.assign(error, { operation }), error.stack) : error;
-  const { code, detail, cause, outcome, reason, symptom } = error;
+  const { code, cause, outcome, reason, symptom } = error;
+  const detail = code === 'unauthenticated' ? inTermsOfOptions(error.detail) : error.detail;
   const named = boundedKey(key ?? error.key);
   const call = named === undefined ? operation : `${operation} ${quote(named)}`;
   const message = ABOUT_SERVERS.has(operation) ? detail : `${detail} (${call})`;

@@ -4,6 +4,7 @@
 import type { Address, ClusterChange, Layout, NodeId } from '@kvorum/common';
 import { formatAddress, isSameAddress, nodeName, NODES_MAX } from '@kvorum/common';
 import { badRequest } from '../options/arguments.ts';
+import { hideTokens } from '../options/secret.ts';
 import { parseSeed } from '../options/seeds.ts';
 import type { ChangeRequest } from './cluster.ts';
 import type { ClusterContext } from './survey.ts';
@@ -42,7 +43,7 @@ function checkList(list: unknown, name: string): unknown[] {
 function checkAddress(text: unknown): Address {
   const address = parseSeed(String(text))?.address;
   if (address !== undefined) return address;
-  throw badRequest(`"${String(text)}" is not HOST:PORT with a port from 1 to 65535`);
+  throw badRequest(`"${hideTokens(String(text))}" is not HOST:PORT with a port from 1 to 65535`);
 }
 
 /**
@@ -55,7 +56,7 @@ async function resolveNode(context: ClusterContext, layout: Layout, text: string
   const members = layout.nodes.map((node) => `${nodeName(node.id)} ${formatAddress(node.address)}`).join(', ');
   const address = parseSeed(text)?.address;
   if (address === undefined)
-    throw badRequest(`"${text}" is neither a node name nor HOST:PORT; the members are ${members}`);
+    throw badRequest(`"${hideTokens(text)}" is neither a node name nor HOST:PORT; the members are ${members}`);
   // The layout may spell the host differently, or the node may have been removed already.
   const node =
     layout.nodes.find((each) => isSameAddress(each.address, address))?.id ??

@@ -5,7 +5,7 @@
  * Invariant: no error quotes a part of the URL, because any part of a malformed one may be its token.
  */
 import type { Address } from '@kvorum/common';
-import { formatAddress, readDuration, showDuration } from '@kvorum/common';
+import { defaultLimits, formatAddress, readDuration, showDuration } from '@kvorum/common';
 import { badRequest } from './arguments.ts';
 import { hideTokens, isTokenSyntax } from './secret.ts';
 import { parseHost } from './seeds.ts';
@@ -104,7 +104,10 @@ function readHosts(hosts: string, refuse: Refuse): Address[] {
 function readNamespace(path: string, refuse: Refuse): string {
   const namespace = decode(path) ?? refuse('has a namespace that is not percent-encoded UTF-8; write "%" as %25');
   if (hideTokens(namespace) !== namespace) refuse('has a token in its namespace; write kvorums://TOKEN@HOST/NAMESPACE');
-  return withSeparator(namespace);
+  const prefix = withSeparator(namespace);
+  const bytesMax = defaultLimits.keyBytesMax - 1;
+  if (Buffer.byteLength(prefix) > bytesMax) refuse(`has a namespace of more than ${bytesMax} bytes; shorten it`);
+  return prefix;
 }
 
 /** Keeps the namespace "shop" apart from the keys of "shop2". */

@@ -4,6 +4,7 @@
  * the latest revision seen. Numbers are LEB128.
  */
 import { decodeAll, DecodeError, KvorumError, OtherFormat, PARTITIONS_MAX, Writer } from '@kvorum/common';
+import { clientAdvice } from '@kvorum/common/internal';
 import type { Seen } from '../../core/index.ts';
 import { badRequest } from './arguments.ts';
 
@@ -49,5 +50,5 @@ export function parseToken(token: unknown): Seen {
 }
 
 function noToken(): KvorumError {
-  return badRequest('`after` is not a valid session token');
+  return badRequest(`\`after\` is not a valid session token; ${clientAdvice.continueSession.options}`);
 }
