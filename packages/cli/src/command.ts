@@ -26,6 +26,11 @@ interface Behaviour {
    * them until they are stopped. A `session` command is about the session itself, and runs inside a transaction too.
    */
   readonly mode?: 'foreground' | 'session' | undefined;
+  /**
+   * If the session has a namespace, a command gets a view of it as its client by default. An `unconfined` command gets
+   * the whole client, and adds the namespace to any keys itself. A `refused` command does not run.
+   */
+  readonly inNamespace?: 'unconfined' | 'refused' | undefined;
   /** The message for an error whose outcome is unknown. By default it gives no advice. */
   readonly ifUnknown?: ((error: KvorumError) => string) | undefined;
 }
@@ -74,7 +79,7 @@ export interface ParsedCommand extends KnownArguments, CommonArguments {
 }
 
 export function defineCommand<Args extends KnownArguments & object>(definition: Definition<Args>): Command {
-  const { hasForms, parse, run, step, mode, ifUnknown, ...described } = definition;
+  const { hasForms, parse, run, step, mode, inNamespace, ifUnknown, ...described } = definition;
   const spec = { aliases: [], arguments: [], flags: [], details: [], ...described };
   return {
     ...spec,
@@ -83,6 +88,7 @@ export function defineCommand<Args extends KnownArguments & object>(definition: 
       const args = {
         name: spec.name,
         mode,
+        inNamespace,
         ifUnknown,
         given,
         ...common,
@@ -122,6 +128,8 @@ export interface SessionState {
 
 export interface CommandContext {
   readonly client: Client;
+  /** The prefix of the session's keys; empty without a namespace. */
+  readonly namespace: Uint8Array;
   readonly session: SessionState;
   /** Aborts on Ctrl-C; for a foreground command also when the output is lost. */
   readonly signal: AbortSignal;
@@ -132,7 +140,7 @@ export interface CommandContext {
   /** Standard input, unless it carries the commands. */
   readonly input: Readable | undefined;
   readonly values: ValueSource;
-  /** The words that start `kvorum client` with this session's servers and credentials, if they are known. */
+  /** The words that start `kvorum client` with this session's connection, if it is known. Quoted for a shell. */
   readonly program: readonly string[] | undefined;
   readonly output: ClaimableOutput;
   /** Whether `print` writes JSON objects to standard output. */

@@ -69,7 +69,7 @@ function hintFor(
   servers: readonly Address[],
 ): string | undefined {
   if (error.code === 'unauthenticated')
-    return 'A secured cluster needs --ca-file and --token-file (or KVORUM_CA_FILE and KVORUM_TOKEN_FILE) with a valid token.';
+    return 'A secured cluster needs --ca-file and --token-file (or KVORUM_CA_FILE and KVORUM_TOKEN_FILE) with a valid token, or a kvorums:// URL.';
   if (error.code === 'bad-cursor' && command?.name === 'history') return 'Start again without --cursor.';
   if (error.code === 'bad-cursor') return 'Start again without --from; --state begins with the current keys.';
   if (error.code === 'permits-mismatch') return 'Every contender for a lock must give the same --permits.';

@@ -4,7 +4,7 @@
  */
 import type { Readable, Writable } from 'node:stream';
 import type { Client, ReadLevel } from '@kvorum/client';
-import { DEFAULT_TIMEOUT_MS } from '@kvorum/client';
+import { DEFAULT_TIMEOUT_MS, hideTokens } from '@kvorum/client';
 import { ClaimableOutput } from './output/claimable-output.ts';
 import { HistoryFile, historyPath } from './repl/history-file.ts';
 import type { Output } from './output/output.ts';
@@ -47,6 +47,8 @@ export interface SessionOptions {
   readonly dashboard?: string;
   /** The words that begin a command which repeats a write. @internal */
   readonly program?: readonly string[];
+  /** The prefix that confines the commands. @internal */
+  readonly namespace?: string | undefined;
   /** Notifications to print during the session: above the prompt, or for a script on the error stream. */
   readonly news?: AsyncIterableIterator<string>;
   /** Ends the session. */
@@ -115,9 +117,11 @@ async function withSession(
   const { client, json = false, level, timeoutMs = DEFAULT_TIMEOUT_MS, env = process.env } = options;
   const { signal = new AbortController().signal } = options;
   const output = new ClaimableOutput(options.output ?? process.stdout, options.error ?? process.stderr, env);
-  const { dashboard, program } = options;
-  const context = { client, output, json, level, timeoutMs, dashboard, program, ...sources };
-  const session = new Session(history === undefined ? context : { ...context, history: () => history.lines });
+  const { namespace, dashboard, program } = options;
+  const context = { client, namespace, output, json, level, timeoutMs, dashboard, program, ...sources };
+  const session = new Session(
+    history === undefined ? context : { ...context, history: () => history.lines.map(hideTokens) },
+  );
   const status = await run({ session, output, signal });
   const endStatus = session.end();
   return output.finish(status || endStatus);

@@ -3,7 +3,9 @@
  */
 import { CommanderError } from 'commander';
 import type { Client } from '@kvorum/client';
-import { createClient } from '@kvorum/client';
+import { createRootClient } from '@kvorum/client/internal';
+import { inTermsOfFlags } from '@kvorum/common/internal';
+import { hideTokenFromProcessList } from './arguments/connection-flags.ts';
 import { ClaimableOutput } from './output/claimable-output.ts';
 import { exitStatus, SIGNALLED } from './process/exit-status.ts';
 import { runCommands, runSession } from './index.ts';
@@ -34,6 +36,7 @@ export async function main(argv: readonly string[]): Promise<number> {
     process.stderr.write(`error: ${altered}\n`);
     return exitStatus.usage;
   }
+  hideTokenFromProcessList('kvorum client', argv);
   // The title replaces the arguments in process lists.
   const line = ['kvorum', ...argv].join(' ').replaceAll('\n', ';');
   if (/\bimport\b/i.test(line) && hideRedisPassword(line) !== line) process.title = 'kvorum client import';
@@ -57,16 +60,16 @@ export async function main(argv: readonly string[]): Promise<number> {
       stop.abort();
     });
   }
-  const { servers, localPort, timeoutMs, after, security } = invocation;
+  const { target, localPort, timeoutMs, after, security } = invocation;
   const giveUpRefusedMs = Math.min(GIVE_UP_REFUSED_MS, timeoutMs);
   // The library reads KVORUM_CLIENT_NAME itself if it is given no name.
   const defaultName = process.env['KVORUM_CLIENT_NAME'] ? undefined : 'kvorum-client';
   const name = invocation.name ?? defaultName;
   let client: Client;
   try {
-    client = createClient({ servers, name, localPort, timeoutMs, giveUpRefusedMs, after, ...security });
+    client = createRootClient(target, { name, localPort, timeoutMs, giveUpRefusedMs, after, ...security });
   } catch (error) {
-    process.stderr.write(`error: ${(error as Error).message}\n`);
+    process.stderr.write(`error: ${inTermsOfFlags((error as Error).message)}\n`);
     return exitStatus.usage;
   }
   try {
@@ -83,7 +86,8 @@ async function run(invocation: Invocation, client: Client, signal: AbortSignal):
   const { json, level, timeoutMs, parallel, words, execute } = invocation;
   const dashboard = dashboardLink(invocation);
   const program = programWords(invocation);
-  const options = { client, json, level, timeoutMs, parallel, signal, dashboard, program };
+  const namespace = invocation.target.url?.namespace;
+  const options = { client, namespace, json, level, timeoutMs, parallel, signal, dashboard, program };
   if (words.length > 0) return runCommands(options, { type: 'command', words });
   if (execute !== undefined) return runCommands(options, { type: 'text', text: execute });
   const interactive = isTerminal(process.stdin) && isTerminal(process.stdout);
@@ -94,19 +98,14 @@ async function run(invocation: Invocation, client: Client, signal: AbortSignal):
   return runSession({ ...options, interactive });
 }
 
-function programWords({ servers, securityWords }: Invocation): string[] {
+function programWords({ shellWords }: Invocation): string[] {
   const launcher = process.env['npm_command'] === 'exec' ? ['npx'] : [];
-  return [...launcher, 'kvorum', 'client', '-s', servers.join(','), ...securityWords];
+  return [...launcher, 'kvorum', 'client', ...shellWords];
 }
 
 /** Every node serves the dashboard on its own port, with TLS if the client uses TLS. */
-function dashboardLink({ servers, security }: Invocation): string {
-  const { KVORUM_CA_FILE, KVORUM_TOKEN_FILE } = process.env;
-  const credentials = [security.tls, security.tokenFile, KVORUM_CA_FILE, KVORUM_TOKEN_FILE];
-  const usesTls = credentials.some(Boolean) || servers.some((server) => /^(?:wss|https):/i.test(server));
-  const scheme = usesTls ? 'https' : 'http';
-  const hostAndPort = servers[0]?.replaceAll(/^\w+:\/\/|\/$/gi, '');
-  return `${scheme}://${hostAndPort}/ui/`;
+function dashboardLink({ servers, isTls }: Invocation): string {
+  return `${isTls ? 'https' : 'http'}://${servers[0]}/ui/`;
 }
 
 /** Returns undefined if the prompt can open, because a cluster exists or is forming; otherwise the exit status. */

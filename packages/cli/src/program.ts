@@ -3,17 +3,15 @@
  */
 import { Command, InvalidArgumentError } from 'commander';
 import type { ReadLevel } from '@kvorum/client';
-import { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, levelNames, parseLevel } from '@kvorum/client';
+import { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, KvorumError, levelNames, parseLevel } from '@kvorum/client';
 import { escapeNotes } from './commands/writes.ts';
 import { collectServers, parseClientName, parseTimeout } from './arguments/flag-values.ts';
-import type { SecurityFlags, SecurityOptions } from './arguments/security-flags.ts';
-import { addSecurityFlags, securityOptions, securityWords } from './arguments/security-flags.ts';
+import type { Connection, ConnectionFlags } from './arguments/connection-flags.ts';
+import { connectionOf } from './arguments/connection-flags.ts';
+import { addSecurityFlags } from './arguments/security-flags.ts';
 import { version } from './version.ts';
 
-export interface Invocation {
-  readonly servers: readonly string[];
-  readonly security: SecurityOptions;
-  readonly securityWords: readonly string[];
+export interface Invocation extends Connection {
   readonly localPort: number | undefined;
   readonly name: string | undefined;
   readonly json: boolean;
@@ -21,7 +19,6 @@ export interface Invocation {
   readonly after: string | undefined;
   /** The consistency level of reads that do not specify one. */
   readonly level: ReadLevel | undefined;
-  readonly timeoutMs: number;
   /** The most lines of a script that run concurrently. */
   readonly parallel: number;
   /** The commands of -e. */
@@ -30,14 +27,12 @@ export interface Invocation {
   readonly words: readonly string[];
 }
 
-interface Flags extends SecurityFlags {
-  readonly server?: string[];
+interface Flags extends ConnectionFlags {
   readonly localPort?: number;
   readonly name?: string;
   readonly json?: boolean;
   readonly after?: string;
   readonly level?: ReadLevel;
-  readonly timeout: number;
   readonly parallel: number;
   readonly execute?: string[];
 }
@@ -76,12 +71,18 @@ be parsed, no command on that line runs. Lost output stops a script: the status 
 the output cannot be written (a full disk), and 141 if the pipe was closed (| head). "lock" and "elect" exit with the
 status of their command, 75 if the lock was not acquired in time, and 76 if it was lost.
 
-Environment: KVORUM_CA_FILE and KVORUM_TOKEN_FILE stand for --ca-file and --token-file. KVORUM_HISTFILE names the file of
+URLs: kvorum://HOST[:PORT][,HOST...][/NAMESPACE] is plaintext, and kvorums://TOKEN@HOST... is TLS. The query may have
+ca=FILE and timeout=DURATION. A flag overrides the same setting of the URL. With a namespace, keys and lock names are
+relative to it, and commands that act on the whole cluster, such as backup and restore, are refused.
+
+Environment: KVORUM_URL is the URL to use without -s; unlike an argument, it keeps a token out of process lists.
+KVORUM_CA_FILE and KVORUM_TOKEN_FILE name the CA and the token if no flag or URL does. KVORUM_HISTFILE names the file of
 the prompt's history (default ~/.kvorum_history, empty for none); NO_COLOR turns colours off.
 
 Examples (in a checkout: npx kvorum client ...):
   kvorum client put city Stockholm
   kvorum client -s 10.0.0.1:45678,10.0.0.2:45678 get city
+  KVORUM_URL=kvorum://db1,db2/shop kvorum client get city
   kvorum client --ca-file certs/ca.crt --token-file app.token get city
   kvorum client -e "put a 1; cas a 1 2; get a"
   kvorum client --json get city < /dev/null
@@ -102,8 +103,9 @@ export function parseInvocation(argv: readonly string[]): Invocation {
     .option(
       '-s, --server <HOST:PORT>',
       help(
-        'address of any node of the cluster; repeat the flag or use commas to give several; wss://HOST:PORT requires TLS',
-        DEFAULT_SERVER,
+        'address of any node of the cluster, or a URL; repeat the flag or use commas to give several addresses; ' +
+          'the port defaults to 45678; wss://HOST:PORT requires TLS',
+        `$KVORUM_URL or ${DEFAULT_SERVER}`,
         '-s 10.0.0.1:45678',
       ),
       collectServers,
@@ -135,7 +137,6 @@ export function parseInvocation(argv: readonly string[]): Invocation {
         '--timeout 10s',
       ),
       parseTimeout,
-      DEFAULT_TIMEOUT_MS,
     )
     .option(
       '--parallel <LINES>',
@@ -168,19 +169,25 @@ export function parseInvocation(argv: readonly string[]): Invocation {
     program.error('give either -e or a command, not both');
   }
   return {
-    servers: flags.server ?? [DEFAULT_SERVER],
-    security: securityOptions(flags),
-    securityWords: securityWords(flags),
+    ...checkConnection(program, flags),
     localPort: flags.localPort,
     name: flags.name,
     json: flags.json ?? false,
     after: flags.after,
     level: flags.level,
-    timeoutMs: flags.timeout,
     parallel: flags.parallel,
     execute,
     words: program.args,
   };
+}
+
+function checkConnection(program: Command, flags: Flags): Connection {
+  try {
+    return connectionOf(flags);
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    return program.error(`error: ${error.detail}`);
+  }
 }
 
 function help(description: string, defaultValue: string, example: string): string {

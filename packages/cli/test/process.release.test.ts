@@ -84,7 +84,7 @@ test('a refused connection gives status 2 and a remedy, without waiting for the 
 });
 
 test.each([
-  [['-s', 'nowhere', 'get', 'a'], '"nowhere" is not HOST:PORT'],
+  [['-s', 'nowhere:0', 'get', 'a'], '"nowhere:0" is not an address; write HOST:PORT'],
   [['-p', '0', 'get', 'a'], 'A port is a number'],
   [['--timeout', 'soon', 'get', 'a'], 'A timeout is a duration'],
   [['-e', 'get a', 'get', 'b'], 'either -e or a command'],

@@ -215,9 +215,9 @@ describe('kvorum', () => {
   });
 
   test("passes the client's flags on, so that the client reports an invalid address", async () => {
-    const ran = await program('client', '-s', 'nowhere', 'get', 'a');
+    const ran = await program('client', '-s', 'nowhere:0', 'get', 'a');
     expect(ran).toMatchObject({ status: 1, out: '' });
-    expect(ran.err).toContain('"nowhere" is not HOST:PORT');
+    expect(ran.err).toContain('"nowhere:0" is not an address; write HOST:PORT');
   });
 
   test.each([['65534'], ['x']])('local: the port %s is refused', async (port) => {

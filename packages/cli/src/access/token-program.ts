@@ -24,6 +24,7 @@ import { titled } from '../text/table.ts';
 import { shellWord, UsageError } from '../text/words.ts';
 import { parseExpiry } from './expiry.ts';
 import { FIRST_ADMIN, FIRST_ADMIN_ADVICE } from './token-report.ts';
+import { urlOfToken } from './token-url.ts';
 
 const moreHelp = `
 Every command needs the role admin. If the admin token is lost, use --security-dir with the folder of any host.
@@ -40,6 +41,7 @@ Exit status: 0 success; 1 usage error, or the request is refused; 2 no server or
 Examples:
   export KVORUM_CA_FILE=certs/ca.crt KVORUM_TOKEN_FILE=certs/admin.token
   kvorum token create shop --role writer --prefix shop/ --expires 90d --output shop.token
+  kvorum token create web --role writer --prefix web/ --url
   kvorum token list
   kvorum token revoke shop
 `;
@@ -64,6 +66,10 @@ function addCommands(program: Command, run: RunAction): void {
       '--expires <WHEN>',
       'a duration such as 12h or 90d, or a date such as 2030-01-31 (default: never)',
       (text) => parseExpiry(text, Date.now()),
+    )
+    .option(
+      '--url',
+      'give the token as a URL for KVORUM_URL, with the nodes, the CA file, and a single prefix as its namespace',
     )
     .option(
       '-o, --output <FILE>',
@@ -93,6 +99,7 @@ interface CreateFlags {
   readonly role: Role;
   readonly prefix?: readonly Uint8Array[];
   readonly expires?: number;
+  readonly url?: boolean;
   readonly output?: string;
 }
 
@@ -108,10 +115,12 @@ export async function createToken(context: ClusterCommandContext, name: string, 
     });
     throw new UsageError(`${fault}; the token was revoked`);
   };
+  const url = flags.url ? urlOfToken({ token, ...info }, client, context.caFile) : undefined;
+  const secret = url ?? token;
   const result = { command: 'token create', ...tokenToJson(info) };
   const created = `created the ${role} token ${name}`;
   if (file !== undefined) {
-    await writeNewFile(file, [Buffer.from(`${token}\n`)]).catch((error: unknown) =>
+    await writeNewFile(file, [Buffer.from(`${secret}\n`)]).catch((error: unknown) =>
       withdraw(`cannot write ${file}: ${fileFault(error as NodeJS.ErrnoException)}`),
     );
     return {
@@ -120,7 +129,7 @@ export async function createToken(context: ClusterCommandContext, name: string, 
       hasWritten: true,
     };
   }
-  printMessage(context, { json: { ...result, token }, lines: [token] });
+  printMessage(context, { json: { ...result, token, ...(url && { url }) }, lines: [secret] });
   await output.flushed();
   if (output.broken.aborted) await withdraw('cannot print the token');
   return { notices: isJson ? [] : [`${created}${limitsOf(info)}; store it now, because it cannot be shown again`] };

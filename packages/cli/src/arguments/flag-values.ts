@@ -6,7 +6,12 @@ import { parseSeed } from '@kvorum/client';
 import { readDuration } from '@kvorum/common';
 import { clientNameProblem } from '@kvorum/common/internal';
 
+/** Leaves the check to `connectionOf`, because the error of a parser quotes the argument, and so a URL's token. */
 export function collectServers(text: string, before: string[] = []): string[] {
+  return [...before, text];
+}
+
+export function collectAddresses(text: string, before: string[] = []): string[] {
   const servers = text.split(',').map((part) => part.trim());
   for (const server of servers) {
     if (parseSeed(server) === undefined) {

@@ -38,24 +38,11 @@ export function addSecurityFlags(program: Command): Command {
     .configureOutput({ outputError: (text, write) => write(hideRedisPassword(hideTokens(text))) });
 }
 
-/** The client library reads the variables for whatever the flags leave unset. */
+/** The client library reads the URL and the variables for whatever the flags leave unset. */
 export function securityOptions({ caFile, tokenFile, securityDir }: SecurityFlags): SecurityOptions {
   if (securityDir === undefined) return { tls: caFile === undefined ? undefined : { caFile }, tokenFile };
   const file = (name: string): string => path.join(securityDir, name);
   return { tls: { caFile: caFile ?? file('ca.crt'), certFile: file('node.crt'), keyFile: file('node.key') } };
-}
-
-/**
- * The same credentials as arguments, which hold in another directory and without the variables. They name only files.
- */
-export function securityWords({ caFile, tokenFile, securityDir }: SecurityFlags): string[] {
-  const env = securityDir === undefined ? process.env : {};
-  const files = {
-    '--ca-file': caFile ?? env['KVORUM_CA_FILE'],
-    '--token-file': tokenFile ?? env['KVORUM_TOKEN_FILE'],
-    '--security-dir': securityDir,
-  };
-  return Object.entries(files).flatMap(([flag, file]) => (file ? [flag, path.resolve(file)] : []));
 }
 
 export function parsePath(text: string): string {

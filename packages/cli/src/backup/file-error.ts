@@ -1,4 +1,5 @@
 import { KvorumError } from '@kvorum/common';
+import { inTermsOfFlags } from '@kvorum/common/internal';
 import { fileFault } from '../process/file-fault.ts';
 import { UsageError } from '../text/words.ts';
 
@@ -13,7 +14,7 @@ export function explainFileError(error: unknown, what: string): unknown {
 
 /** Returns the text of an expected failure, and throws any other. */
 export function detailOf(error: unknown): string {
-  if (error instanceof KvorumError) return error.detail;
+  if (error instanceof KvorumError) return inTermsOfFlags(error.detail);
   if (error instanceof UsageError) return error.message;
   throw error;
 }

@@ -4,7 +4,8 @@
  */
 import { Command, CommanderError } from 'commander';
 import type { Client } from '@kvorum/client';
-import { createClient, DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, KvorumError } from '@kvorum/client';
+import { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS } from '@kvorum/client';
+import { createRootClient } from '@kvorum/client/internal';
 import { ownClientNames } from '@kvorum/common/internal';
 import type { ClusterAction } from './run-command.ts';
 import { runClusterCommand } from './run-command.ts';
@@ -13,13 +14,14 @@ import { collectServers, parseTimeout } from '../arguments/flag-values.ts';
 import { endByInterrupt } from '../process/interrupt.ts';
 import { Output } from '../output/output.ts';
 import { printError } from '../output/report.ts';
-import type { SecurityFlags } from '../arguments/security-flags.ts';
-import { addSecurityFlags, securityOptions } from '../arguments/security-flags.ts';
+import type { Connection, ConnectionFlags } from '../arguments/connection-flags.ts';
+import { connectionOf, hideTokenFromProcessList } from '../arguments/connection-flags.ts';
+import { addSecurityFlags } from '../arguments/security-flags.ts';
+import { explainError } from '../explain-error.ts';
+import { namespaceRefusal } from '../namespace-refusal.ts';
 
-interface Flags extends SecurityFlags {
-  readonly server?: string[];
+interface Flags extends ConnectionFlags {
   readonly json?: boolean;
-  readonly timeout: number;
 }
 
 /** `ifUnknown` is the advice after an unknown outcome. */
@@ -33,27 +35,27 @@ export interface AdminProgram {
 }
 
 export async function runAdminProgram(definition: AdminProgram, argv: readonly string[]): Promise<number> {
+  hideTokenFromProcessList(definition.name, argv);
   let status: number = exitStatus.done;
   const program = new Command(definition.name)
     .description(definition.description)
     .option(
       '-s, --server <HOST:PORT>',
-      `any node of the cluster; repeatable; wss://HOST:PORT requires TLS (default: ${DEFAULT_SERVER})`,
+      `any node of the cluster; repeatable; or a URL without a namespace, as in "kvorum client --help" (default: $KVORUM_URL or ${DEFAULT_SERVER})`,
       collectServers,
     )
     .option('--json', 'print the result or the error as one JSON object')
     .option(
       '--timeout <DURATION>',
-      'how long each request may take, such as 10s; a number without a unit is milliseconds',
+      `how long each request may take, such as 10s; a number without a unit is milliseconds (default: ${DEFAULT_TIMEOUT_MS})`,
       parseTimeout,
-      DEFAULT_TIMEOUT_MS,
     )
     .addHelpText('afterAll', definition.moreHelp)
     .showHelpAfterError(`"${definition.name} --help" lists the commands and flags`)
     .configureHelp({ helpWidth: 120, showGlobalOptions: true })
     .exitOverride();
   definition.addCommands(addSecurityFlags(program), async (action, ifUnknown) => {
-    status = await inProcess(program.opts<Flags>(), action, ifUnknown);
+    status = await inProcess(definition.name, program.opts<Flags>(), action, ifUnknown);
   });
   try {
     await program.parseAsync(argv, { from: 'user' });
@@ -65,15 +67,23 @@ export async function runAdminProgram(definition: AdminProgram, argv: readonly s
 }
 
 /** Runs the action on the standard streams. The first Ctrl-C aborts its signal. */
-async function inProcess(flags: Flags, action: ClusterAction, ifUnknown: string | undefined): Promise<number> {
-  const { server = DEFAULT_SERVER, json: isJson = false, timeout: timeoutMs } = flags;
+async function inProcess(
+  name: string,
+  flags: Flags,
+  action: ClusterAction,
+  ifUnknown: string | undefined,
+): Promise<number> {
+  const isJson = flags.json ?? false;
   const output = new Output(process.stdout, process.stderr, process.env);
+  let connection: Connection;
   let client: Client;
   try {
-    client = createClient({ servers: server, name: ownClientNames.admin, timeoutMs, ...securityOptions(flags) });
+    connection = connectionOf(flags);
+    client = clientOf(name, connection);
   } catch (error) {
-    if (!(error instanceof KvorumError)) throw error;
-    printError({ output, isJson }, error);
+    const shown = explainError(error, undefined, []);
+    if (shown === undefined) throw error;
+    printError({ output, isJson }, shown);
     return output.finish(exitStatus.usage);
   }
   const interrupted = new AbortController();
@@ -83,7 +93,8 @@ async function inProcess(flags: Flags, action: ClusterAction, ifUnknown: string 
   };
   process.once('SIGINT', interrupt);
   try {
-    const context = { client, isJson, timeoutMs, input: process.stdin, output, signal: interrupted.signal };
+    const { timeoutMs, caFile } = connection;
+    const context = { client, caFile, isJson, timeoutMs, input: process.stdin, output, signal: interrupted.signal };
     return await runClusterCommand(context, action, ifUnknown);
   } finally {
     process.off('SIGINT', interrupt);
@@ -91,4 +102,10 @@ async function inProcess(flags: Flags, action: ClusterAction, ifUnknown: string 
     // An open pipe that was read from would keep the process alive.
     process.stdin.destroy();
   }
+}
+
+function clientOf(program: string, { target, timeoutMs, security }: Connection): Client {
+  const namespace = target.url?.namespace;
+  if (namespace !== undefined) throw namespaceRefusal(`"${program}"`, namespace);
+  return createRootClient(target, { name: ownClientNames.admin, timeoutMs, ...security });
 }

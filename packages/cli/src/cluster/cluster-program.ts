@@ -17,7 +17,7 @@ import type { ClusterCommandContext } from './run-command.ts';
 import { runScrub } from './scrub-command.ts';
 import { defineBackupInterval, defineHistory, defineQuota, REPEAT } from './setting-commands.ts';
 import { runStatus } from './status-command.ts';
-import { collectServers, parseClientName } from '../arguments/flag-values.ts';
+import { collectAddresses, parseClientName } from '../arguments/flag-values.ts';
 import type { Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
 
@@ -90,7 +90,7 @@ function addCommands(program: Command, run: RunAction): void {
       return run((context) => runScrub(context, nodes, wait));
     });
   changeCommand('add', 'make members of waiting spares, and move replicas onto them')
-    .argument('<HOST:PORT...>', 'the address of a spare: a server that was started with -s MEMBER', collectServers)
+    .argument('<HOST:PORT...>', 'the address of a spare: a server that was started with -s MEMBER', collectAddresses)
     .action((addresses: string[], flags: ChangeFlags) => change({ type: 'add', addresses }, flags));
   changeCommand('drain', 'move all replicas off nodes, alive or dead, and remove the nodes')
     .argument('<NODE...>', 'a name such as n3, or an address')

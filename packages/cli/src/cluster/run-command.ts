@@ -9,7 +9,10 @@ import type { Destination, Report } from '../output/report.ts';
 import { printError, printMessage } from '../output/report.ts';
 import type { Dialog } from './confirm.ts';
 
-export type ClusterCommandContext = Caller & Destination & Dialog;
+export interface ClusterCommandContext extends Caller, Destination, Dialog {
+  /** The absolute path of the CA file that the client trusts. */
+  readonly caFile?: string | undefined;
+}
 
 export type ClusterAction = (context: ClusterCommandContext) => Promise<Report>;
 

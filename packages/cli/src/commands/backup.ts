@@ -62,6 +62,7 @@ const backup = defineCommand({
     'S3 needs AWS_REGION or AWS_ENDPOINT_URL. It takes the first of these credentials: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY,',
     'AWS_PROFILE, AWS_WEB_IDENTITY_TOKEN_FILE, a container’s credential endpoint, and --instance-role.',
   ],
+  inNamespace: 'refused',
   ifUnknown: ownDetail,
   parse: (given, file) => ({ ...parseBackup(given, file), ...parseSnapshot(given), ...parsePlaceOptions(given) }),
   run: saveBackup,

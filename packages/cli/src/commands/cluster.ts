@@ -24,12 +24,14 @@ const where = defineCommand({
   summary: 'show the group and the nodes that hold a key',
   arguments: [keyArgument],
   example: 'where city',
+  inNamespace: 'unconfined',
   parse: (_given, key) => ({ located: key.bytes }),
   async run({ located }, context) {
     const key = keyBytes(located);
+    const stored = keyBytes(Buffer.concat([context.namespace, key]));
     const layout = await layoutOf(context);
-    const group = groupOfKey(layout, key);
-    const hash = hexHash(keyHash(layout, key));
+    const group = groupOfKey(layout, stored);
+    const hash = hexHash(keyHash(layout, stored));
     const { nodes, groups } = await viewCluster(context.client, layout, context);
     const { members: ids = [], leader = 0 } = groups.find(({ id }) => id === group) ?? {};
     const members = ids.map((id) => ({ id, address: nodes.find((node) => node.id === id)?.address ?? '' }));
@@ -52,6 +54,7 @@ const status = defineCommand({
   section: sections.cluster,
   summary: 'show a summary of cluster health',
   example: 'status',
+  inNamespace: 'unconfined',
   details: [
     '"txns" counts the attempts of transactions across partitions. An intent is such a transaction\'s lock on keys',
     'of one group, and lasts until its home group has decided the transaction.',
@@ -65,6 +68,7 @@ const nodes = defineCommand({
   section: sections.cluster,
   summary: 'list nodes with their addresses, health and groups',
   example: 'nodes',
+  inNamespace: 'unconfined',
   details: ['"suspected by" lists the peers that get no response from the node.'],
   async run(_args, context) {
     const { nodes } = await view(context);
@@ -80,6 +84,7 @@ const groups = defineCommand({
   section: sections.cluster,
   summary: 'list groups with their key ranges, members, leaders and log positions',
   example: 'groups',
+  inNamespace: 'unconfined',
   details: [
     'KEYS is the range of key hashes. A "!" marks members that do not answer. DECIDED and APPLIED are log',
     'positions, taken from the leader if it answers.',
@@ -99,6 +104,7 @@ const node = defineCommand({
   summary: 'show the full status of one node',
   arguments: [{ name: 'NODE', kind: 'node' }],
   example: 'node n1',
+  inNamespace: 'unconfined',
   parse: (_given, word) => ({ id: identifier(word, /^n?(\d+)$/i, 'a node, like n1') }),
   async run({ id }, context) {
     const node = (await view(context)).nodes.find((candidate) => candidate.id === id);
@@ -114,6 +120,7 @@ const group = defineCommand({
   summary: 'show one group as each of its members sees it',
   arguments: [{ name: 'GROUP', kind: 'group' }],
   example: 'group 3',
+  inNamespace: 'unconfined',
   parse: (_given, word) => ({ id: identifier(word, /^(\d+)$/, 'the number of a group, like 3') }),
   async run({ id }, context) {
     const group = (await view(context)).groups.find((candidate) => candidate.id === id);

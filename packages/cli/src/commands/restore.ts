@@ -47,6 +47,7 @@ export const restore = defineCommand({
     'To complete an interrupted restore, run it again with the same backup.',
   ],
   ifUnknown: ownDetail,
+  inNamespace: 'refused',
   parse: parseRestore,
   run: async (command, context) =>
     command.part === undefined

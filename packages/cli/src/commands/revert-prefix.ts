@@ -18,8 +18,7 @@ import { connect, connectOnce } from '../command.ts';
 import { exitStatus } from '../process/exit-status.ts';
 import { ownDetail } from '../explain-error.ts';
 import { patternHint } from '../text/hints.ts';
-import { programOf } from '../writes/write-once.ts';
-import { quoteForShell } from '../writes/write-request.ts';
+import { shellLineOf } from '../writes/write-once.ts';
 import type { Message, Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
 import { bytesToJson, showBytes } from '../text/show-bytes.ts';
@@ -215,7 +214,5 @@ function commandOf(prefix: Uint8Array, goal: readonly string[], context: Command
     .toString('latin1')
     .replaceAll(/^-|[^\w/.:-]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
   const words = ['revert', '--prefix', word === '' ? '--all' : word, ...goal];
-  return context.keyboard === undefined
-    ? hideTokens([...programOf(context), ...words].map(quoteForShell).join(' '))
-    : words.join(' ');
+  return context.keyboard === undefined ? hideTokens(shellLineOf(words, context)) : words.join(' ');
 }

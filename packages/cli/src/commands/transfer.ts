@@ -29,6 +29,7 @@ const exportCommand = defineCommand({
     'the export runs may appear in it. --timeout applies to each request.',
   ],
   mode: 'foreground',
+  inNamespace: 'unconfined',
   parse: ({ flags }, prefix?: Word) => ({ prefix: prefix?.bytes, snapshot: flags.has('--snapshot') }),
   run: async (args, context) => (await import('../transfer/export-keys.ts')).exportKeys(args, context),
 });
@@ -59,6 +60,7 @@ const importCommand = defineCommand({
     'FILE, it copies a running Redis or Valkey. The URL may have the options of',
     'ioredis, redis-py or Celery. Put the password in REDISCLI_AUTH.',
   ],
+  inNamespace: 'unconfined',
   ifUnknown: ownDetail,
   parse: parseImport,
   run: runImport,
@@ -66,7 +68,8 @@ const importCommand = defineCommand({
 
 export const transferCommands = [exportCommand, importCommand];
 
-async function runImport(command: ImportCommand, context: CommandContext): Promise<Report> {
+async function runImport(given: ImportCommand, context: CommandContext): Promise<Report> {
+  const command = { ...given, keyPrefix: Buffer.concat([context.namespace, given.keyPrefix]) };
   const url = await (await import('../transfer/redis/source-url.ts')).sourceUrl(command.file);
   if (url !== undefined)
     return (await import('../transfer/redis/import-redis.ts')).importRedis({ ...command, file: url }, context);

@@ -35,12 +35,15 @@ export const verify = defineCommand({
   run: (args, context) => (args.file === undefined ? verifyReplicas(context) : verifyFile(args, context)),
 });
 
-function parseVerify(given: Given, file?: Word): Source | { readonly file: undefined } {
+function parseVerify(
+  given: Given,
+  file?: Word,
+): Source | { readonly file: undefined; readonly inNamespace: 'refused' } {
   if (file !== undefined) return parseSource(given, file);
   const flag = sourceFlags.find(({ name }) => given.flags.has(name));
   if (flag !== undefined)
     throw new UsageError(`${flag.name} applies to a backup; name its file, folder or s3:// place`);
-  return { file };
+  return { file, inNamespace: 'refused' };
 }
 
 async function verifyFile(source: Source, context: CommandContext): Promise<Report> {

@@ -3,8 +3,10 @@
  * described by `kvorum client --help`; new JSON fields may be added.
  */
 import type { ServedBy } from '@kvorum/client';
+import { hideTokens } from '@kvorum/client';
 import type { ErrorReason } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
+import { inTermsOfFlags } from '@kvorum/common/internal';
 import { exitStatus } from '../process/exit-status.ts';
 import type { Output } from './output.ts';
 import { escapeControls } from '../text/terminal-text.ts';
@@ -76,7 +78,8 @@ export function printMessage({ output, isJson }: Destination, message: Message, 
 }
 
 export function printError({ output, isJson }: Destination, error: ShownError): void {
-  const { code, reason, message, outcome, hint, repeat, repeatUntil, line } = error;
+  const { code, reason, outcome, hint, repeat, repeatUntil, line } = error;
+  const message = hideTokens(inTermsOfFlags(error.message));
   if (isJson) return output.printJson({ error: { code, reason, message, outcome, hint, repeat, repeatUntil, line } });
   const place = line === undefined ? '' : `line ${line}: `;
   output.notice(output.paintNotice('red', `${place}${code === 'usage' ? message : escapeControls(message)}`));

@@ -311,7 +311,7 @@ class Repl {
     this.#editor.prompt(true);
   }
 
-  /** The prompt shows the node, coloured by the cluster's health, then any weaker read level and open transaction. */
+  /** The prompt shows the node, coloured by the cluster's health, then any namespace, weaker level and transaction. */
   #promptText(): string {
     const { client, output, session } = this.#options;
     const { address, troubles } = this.#healthWatch.health;
@@ -320,9 +320,10 @@ class Repl {
     const shownAddress = escapeControls(address ?? fallbackAddress);
     const isHealthy = address !== undefined && troubles.length === 0;
     const node = output.paintData(isHealthy ? 'green' : 'red', `kvorum ${shownAddress}`);
+    const namespace = session.namespace === undefined ? '' : ` ${escapeControls(session.namespace)}`;
     const level = session.level === 'linearizable' ? '' : ` ${session.level}`;
     const transaction = session.transactionLabel === undefined ? '' : ` ${session.transactionLabel}`;
-    return `${node}${level}${transaction}> `;
+    return `${node}${namespace}${level}${transaction}> `;
   }
 
   /** Redraws the prompt, which shows the cluster's health, and prints the notification if there is one. */

@@ -14,6 +14,7 @@ import { parseCommand } from '../command-table.ts';
 import type { CommandContext, ParsedCommand, SessionState } from '../command.ts';
 import { exitStatus, isCutOff, statusOfError } from '../process/exit-status.ts';
 import { explainError } from '../explain-error.ts';
+import { namespaceRefusal } from '../namespace-refusal.ts';
 import { curlyQuoteWarning } from '../text/hints.ts';
 import type { LinePosition } from './overlap.ts';
 import type { Report, Timing } from '../output/report.ts';
@@ -28,6 +29,7 @@ import { UsageError } from '../text/words.ts';
 
 export interface SessionContext extends Pick<SessionState, 'dashboard' | 'history'> {
   readonly client: Client;
+  readonly namespace?: string | undefined;
   /** Standard input, unless it carries the commands. */
   readonly input?: Readable | undefined;
   readonly output: ClaimableOutput;
@@ -58,13 +60,22 @@ const KEYS_SEEN_MAX = 500;
 
 export class Session {
   readonly #context: SessionContext;
+  /** The view of the namespace, or else the whole client. */
+  readonly #confined: Client;
   readonly #state: SessionState & { readonly transaction: TransactionBlock };
   readonly #keysSeen = new Set<string>();
 
   constructor(context: SessionContext) {
-    const { client, values, level, dashboard, history } = context;
+    const { client, namespace, values, level, dashboard, history } = context;
     this.#context = context;
-    this.#state = { level, timing: false, transaction: new TransactionBlock(client, values), dashboard, history };
+    // The commands that need more than a view say so with `inNamespace`.
+    this.#confined = namespace === undefined ? client : (client.namespace(namespace) as Client);
+    const transaction = new TransactionBlock(this.#confined, values);
+    this.#state = { level, timing: false, transaction, dashboard, history };
+  }
+
+  get namespace(): string | undefined {
+    return this.#context.namespace;
   }
 
   /** The consistency level of reads that do not specify one. */
@@ -88,7 +99,7 @@ export class Session {
   async run(line: readonly (readonly Word[])[], options: RunOptions): Promise<RunResult> {
     let commands: ParsedCommand[];
     try {
-      commands = line.map(parseCommand);
+      commands = line.map((words) => this.#parse(words));
     } catch (error) {
       const hasEnded = this.#state.transaction.skip(line);
       const status = this.showError(error, undefined, options.line);
@@ -132,6 +143,13 @@ export class Session {
       throw error;
     }
     return keys;
+  }
+
+  #parse(words: readonly Word[]): ParsedCommand {
+    const command = parseCommand(words);
+    const { namespace } = this.#context;
+    if (namespace !== undefined && command.inNamespace === 'refused') throw namespaceRefusal(command.name, namespace);
+    return command;
   }
 
   /** Whether no server was ever reached, so that each further command would only wait again. */
@@ -188,12 +206,13 @@ export class Session {
   }
 
   #contextOf(command: ParsedCommand, options: RunOptions): CommandContext {
-    const { client, input, output, values, json, timeoutMs } = this.#context;
+    const { client, namespace = '', input, output, values, json, timeoutMs } = this.#context;
     const { signal, keyboard, position } = options;
     const isJson = json || command.json;
     const linesAhead = position?.ahead ?? 0;
     return {
-      client,
+      client: command.inNamespace === undefined ? this.#confined : client,
+      namespace: Buffer.from(namespace),
       session: this.#state,
       signal: command.mode === 'foreground' ? AbortSignal.any([signal, output.broken]) : signal,
       keyboard,

@@ -1,6 +1,7 @@
 /**
  * Hints for commands that follow the habits of another tool or of a word processor.
  */
+import { isConnectionUrl } from '@kvorum/client/internal';
 import { explainLookalike } from './lookalikes.ts';
 import { showBytes } from './show-bytes.ts';
 import type { Word } from './words.ts';
@@ -52,6 +53,7 @@ export function explainName(typed: string): string | undefined {
   if (/^(?:\/\/|\/\*|--$|rem$)/i.test(typed)) return 'a comment begins with "#"';
   if (/^(?:unlock|release|resign)$/i.test(typed))
     return 'a lock is released when "lock NAME -- COMMAND" ends, or by Ctrl-C: see "help lock"; "locks break NAME" forces it';
+  if (isConnectionUrl(typed)) return 'give a URL with -s, before the command, or in KVORUM_URL';
   if (typed.includes('\0')) return 'the line has NUL bytes, so it is binary, or UTF-16 in a UTF-8 file';
   return explainLookalike(typed);
 }

@@ -3,11 +3,11 @@
  *
  * Invariant: the output of an export that fails or is cancelled ends with an error object, which `import` refuses.
  */
-import type { ScanResult } from '@kvorum/client';
+import type { RangeOptions, ScanResult } from '@kvorum/client';
 import type { WholeResult } from '@kvorum/client/internal';
 import { scanWholeOf } from '@kvorum/client/internal';
 import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError } from '@kvorum/common';
-import { isOfKind, linkOf } from '@kvorum/common/internal';
+import { inTermsOfFlags, isHidden, isOfKind, linkOf } from '@kvorum/common/internal';
 import { counted } from '../text/counted.ts';
 import type { CommandContext } from '../command.ts';
 import { isWritten, layoutOf } from '../command.ts';
@@ -24,13 +24,16 @@ const BATCH_BYTES_MAX = 1024 * 1024;
 /** A key that changes more often than this gets the TTL of a later value. */
 const REREADS_MAX = 3;
 
+const NO_RELATIVE_KEYS =
+  'the namespace has a large Redis collection, whose parts cannot be exported relative to it; give -s the URL without its path, and export the namespace as a prefix';
+
 interface Exported {
   readonly value: Uint8Array;
   readonly lifetime?: { readonly expiresInMs?: number | undefined; readonly lease?: unknown };
 }
 
 export async function exportKeys({ prefix, snapshot }: ExportCommand, context: CommandContext): Promise<Report> {
-  const { client, output, signal, timeoutMs, isJson } = context;
+  const { client, namespace, output, signal, timeoutMs, isJson } = context;
   let [exported, leased] = [0, 0];
   let hasTtls = true;
 
@@ -63,13 +66,17 @@ export async function exportKeys({ prefix, snapshot }: ExportCommand, context: C
   }
 
   async function lineOf(scanned: WholeResult): Promise<string> {
+    if (namespace.length > 0 && isHidden(scanned.key)) throw new KvorumError('bad-request', NO_RELATIVE_KEYS);
     const found = await withLifetime(scanned);
     const { lease, expiresInMs } = found?.lifetime ?? {};
     if (lease !== undefined) leased += 1;
     if (found === undefined || lease !== undefined || expiresInMs === 0) return '';
     const ttlMs = expiresInMs && Math.min(Math.max(expiresInMs, KEY_TTL_MS_MIN), KEY_TTL_MS_MAX);
     exported += 1;
-    const record = { ...bytesToJson('key', scanned.key), ...bytesToJson('value', found.value) };
+    const record = {
+      ...bytesToJson('key', scanned.key.subarray(namespace.length)),
+      ...bytesToJson('value', found.value),
+    };
     // Without this member, `import` could not tell the line from one that was cut out of the output of etcd or Consul.
     const isAmbiguous = [record['key'], record['value']].some((text = '') => isEncodedText(text));
     const command = isAmbiguous && !record['encoding'] && !record['keyEncoding'] ? 'export' : undefined;
@@ -78,7 +85,9 @@ export async function exportKeys({ prefix, snapshot }: ExportCommand, context: C
 
   try {
     await layoutOf(context);
-    for await (const batch of inBatches(scanWholeOf(client, { prefix, snapshot, signal, timeoutMs }))) {
+    for await (const batch of inBatches(
+      scanWholeOf(client, { ...rangeOf(namespace, prefix), snapshot, signal, timeoutMs }),
+    )) {
       output.writeData((await Promise.all(batch.map(lineOf))).join(''));
       if (!(await isWritten(context))) throw new KvorumError('cancelled', 'the export was cancelled');
     }
@@ -86,13 +95,24 @@ export async function exportKeys({ prefix, snapshot }: ExportCommand, context: C
     // With --json the session prints the error object.
     if (error instanceof KvorumError && !isJson && !isTerminal(output.data))
       output.printJson({
-        error: { code: error.code, reason: error.reason, message: error.detail, outcome: error.outcome },
+        error: {
+          code: error.code,
+          reason: error.reason,
+          message: inTermsOfFlags(error.detail),
+          outcome: error.outcome,
+        },
       });
     throw error;
   }
   if (leased > 0) output.notice(`left out ${counted(leased, 'key')} with a lease`);
   const hint = exported === 0 ? patternHint('export', prefix) : undefined;
   return { notices: isJson ? [] : [hint ?? `OK ${counted(exported, 'key')} exported`] };
+}
+
+/** The key that equals the namespace is outside of it, because its relative key would be empty. */
+function rangeOf(namespace: Uint8Array, prefix: Uint8Array | undefined): RangeOptions {
+  if (namespace.length === 0) return { prefix };
+  return { prefix: Buffer.concat([namespace, prefix ?? new Uint8Array()]), from: Uint8Array.of(...namespace, 0) };
 }
 
 async function* inBatches(entries: AsyncIterable<ScanResult>): AsyncGenerator<ScanResult[], void, undefined> {

@@ -14,9 +14,10 @@ import { connect, layoutOf } from '../command.ts';
 import { idempotencyFlag } from '../arguments/write-flags.ts';
 import { exitStatus, statusOfError } from '../process/exit-status.ts';
 import { UnknownWrite } from '../explain-error.ts';
+import { quoteForShell } from '../text/shell-quoting.ts';
 import { UsageError } from '../text/words.ts';
 import type { WriteRequest } from './write-request.ts';
-import { argumentsOf, checksumOf, promptLineOf, quoteForShell, readsInput } from './write-request.ts';
+import { argumentsOf, checksumOf, promptLineOf, readsInput } from './write-request.ts';
 
 /**
  * Matches a printed idempotency key. It ends with a checksum, because the cluster cannot compare a repeat with an
@@ -76,11 +77,12 @@ async function repeat<Result>(
 }
 
 /**
- * Returns the scope of an idempotency key: the cluster and the access token. A repeat with another token would be a new
- * write.
+ * Returns the scope of an idempotency key: the cluster, the access token and the namespace. A repeat in another scope
+ * would be a new write.
  */
 function scopeOf({ clusterId }: Layout, { client }: CommandContext): string {
-  return `${clusterId} ${accessTokenOf(client) ?? ''}`;
+  const scope = `${clusterId} ${accessTokenOf(client) ?? ''}`;
+  return client.prefix === '' ? scope : `${scope} ${client.prefix}`;
 }
 
 function withRepeat(error: KvorumError, request: WriteRequest, context: CommandContext, key: string): UnknownWrite {
@@ -105,9 +107,10 @@ function withRepeat(error: KvorumError, request: WriteRequest, context: CommandC
   });
 }
 
-/** The words that start `kvorum client` for this session's cluster. */
-export function programOf({ program, client }: CommandContext): readonly string[] {
-  return program ?? ['kvorum', 'client', '-s', client.servers.map(formatAddress).join(',')];
+/** The line that runs a command in a shell, on this session's cluster. It may contain a token. */
+export function shellLineOf(words: readonly string[], { program, client }: CommandContext): string {
+  const start = program ?? ['kvorum', 'client', '-s', quoteForShell(client.servers.map(formatAddress).join(','))];
+  return [...start, ...words.map(quoteForShell)].join(' ');
 }
 
 function commandOf(request: WriteRequest, context: CommandContext, key: string): string {
@@ -119,5 +122,5 @@ function commandOf(request: WriteRequest, context: CommandContext, key: string):
     key,
   ];
   if (keyboard !== undefined) return [promptLineOf(request, values), ...flags.map(quoteForShell)].join(' ');
-  return [...programOf(context), ...argumentsOf(request, values), ...flags].map(quoteForShell).join(' ');
+  return shellLineOf([...argumentsOf(request, values), ...flags], context);
 }

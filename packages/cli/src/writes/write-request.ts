@@ -10,6 +10,7 @@ import { idempotencyFlag } from '../arguments/write-flags.ts';
 import { showBytes } from '../text/show-bytes.ts';
 import { hexEscapes } from '../text/terminal-text.ts';
 import type { ValueSource } from '../input/value-source.ts';
+import { PLAIN } from '../text/shell-quoting.ts';
 import type { Word } from '../text/words.ts';
 
 export interface WriteRequest {
@@ -22,7 +23,6 @@ export interface WriteRequest {
 type Part = string | Word;
 
 const CHECKSUM_BYTES = 4;
-const PLAIN = /^[\w@./-][\w@.,:/+=-]*$/;
 /** Matches a word that means a flag, a file or standard input, unless it is quoted or escaped. */
 const SPECIAL = /^(?:--|@|-$)/;
 
@@ -54,13 +54,6 @@ export function argumentsOf(request: WriteRequest, values: ValueSource): string[
 export function promptLineOf(request: WriteRequest, values: ValueSource): string {
   const [head = '', ...steps] = commandsOf(request).map((parts) => lineOf(parts, values));
   return [head, ...steps.map((step) => lineWord(encodeUtf8(step)))].join(' ');
-}
-
-/** Quotes an argument for a POSIX shell, or for cmd.exe on Windows. */
-export function quoteForShell(argument: string): string {
-  if (PLAIN.test(argument)) return argument;
-  if (process.platform !== 'win32') return `'${argument.replaceAll("'", "'\\''")}'`;
-  return `"${argument.replaceAll(/(\\*)("|$)/g, '$1$1$2$2')}"`;
 }
 
 function commandsOf({ given, steps }: WriteRequest): Part[][] {
