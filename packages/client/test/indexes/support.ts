@@ -18,3 +18,22 @@ export async function entriesOf(client: Pick<Client, 'keys'>, bucket: string): P
   const keys = (await collect(client.keys({ prefix: `${bucket}#index#` }))).map(({ keyText }) => keyText);
   return keys.filter((key) => /#index#[nu][^,]*,./.test(key));
 }
+
+/** The documented order of indexed values. */
+export function compareValues(a: unknown, b: unknown): number {
+  if (rankOf(a) !== rankOf(b)) return rankOf(a) - rankOf(b);
+  if (typeof a !== 'string' && !Array.isArray(a)) return Number(a! > b!) - Number(a! < b!);
+  const [left, right] = [partsOf(a), partsOf(b as string | unknown[])];
+  const orders = left.slice(0, right.length).map((part, at) => compareValues(part, right[at]));
+  return orders.find((order) => order !== 0) ?? left.length - right.length;
+}
+
+function rankOf(value: unknown): number {
+  return ['boolean', 'object', 'bigint', 'number', 'string', 'tuple'].indexOf(
+    Array.isArray(value) ? 'tuple' : typeof value,
+  );
+}
+
+function partsOf(value: string | unknown[]): unknown[] {
+  return typeof value === 'string' ? Array.from(value, (character) => character.codePointAt(0)) : value;
+}

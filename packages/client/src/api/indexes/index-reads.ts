@@ -129,7 +129,7 @@ async function* scanSpans<Output>(
     if (limit === 0 || span.from >= span.to) return;
     // A record whose value changes during the scan may be met again.
     const returned = new Set<string>();
-    for await (const entries of batchesIn(source, index, span, reverse, Math.min(limit, READS_AT_ONCE))) {
+    for await (const entries of batchesIn(source, index, span, reverse, limit)) {
       for (const record of await readRecords(source, index, entries, reverse)) {
         if (record instanceof InvalidValueError) {
           index.format.skip(record);
@@ -153,16 +153,18 @@ async function* batchesIn(
   { marker }: StoredIndex,
   span: Span,
   reverse: boolean,
-  size: number,
+  limit: number,
 ): AsyncGenerator<ScannedKey[], void, undefined> {
   const from = marker + span.from.slice(0, HEAD_LENGTH);
   const to = marker + (span.to.length > HEAD_LENGTH ? span.to.slice(0, HEAD_LENGTH) + HIGHEST : span.to);
   const headOf = ({ key }: ScannedKey): string => key.slice(0, marker.length + HEAD_LENGTH);
   let batch: ScannedKey[] = [];
+  let size = Math.min(limit, READS_AT_ONCE);
   for await (const entry of source.scan({ prefix: marker, from, to, reverse })) {
     if (batch.length >= size && headOf(entry) !== headOf(batch.at(-1) as ScannedKey)) {
       yield batch;
       batch = [];
+      size = READS_AT_ONCE;
     }
     batch.push(entry);
   }

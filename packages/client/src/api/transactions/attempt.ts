@@ -78,6 +78,11 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     this.firstKey = scope.guard?.key;
   }
 
+  /** Whether the run has written a record with indexes. */
+  get hasEntries(): boolean {
+    return this.#indexed !== undefined;
+  }
+
   get(key: Bytes, options?: unknown): Promise<TransactionRead | undefined> {
     return this.#track(async () => this.#read(this.#scope.keys.key(key), options));
   }

@@ -24,6 +24,7 @@ import { commit } from '../writes/commit.ts';
 import { digestOf, idempotencyOf } from '../writes/idempotency-key.ts';
 import type { Attempt } from './attempt.ts';
 import type { IndexedRecords } from './indexed-records.ts';
+import { withRoomForEntries } from './indexed-records.ts';
 import type { RunOptions } from './run-transaction.ts';
 import { ON_PROGRESS, runTransaction, SEND } from './run-transaction.ts';
 
@@ -89,6 +90,7 @@ class IndexedCommit {
 
   /** Sends one attempt, and sets the outcome unless it has had a conflict. */
   async #send(attempt: AtomicCommand, options: CallOptions, gate: 'open' | 'closed'): Promise<void> {
+    const { context } = this.#view;
     const idempotency = this.#idempotency;
     const gates = gate === 'closed' || idempotency !== undefined ? [await this.#gate(gate, options)] : [];
     const checks = [...this.#command.checks, ...gates, ...attempt.checks];
@@ -96,7 +98,7 @@ class IndexedCommit {
     const yielding = idempotency && { yields: undefined };
     const command = { ...attempt, ...yielding, key: checks[0]?.key ?? attempt.key, checks };
     const answer = (verdict: Verdict, served: ServedBy) => this.#outcomeOf(verdict, served, gates.length > 0);
-    this.#outcome = await commit(this.#view.context, command, { ...options, idempotency }, answer);
+    this.#outcome = await commit(context, withRoomForEntries(context, command), { ...options, idempotency }, answer);
     this.#idempotency = idempotency && { ...idempotency, key: digestOf([idempotency.key]) };
   }
 

@@ -3,8 +3,10 @@
  *
  * State: the keys of those records, by bucket.
  */
-import type { Expiry, TransactionOperation, Versioned } from '@kvorum/common';
+import type { AtomicCommand, Expiry, TransactionOperation, Versioned } from '@kvorum/common';
 import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
+import { extensionCheck, formOf } from '../../core/procedures/transaction-form.ts';
+import type { ClientContext } from '../context.ts';
 import type { BucketIndexes } from '../indexes/bucket-indexes.ts';
 import type { RecordChange } from '../indexes/entry-writes.ts';
 import { valueAfter } from './steps.ts';
@@ -20,6 +22,16 @@ export class IndexedRecords {
   *[Symbol.iterator](): Generator<{ readonly indexes: BucketIndexes; readonly key: string }, void, undefined> {
     for (const [indexes, keys] of this.#keys) for (const key of keys) yield { indexes, key };
   }
+}
+
+/**
+ * Gives a command the limits of the extended form if it exceeds the ordinary ones. Entries multiply its steps, and a
+ * transaction that fits a plain bucket should fit one with indexes too.
+ */
+export function withRoomForEntries({ core, random }: ClientContext, command: AtomicCommand): AtomicCommand {
+  const { checks, operations, key } = command;
+  if (core.layout === undefined || formOf([{ key }, ...checks], operations) === 'ordinary') return command;
+  return { ...command, checks: [...checks, extensionCheck(key, core.layout, random)] };
 }
 
 /** Combines the writes of one record, in their order. */

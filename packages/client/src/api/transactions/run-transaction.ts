@@ -25,6 +25,7 @@ import { traceAttempt } from '../calls/tracing.ts';
 import { commit } from '../writes/commit.ts';
 import { guardOf } from '../writes/write-options.ts';
 import { Attempt } from './attempt.ts';
+import { withRoomForEntries } from './indexed-records.ts';
 import { reserve } from './reserve.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
 import { withLocalErrors } from '../calls/scoped-boundary.ts';
@@ -128,9 +129,11 @@ export async function runTransaction<Result>(
     pin: () => request(reads.pin()),
     commit: (command) =>
       awaiting(async () => {
-        if (mustYield(latest as Attempt<Result>)) return false;
-        const rest = callOptions();
-        return options[SEND]?.(command, rest) ?? commit(context, command, rest, ({ type }) => type === 'committed');
+        const attempt = latest as Attempt<Result>;
+        if (mustYield(attempt)) return false;
+        if (options[SEND] !== undefined) return options[SEND](command, callOptions());
+        const sent = attempt.hasEntries ? withRoomForEntries(context, command) : command;
+        return commit(context, sent, callOptions(), ({ type }) => type === 'committed');
       }),
     pause: (delayMs) =>
       awaiting(async () => {

@@ -1,0 +1,132 @@
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { richJson } from '../../src/index.ts';
+import { collect, refusal, sharedCluster } from '../shared-cluster.ts';
+import { entriesOf, indexes, keysOf, schema } from './support.ts';
+
+const { client } = await sharedCluster();
+const notBuilt = refusal('index-not-built', /reindex\(\)/);
+
+/** Writes records past the indexes, and returns the bucket with them. */
+async function existing(name: string, records: Record<string, object>) {
+  await Promise.all(Object.entries(records).map(([key, value]) => client.bucket(name).put(key, value)));
+  return client.bucket(name, { schema, indexes });
+}
+
+describe('an index that is not built', () => {
+  it('refuses look-ups, takes writes, and keeps its values unique', async () => {
+    const users = await existing('new', { ada: { email: 'a', team: 'x' } });
+    await users.create('ben', { email: 'b', team: 'x' });
+    await expect(users.create('cy', { email: 'a' })).rejects.toMatchObject({ code: 'unique-violation', holder: 'ada' });
+    await expect(users.index('email').get('b')).rejects.toMatchObject(notBuilt);
+    await expect(users.index('team').getAll('x')).rejects.toMatchObject(notBuilt);
+    await expect(client.transaction((tx) => tx.in(users).index('email').get('b'))).rejects.toMatchObject(notBuilt);
+
+    const runs = await Promise.all([users.reindex(), users.reindex()]);
+    expect(runs).toMatchObject([{ records: 2 }, { records: 2 }]);
+    expect(await keysOf(users.index('team').getAll('x'))).toEqual(['ada', 'ben']);
+    expect(await users.reindex()).toEqual({ records: 2, written: 0, deleted: 0, dropped: [] });
+  });
+
+  it('is built by a first record that it leaves out', async () => {
+    const users = await existing('sparse', {});
+    await users.put('ada', {});
+    expect(await users.index('email').get('a')).toBeUndefined();
+  });
+});
+
+describe('reindex', () => {
+  it('repairs what other programs have written, deleted and touched', async () => {
+    const users = await existing('bypassed', {});
+    for (const key of ['changed', 'deleted', 'persisted']) await users.put(key, { email: key }, { ttlMs: 60_000 });
+    await existing('bypassed', { changed: { email: 'deleted' }, added: { email: 'added' } });
+    await client.delete('bypassed/deleted');
+    await client.persist('bypassed/persisted');
+    expect(await users.reindex()).toEqual({ records: 3, written: 3, deleted: 2, dropped: [] });
+    expect(await keysOf(users.index('email').scan())).toEqual(['added', 'changed', 'persisted']);
+    for (const key of await entriesOf(client, 'bypassed')) expect((await client.ttl(key))?.expiresInMs).toBeUndefined();
+  });
+
+  it('reports duplicates, and builds the index once they are gone', async () => {
+    const users = await existing('twins', { a: { email: 'x' }, b: { email: 'x' }, c: { email: 'x', team: 't' } });
+    const duplicates = ['b', 'c'].map((key) => ({ index: 'email', key, holder: 'a' }));
+    await expect(users.reindex()).rejects.toMatchObject({ code: 'unique-violation', duplicates });
+    await expect(users.index('email').get('x')).rejects.toMatchObject(notBuilt);
+    await users.put('c', { email: 'x', team: 'u' });
+    expect(await keysOf(users.index('team').getAll('u'))).toEqual(['c']);
+    await users.delete('a');
+    await users.put('b', { email: 'y' });
+    await users.reindex();
+    expect(await keysOf(users.index('email').scan())).toEqual(['c', 'b']);
+  });
+
+  it('stops at an invalid record, unless the bucket skips it', async () => {
+    const users = await existing('invalid', { a: { email: 1 }, b: { email: 'b' } });
+    await expect(users.reindex()).rejects.toMatchObject({ code: 'invalid-value', key: 'a' });
+    await expect(users.index('email').get('b')).rejects.toMatchObject(notBuilt);
+    const skipped: string[] = [];
+    await client.bucket('invalid', { schema, indexes, onInvalid: ({ key }) => skipped.push(key) }).reindex();
+    expect([skipped, (await users.index('email').get('b'))?.key]).toEqual([['a'], 'b']);
+  });
+
+  it('follows a changed definition, and drops an index that is no longer declared', async () => {
+    const users = await existing('changing', {});
+    await users.put('ada', { email: 'A', team: 'x' });
+    const email = { unique: true, key: (user: { email: string }) => user.email.toLowerCase() };
+    const next = client.bucket('changing', { indexes: { email, team: { ...indexes.team, unique: true } } });
+    await expect(next.index('team').get('x')).rejects.toMatchObject(notBuilt);
+    expect(await next.reindex()).toEqual({ records: 1, written: 2, deleted: 1, dropped: ['team'] });
+    expect((await next.index('email').get('a'))?.key).toBe('ada');
+    await expect(users.index('team').getAll('x')).rejects.toMatchObject(notBuilt);
+    expect((await client.bucket('changing', { indexes: {} }).reindex()).dropped).toEqual(['email', 'team']);
+    expect(await client.count({ prefix: 'changing#' })).toBe(0);
+  });
+
+  it('does not finish an index that was dropped meanwhile', async () => {
+    await existing('dropped', { a: { email: 'a' } });
+    let dropping: Promise<unknown> | undefined;
+    const slow = schema.refine(() => (dropping ??= client.bucket('dropped', { indexes: {} }).reindex()));
+    const users = client.bucket('dropped', { schema: slow, indexes });
+    await expect(users.reindex()).rejects.toMatchObject({ code: 'conflict' });
+    await expect(users.index('email').get('a')).rejects.toMatchObject(notBuilt);
+  });
+});
+
+describe('clear', () => {
+  it('deletes the entries, except those of records that are written meanwhile', async () => {
+    const users = await existing('cleared', {});
+    await Promise.all(['a', 'b', 'c'].map((email) => users.put(email, { email })));
+    let written: Promise<unknown> | undefined;
+    const onProgress = (deleted: number) => void (deleted === 3 && (written = users.put('a', { email: 'b' })));
+    expect(await users.clear({ onProgress })).toEqual({ deleted: 3 });
+    await written;
+    expect(await entriesOf(client, 'cleared')).toEqual(['cleared#index#uemail,sb,']);
+    expect((await users.index('email').get('b'))?.key).toBe('a');
+  });
+});
+
+describe('index format 1', () => {
+  const fixture = JSON.parse(
+    readFileSync(new URL('../../../../fixtures/indexes-1.json', import.meta.url), 'utf8'),
+  ) as Record<string, string>;
+  const key = (record: { value: never }) => record.value;
+  const options = { codec: richJson(), indexes: { 'one/é': { unique: true, key }, many: { key } } };
+
+  it('is read', async () => {
+    const old = client.namespace('read/');
+    await Promise.all(Object.entries(fixture).map(([name, value]) => old.put(name, value)));
+    const bucket = old.bucket('a/b', options);
+    const inOrder = await keysOf(bucket.keys());
+    expect(inOrder).toHaveLength(12);
+    for (const name of Object.keys(options.indexes)) expect(await keysOf(bucket.index(name).scan())).toEqual(inOrder);
+  });
+
+  it('is written', async () => {
+    const fresh = client.namespace('written/');
+    const records = Object.entries(fixture).filter(([name]) => name.startsWith('a/b/'));
+    await Promise.all(records.map(([name, value]) => fresh.put(name, value)));
+    await fresh.bucket('a/b', options).reindex();
+    const stored = await collect(fresh.scan());
+    expect(Object.fromEntries(stored.map(({ keyText, text }) => [keyText, text]))).toEqual(fixture);
+  });
+});
