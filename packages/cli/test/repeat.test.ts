@@ -175,7 +175,7 @@ test('a cluster without idempotency keys takes the write, and no repeat is offer
 
 test.each([
   ['put x 1 --idempotency-key mine', 'an idempotency key is'],
-  ['add x --idempotency-key mine', 'idempotencyKeyFrom(id), which returns "kvorum-id:ID"'],
+  ['add x --idempotency-key mine', 'kvorum-id:ID, like idempotencyKeyFrom(id)'],
   ['delete x --prefix --idempotency-key k', 'takes no idempotency key'],
   ["txn 'put x 1 --idempotency-key k'", 'applies to a whole transaction'],
 ])('%s is refused', async (script, message) => {

@@ -1,5 +1,6 @@
 /** The option `idempotencyKey`. */
 import { randomUUID } from 'node:crypto';
+import { validateHeaderValue } from 'node:http';
 import { startTestCluster } from '@kvorum/testing';
 import { afterEach, expect, it, vi } from 'vitest';
 import { SystemClock } from '../src/adapters/system-clock.ts';
@@ -101,7 +102,14 @@ it('takes each id of its caller as it is, also one that looks like an expired ke
 });
 
 it('keeps the form of an own key, which programs may store', () => {
-  expect(idempotencyKeyFrom('order-7')).toBe('kvorum-id:order-7');
+  expect(idempotencyKeyFrom('order-7')).toBe('kvorum-id\norder-7');
+});
+
+it('takes no value of a header for an own key', async () => {
+  expect(() => validateHeaderValue('Idempotency-Key', idempotencyKeyFrom('a'))).toThrow('Invalid character');
+  await expect(client.add('header', 1, { idempotencyKey: 'kvorum-id:a' })).rejects.toMatchObject(
+    refusal('bad-request'),
+  );
 });
 
 it.each([

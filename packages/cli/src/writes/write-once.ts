@@ -5,8 +5,8 @@
  * outcome unknown.
  */
 import type { CallOptions, IdempotencyOptions } from '@kvorum/client';
-import { createIdempotencyKey, DEFAULT_TIMEOUT_MS, hideTokens, KvorumError } from '@kvorum/client';
-import { accessTokenOf, hasIdempotencyKeys, idempotencyKeyExpiryMs, isOwnKey } from '@kvorum/client/internal';
+import { createIdempotencyKey, DEFAULT_TIMEOUT_MS, hideTokens, idempotencyKeyFrom, KvorumError } from '@kvorum/client';
+import { accessTokenOf, hasIdempotencyKeys, idempotencyKeyExpiryMs, isIdempotencyKey } from '@kvorum/client/internal';
 import type { Layout } from '@kvorum/common';
 import { formatAddress, showDuration } from '@kvorum/common';
 import type { CommandContext } from '../command.ts';
@@ -24,6 +24,8 @@ import { argumentsOf, checksumOf, promptLineOf, readsInput } from './write-reque
  * attempt that it has not received.
  */
 const WITH_CHECKSUM = /^(\d+-.*)\+([\da-f]{8})$/;
+/** Marks an id of the caller's own. */
+const OWN_ID = 'kvorum-id:';
 
 const MAY_APPLY_TWICE = 'Running the original command again may apply it twice, even if a read shows no change.';
 const NO_KEYS = 'this cluster has no idempotency keys, which need cluster version 2 and a protocol with a log';
@@ -55,7 +57,7 @@ async function repeat<Result>(
   key: string,
   send: (options: CallOptions & IdempotencyOptions) => Promise<Result>,
 ): Promise<Result> {
-  const [, idempotencyKey = key, checksum] = WITH_CHECKSUM.exec(key) ?? [];
+  const { idempotencyKey, checksum } = parseKey(key);
   try {
     if (idempotencyKeyExpiryMs(idempotencyKey) <= Date.now())
       throw new KvorumError('idempotency-expired', 'the idempotency key has expired, so this repeat was refused');
@@ -76,6 +78,17 @@ async function repeat<Result>(
   }
 }
 
+/** Converts the flag's value to a key of the library, and the checksum that a printed key ends with. */
+function parseKey(text: string): { idempotencyKey: string; checksum?: string | undefined } {
+  if (text.startsWith(OWN_ID)) return { idempotencyKey: idempotencyKeyFrom(text.slice(OWN_ID.length)) };
+  const [, idempotencyKey = text, checksum] = WITH_CHECKSUM.exec(text) ?? [];
+  if (isIdempotencyKey(idempotencyKey)) return { idempotencyKey, checksum };
+  throw new KvorumError(
+    'bad-request',
+    `an idempotency key is one that a write has printed or, for an id of your own, ${OWN_ID}ID, like idempotencyKeyFrom(id) in the library`,
+  );
+}
+
 /**
  * Returns the scope of an idempotency key: the cluster, the access token and the namespace. A repeat in another scope
  * would be a new write.
@@ -86,7 +99,7 @@ function scopeOf({ clusterId }: Layout, { client }: CommandContext): string {
 }
 
 function withRepeat(error: KvorumError, request: WriteRequest, context: CommandContext, key: string): UnknownWrite {
-  const expiresAtMs = idempotencyKeyExpiryMs(key);
+  const expiresAtMs = idempotencyKeyExpiryMs(parseKey(key).idempotencyKey);
   const leftMs = expiresAtMs - Date.now();
   if (leftMs <= 0) return new UnknownWrite(error, { hint: `It can no longer be repeated safely. ${MAY_APPLY_TWICE}` });
   const command = commandOf(request, context, key);
@@ -98,7 +111,7 @@ function withRepeat(error: KvorumError, request: WriteRequest, context: CommandC
   const period = showDuration(Math.ceil(leftMs / 1000) * 1000);
   const promise = `this command repeats the write without applying it twice.${needs.join('')}`;
   // Only the caller knows when an own key was first used.
-  if (isOwnKey(key))
+  if (key.startsWith(OWN_ID))
     return new UnknownWrite(error, { hint: `For ${period} after the first attempt, ${promise}`, repeat: shown });
   return new UnknownWrite(error, {
     hint: `For the next ${period}, ${promise}`,

@@ -31,7 +31,8 @@ const LIFETIME_MS = IDEMPOTENCY_RETENTION_MS / 2;
 /** How far in the future a key's time may be. A later key would outlive its result. */
 const CLOCK_SKEW_MS_MAX = 60_000;
 const DATED_KEY = /^(\d{10})-[!-~]{1,200}$/;
-const OWN_KEY_TAG = 'kvorum-id:';
+/** No header can contain a line break, so a header's value is never an own key without `idempotencyKeyFrom`. */
+const OWN_KEY_TAG = 'kvorum-id\n';
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const BEYOND_LATIN_1 = /[\u0100-\uffff]/;
 
@@ -73,12 +74,12 @@ export function isIdempotencyKey(key: unknown): boolean {
   return typeof key === 'string' && (DATED_KEY.test(key) || isOwnKey(key));
 }
 
-export function isOwnKey(key: unknown): boolean {
+function isOwnKey(key: unknown): boolean {
   return typeof key === 'string' && key.startsWith(OWN_KEY_TAG);
 }
 
 export function malformedKey(key: unknown): KvorumError {
-  return badArgument(`an idempotency key is ${IDEMPOTENCY_KEY_FORMS}, which returns "${OWN_KEY_TAG}ID"`, key);
+  return badArgument(`an idempotency key is ${IDEMPOTENCY_KEY_FORMS}`, key);
 }
 
 /**
