@@ -9,7 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { connect, hideTokens } from '@kvorum/client';
 import { runSession } from '@kvorum/cli';
 import { programsEnded } from '@kvorum/cli/internal';
-import { makeIgnoredDirectory, unblockTerminal } from '@kvorum/server';
+import { hideFromGit, makeDirectory, unblockTerminal } from '@kvorum/server';
 import type { Spinner } from 'yocto-spinner';
 import yoctoSpinner from 'yocto-spinner';
 import type { ControlServer } from './control/control-server.ts';
@@ -64,7 +64,8 @@ async function run({ firstPort, redisPort }: Flags, mode: Mode, signal: AbortSig
   };
   let cluster: LocalCluster | undefined;
   try {
-    makeIgnoredDirectory(directory);
+    makeDirectory(directory);
+    hideFromGit(directory);
     cluster = await LocalCluster.start(directory, { firstPort, redisPort, onNotice, signal });
     await cluster.ready();
     spinner?.success(`The servers listen on ${cluster.addresses.join(', ')}; their data and logs are in ${directory}`);

@@ -15,9 +15,10 @@ import {
 } from '@kvorum/common';
 import { showSize, timingsFor } from '@kvorum/common/internal';
 import { ClientRegistry } from './adapters/clients/client-registry.ts';
-import { claimDirectory, claimIgnoredDirectory } from './adapters/storage/data-directory.ts';
+import { claimDirectory } from './adapters/storage/data-directory.ts';
 import { watchDirectory } from './adapters/storage/directory-watch.ts';
 import { checkDataFormat, raiseDataFormat } from './adapters/storage/format-file.ts';
+import { hideFromGit } from './adapters/storage/ignored-directory.ts';
 import { purgedFiles } from './adapters/storage/purged-files.ts';
 import { fileDisposal } from './adapters/storage/removed-data.ts';
 import type { Storages } from './adapters/storage/storages.ts';
@@ -171,9 +172,9 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   const { security } = running;
 
   startProgress.enter('lock');
-  const claim = flags.dataDir === defaultDataDir(flags.port) ? claimIgnoredDirectory : claimDirectory;
-  const directory = embedding?.directory ?? claim(path.resolve(flags.dataDir));
+  const directory = embedding?.directory ?? claimDirectory(path.resolve(flags.dataDir));
   process.on('exit', () => directory.release());
+  if (embedding === undefined && flags.dataDir === defaultDataDir(flags.port)) hideFromGit(directory.path);
   checkDataFormat(directory.path);
   const onStorageFailure = (error: Error): void => {
     running.storageFailure = error.message;

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { claimIgnoredDirectory } from '../../src/adapters/storage/data-directory.ts';
 import { checkDataFormat } from '../../src/adapters/storage/format-file.ts';
-import { makeIgnoredDirectory } from '../../src/adapters/storage/ignored-directory.ts';
+import { hideFromGit, makeIgnoredDirectory } from '../../src/adapters/storage/ignored-directory.ts';
 
 const hasGit = spawnSync('git', ['--version']).status === 0;
 
@@ -35,7 +35,7 @@ describe('a data directory that Git ignores', () => {
     const directory = path.join(project, 'data');
     mkdirSync(directory);
     writeFileSync(path.join(directory, '.gitignore'), '*.log\n');
-    makeIgnoredDirectory(directory);
+    hideFromGit(directory);
     expect(readFileSync(path.join(directory, '.gitignore'), 'utf8')).toBe('*.log\n');
   });
 });
