@@ -32,6 +32,7 @@ const benchmarks = {
   'memory-trials': 'the same in a restart, a catch-up and churn, and with many sessions, leases or snapshots',
   failover: 'formation time, and write outages when a leader is killed, paused, stopped or cut off',
   start: 'restart time with much data',
+  open: 'start time and idle memory of open(), beside a bare server',
   'catch-up': 'latency while a server receives snapshots',
   move: 'write pauses, bytes and memory while a node is added under load',
   replace: 'time and latency while a node that lost its data is replaced under load',

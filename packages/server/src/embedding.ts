@@ -18,8 +18,6 @@ export interface EmbeddedServer {
 export interface Embedding {
   /** The data directory, which is already claimed. */
   readonly directory: DataDirectory;
-  /** Called before the node starts. Throws if the node must not start. */
-  checkNode(node: Node): void;
   onStarted(server: EmbeddedServer): Promise<void>;
   onFailure(failure: Failure, cause: unknown): void;
 }

@@ -297,7 +297,6 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     },
   );
 
-  embedding?.checkNode(node);
   running.storages = storages;
   running.transport = transport;
   running.node = node;

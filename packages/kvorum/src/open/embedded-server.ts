@@ -27,6 +27,8 @@ export class EmbeddedServer implements HeldServer {
   #attaching: Promise<void> | undefined;
   #cancelRestart: (() => void) | undefined;
   #released: Promise<void> | undefined;
+  /** The latest warning of this outage, which is not repeated. */
+  #warning: string | undefined;
 
   constructor(directory: Directory, request: Request) {
     this.#directory = directory;
@@ -67,6 +69,7 @@ export class EmbeddedServer implements HeldServer {
 
   #keep(attachment: Attachment): void {
     this.#attachment = attachment;
+    this.#warning = undefined;
     void attachment.hold.closed.then(() => this.#restart(attachment.grant));
   }
 
@@ -95,6 +98,8 @@ export class EmbeddedServer implements HeldServer {
   }
 
   #warn(what: string): void {
+    if (what === this.#warning) return;
+    this.#warning = what;
     process.emitWarning(`the server of ${this.#directory.path} ${what}`, {
       type: 'KvorumWarning',
       code: 'KVORUM_EMBEDDED_SERVER',

@@ -30,7 +30,7 @@ function installedProgram(): string | undefined {
   try {
     const library = createRequire(import.meta.url).resolve('kvorum/local');
     const root = /^(.*)[\\/](?:bundle[\\/]library|src)[\\/]local\.\w+$/.exec(library)?.[1];
-    return root === undefined ? undefined : path.join(root, 'bin', 'server.js');
+    return root === undefined ? undefined : path.resolve(root, 'bin', 'server.js');
   } catch {
     return undefined;
   }

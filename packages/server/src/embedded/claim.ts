@@ -7,6 +7,7 @@ import { KvorumError } from '@kvorum/common';
 import type { DataDirectory } from '../adapters/storage/data-directory.ts';
 import { claimIgnoredDirectory, DirectoryInUse, runningOwner } from '../adapters/storage/data-directory.ts';
 import { namesIn } from '../adapters/storage/data-parts.ts';
+import { hasNodeRecords, readDataFormat } from '../adapters/storage/format-file.ts';
 import { holdsLmdbFiles } from '../adapters/storage/lmdb-directory.ts';
 import type { HoldNote } from './protocol.ts';
 
@@ -27,8 +28,9 @@ export function claimForEmbedding(directory: string, note: HoldNote): DataDirect
 
 function refuseForeign(directory: string): void {
   const names = list(directory);
-  // The server checks a directory with these marks itself, and knows the remedies.
-  if (names.includes('FORMAT') || names.includes('records') || holdsLmdbFiles(directory)) return;
+  // Another server may be writing FORMAT, so it is read only if the listing has it.
+  const isKvorums = names.includes('FORMAT') || (names.length > 0 && looksLikeData(directory));
+  if (isKvorums && readDataFormat(directory) !== undefined) return;
   if (LOCAL_FOLDERS.every((name) => names.includes(name))) {
     throw unusable(
       directory,
@@ -37,7 +39,11 @@ function refuseForeign(directory: string): void {
   }
   const foreign = names.find((name) => !FIRST_FILES.test(name));
   if (foreign !== undefined)
-    throw unusable(directory, `it holds ${JSON.stringify(foreign)} and no Kvorum data; name a new or empty directory`);
+    throw unusable(directory, `it holds ${JSON.stringify(foreign)} and is no Kvorum data directory; name a new or empty one`);
+}
+
+function looksLikeData(directory: string): boolean {
+  return hasNodeRecords(directory) || holdsLmdbFiles(directory);
 }
 
 function list(directory: string): string[] {
@@ -57,9 +63,11 @@ function unusable(directory: string, causeAndRemedy: string): KvorumError {
 function inUse(directory: string): KvorumError {
   const pid = runningOwner(directory);
   const owner = pid === undefined ? 'a process in another container' : `process ${pid}`;
+  // Only Linux tells a crashed server from a later process with its pid.
+  const ifReused = process.platform === 'linux' ? '' : '. If that process is no Kvorum server, delete the file LOCK';
   return new KvorumError(
     'unavailable',
     `${directory} is in use by ${owner}, which does not share it; if that is "kvorum server" or "kvorum local", stop it ` +
-      'or open its kvorum:// URL. If the directory was copied while it was open, close the original and copy it again',
+      `or open its kvorum:// URL. If the directory was copied while it was open, close the original and copy it again${ifReused}`,
   );
 }

@@ -7,21 +7,23 @@
 import { rmSync, writeSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import type { ErrorCode } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
+import { InvalidSettings, KvorumError } from '@kvorum/common';
 import { redirectLog } from '../adapters/logs/log-output.ts';
 import { DirectoryUnusable } from '../adapters/storage/data-directory.ts';
-import { UnknownFormat } from '../core/index.ts';
+import { CorruptRecord, UnknownFormat } from '../core/index.ts';
 import { embed } from '../embedding.ts';
 import { signalActions } from '../signals.ts';
 import { claimForEmbedding } from './claim.ts';
 import { Holds } from './holds.ts';
 import { LogFile } from './log-file.ts';
+import { checkIsOneNode } from './one-node.ts';
 import { portOrAny, readPorts } from './ports-file.ts';
 import type { Report } from './protocol.ts';
-import { checkIsAlone, Service } from './service.ts';
+import { Service } from './service.ts';
 
 /** The default would take a container's whole limit, which the application needs too. */
 const MEMORY = '256MiB';
+const NO_PERMISSION = ['EACCES', 'EPERM', 'EROFS'];
 const STANDARD_OUTPUT = 1;
 const OPTIONS = { 'data-dir': { type: 'string' }, temporary: { type: 'boolean' } } as const;
 
@@ -40,10 +42,15 @@ export async function prepareEmbedding(args: string[]): Promise<void> {
 async function prepare(given: string, isTemporary: boolean): Promise<void> {
   let onServing: (service: Service) => void;
   const serving = new Promise<Service>((resolve) => (onServing = resolve));
-  const holds = new Holds(process.stdin, {
+  let hasStarted = false;
+  // A start is not interrupted, because its storage thread could create a removed directory again.
+  const stopIfReleased = (): void => {
+    if (hasStarted && holds.areReleased) signalActions.stop('SIGTERM');
+  };
+  const holds: Holds = new Holds(process.stdin, {
     greeting: () => ({ directory: directory.path }),
     grant: async (request) => (await serving).grant(request),
-    onReleased: () => signalActions.stop('SIGTERM'),
+    onReleased: stopIfReleased,
   });
   const holdPort = await holds.listen();
   const directory = claimForEmbedding(given, { holdPort });
@@ -52,8 +59,11 @@ async function prepare(given: string, isTemporary: boolean): Promise<void> {
     // While it is held, an opener starts the server again.
     if (isTemporary && holds.areReleased) rmSync(directory.path, { recursive: true, force: true, maxRetries: 3 });
   });
+  await checkIsOneNode(directory.path);
   report({ type: 'claimed' });
 
+  // The starter stops reading the standard error.
+  process.stderr.on('error', () => undefined);
   const log = new LogFile(directory.path);
   redirectLog(log);
   const ports = readPorts(directory.path);
@@ -62,9 +72,10 @@ async function prepare(given: string, isTemporary: boolean): Promise<void> {
   process.argv = [...process.argv.slice(0, 2), ...flags];
   embed({
     directory,
-    checkNode: (node) => checkIsAlone(node, directory.path),
     onStarted: async (server) => {
+      hasStarted = true;
       log.open();
+      stopIfReleased();
       onServing(await Service.start(server, directory.path, ports));
     },
     onFailure: ({ message }, cause) => reportFailure(message, cause),
@@ -79,7 +90,9 @@ function reportFailure(message: string, cause: unknown): void {
 
 function codeOf(cause: unknown): ErrorCode {
   if (cause instanceof UnknownFormat) return 'unsupported-version';
-  return cause instanceof DirectoryUnusable ? 'bad-request' : 'unavailable';
+  const isUnusable = [DirectoryUnusable, CorruptRecord, InvalidSettings].some((kind) => cause instanceof kind);
+  const isForbidden = NO_PERMISSION.includes((cause as NodeJS.ErrnoException | undefined)?.code ?? '');
+  return isUnusable || isForbidden ? 'bad-request' : 'unavailable';
 }
 
 function report(message: Report): void {

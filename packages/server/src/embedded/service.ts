@@ -6,19 +6,14 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { isSameAddress, KvorumError } from '@kvorum/common';
-import type { Node } from '../core/index.ts';
 import type { EmbeddedServer } from '../embedding.ts';
 import type { Ports } from './ports-file.ts';
 import { portOrAny, writePorts } from './ports-file.ts';
 import type { Grant, Request } from './protocol.ts';
 
 const LOOK_MS = 5;
-
-/** Throws unless the node is, or will form, a cluster by itself. */
-export function checkIsAlone({ formed, clusterId, id }: Node, directory: string): void {
-  const isAlone = formed === undefined ? clusterId === '' || id === 1 : formed.nodes === 1;
-  if (!isAlone) throw partOfCluster(directory);
-}
+/** Half a minute. An election takes a fifth of a second, unless the disk is full. */
+const LOOKS_MAX = 6000;
 
 export class Service {
   readonly #server: EmbeddedServer;
@@ -37,8 +32,10 @@ export class Service {
     const { node, address } = server;
     const service = new Service(server, directory, ports);
     service.#record({ port: address.port });
-    while (node.layout?.nodes.some((member) => isSameAddress(member.address, address)) !== true) {
-      if (node.state === 'spare') throw partOfCluster(directory);
+    const isListed = (): boolean => node.layout?.nodes.some((each) => isSameAddress(each.address, address)) === true;
+    for (let looks = 0; !isListed(); looks += 1) {
+      if (looks === LOOKS_MAX)
+        throw new KvorumError('timeout', `the server of ${directory} does not get ready; see server.log there`);
       await delay(LOOK_MS);
     }
     return service;
@@ -65,12 +62,4 @@ export class Service {
     writePorts(this.#directory, ports);
     this.#ports = ports;
   }
-}
-
-function partOfCluster(directory: string): KvorumError {
-  return new KvorumError(
-    'bad-request',
-    `${directory} cannot be opened: it holds one node of a larger cluster; start the nodes with "kvorum server" or ` +
-      '"kvorum local", and open the kvorum:// URL of the cluster',
-  );
 }

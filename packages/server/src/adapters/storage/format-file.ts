@@ -80,7 +80,7 @@ function dataFilesIn(directory: string): string[] {
   return DATA_PARTS.flatMap((part) => namesIn(path.join(directory, part)).map((name) => `${part}/${name}`));
 }
 
-function hasNodeRecords(directory: string): boolean {
+export function hasNodeRecords(directory: string): boolean {
   return namesIn(path.join(directory, 'records')).some((name) => name.startsWith('journal-'));
 }
 
