@@ -46,6 +46,19 @@ export function testPackage(project: string): void {
     expect(links.filter((link) => !existsSync(path.join(installed, link)))).toEqual([]);
   });
 
+  test('open works from an ES module and from CommonJS', async () => {
+    const script = `
+      import { createRequire } from 'node:module';
+      import { open } from 'kvorum/local';
+      const required = await createRequire(process.cwd() + '/')('kvorum/local').open('opened');
+      const imported = await open('opened');
+      await required.put('city', 'Lund');
+      console.log((await imported.get('city')).text);
+      await Promise.all([required.close(), imported.close()]);`;
+    const flags = ['--no-experimental-require-module', '--input-type=module'];
+    expect(await run(project, process.execPath, [...flags, '-e', script])).toBe('Lund\n');
+  });
+
   test('a stack trace names the function and its line', async () => {
     const script = `try { require('kvorum/cluster-file').readClusterFile('absent.toml') } catch (error) { console.log(error.stack) }`;
     expect(await run(project, process.execPath, ['-e', script])).toMatch(/readClusterFile \(.+\.js:(?!1:)\d+:\d+\)/);
@@ -176,5 +189,36 @@ export function testClientInTools(project: string, name: string, running: Runnin
     const bundle = running.bench.directory(`bundled.${extension}`);
     await tool('esbuild', 'app.mjs', '--bundle', '--platform=node', `--format=${format}`, `--outfile=${bundle}`);
     expect(await node(bundle)).toBe('Bergen true\n');
+  });
+
+  test.runIf(name === 'kvorum')('open works in Jest, with fake timers', async () => {
+    const body = `const db = await require('kvorum/local').open({ redis: true }); await db.put('a', '1'); await db.close();`;
+    write(
+      'open.test.js',
+      `jest.useFakeTimers({ doNotFake: ['nextTick'] }); test('open', async () => { ${body} }, 60000);`,
+    );
+    expect(JSON.parse(await tool('jest', '--json', 'open.test.js'))).toMatchObject({ numPassedTests: 1 });
+  });
+
+  test.runIf(name === 'kvorum').each([
+    ['esm', 'mjs'],
+    ['cjs', 'cjs'],
+  ])('open says why a bundle of format %s has no server, and its remedy works', async (format, extension) => {
+    const report = `.then((db) => db.close().then(() => 'opened'), (error) => error.code + ': ' + error.message)`;
+    write('opener.mjs', `import { open } from 'kvorum/local'; open()${report}.then(console.log);`);
+    const bundleTo = async (file: string, ...flags: string[]) => {
+      await tool(
+        'esbuild',
+        'opener.mjs',
+        '--bundle',
+        '--platform=node',
+        `--format=${format}`,
+        `--outfile=${file}`,
+        ...flags,
+      );
+      return node(file);
+    };
+    expect(await bundleTo(running.bench.directory(`opener.${extension}`))).toMatch(/^unsupported: .*--external:kvorum/);
+    expect(await bundleTo(`out/opener.${extension}`, '--external:kvorum')).toBe('opened\n');
   });
 }

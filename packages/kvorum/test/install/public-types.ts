@@ -5,6 +5,7 @@ import type * as cli from '@kvorum/cli';
 import type { Bucket, Client, Namespace } from '@kvorum/client';
 import { bytes, idempotencyKeyFrom, json, text } from '@kvorum/client';
 import type * as deprecatedCli from '@kvorum/client/cli';
+import { open } from 'kvorum/local';
 import { z } from 'zod';
 
 type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
@@ -49,6 +50,15 @@ export async function namespacesLackTheClusterCalls(client: Client): Promise<Nam
   const lacking = [] as Exclude<keyof Client, keyof Namespace>[];
   typeOf(lacking).is<('backup' | 'restore' | 'verify' | 'inspect' | 'cluster' | 'tokens')[]>(true);
   return [client, shop];
+}
+
+export async function onlyADirectoryHasARedisUrl(location: string): Promise<Client> {
+  typeOf((await open({ redis: true })).redisUrl).is<string>(true);
+  typeOf((await open(undefined, { redis: true })).redisUrl).is<string>(true);
+  typeOf((await open('./data', { redis: true })).redisUrl).is<string>(true);
+  typeOf((await open(location, { redis: true })).redisUrl).is<string | undefined>(true);
+  typeOf((await open()).redisUrl).is<string | undefined>(true);
+  return open(new URL('file:///data'), { timeoutMs: 1000 });
 }
 
 export function cliFitsTheDeprecatedEntryPoint(current: typeof cli): typeof deprecatedCli {

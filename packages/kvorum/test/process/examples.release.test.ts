@@ -56,7 +56,8 @@ beforeAll(async () => {
   project = bench.directory('project');
   mkdirSync(path.join(project, 'node_modules'), { recursive: true });
   symlinkSync(path.join(root, 'packages/kvorum'), path.join(project, 'node_modules/kvorum'), 'junction');
-  symlinkSync(path.join(root, 'node_modules/zod'), path.join(project, 'node_modules/zod'), 'junction');
+  for (const name of ['node_modules/bullmq', 'node_modules/zod'])
+    symlinkSync(path.join(root, name), path.join(project, name), 'junction');
   symlinkSync(path.join(root, 'simulations'), path.join(project, 'simulations'), 'junction');
   for (const file of ['script.txt', 'notes.txt', 'logo.png']) writeFileSync(path.join(project, file), 'put a 1\n');
   writeFileSync(path.join(project, 'users.csv'), 'key,value\nzoe,Zoe\n');
@@ -77,7 +78,7 @@ function withRealAddresses(code: string): string {
 
 /** Resolves with standard output, and rejects unless the exit status is 0. */
 async function run(file: string, args: readonly string[], input = ''): Promise<string> {
-  const plain = { HOME: project, NO_COLOR: '1', FORCE_COLOR: undefined, no_proxy: '*' };
+  const plain = { HOME: project, KVORUM_URL: undefined, NO_COLOR: '1', FORCE_COLOR: undefined, no_proxy: '*' };
   const env = { ...process.env, ...plain, key: 'key', value: 'value' };
   const running = promisify(execFile)(file, args, { cwd: project, env, timeout: RUN_MS_MAX });
   if (input !== '') running.child.stdin?.write(input);

@@ -39,7 +39,10 @@ function refuseForeign(directory: string): void {
   }
   const foreign = names.find((name) => !FIRST_FILES.test(name));
   if (foreign !== undefined)
-    throw unusable(directory, `it holds ${JSON.stringify(foreign)} and is no Kvorum data directory; name a new or empty one`);
+    throw unusable(
+      directory,
+      `it holds ${JSON.stringify(foreign)} and is no Kvorum data directory; name a new or empty one`,
+    );
 }
 
 function looksLikeData(directory: string): boolean {

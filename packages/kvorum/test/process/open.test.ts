@@ -1,0 +1,36 @@
+import { existsSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { Redis } from 'ioredis';
+import { expect, test } from 'vitest';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { eventually, openIn, ownerOf } from './support/openers.ts';
+
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
+
+test('openers share a server, which gets a Redis port on demand and ends with the last of them', async () => {
+  const bench = testBench();
+  const directory = bench.directory('new/data');
+  const first = await openIn(bench, directory);
+  const server = ownerOf(directory);
+  await first.put('city', 'Lund');
+  expect(first).not.toHaveProperty('redisUrl');
+  expect(readFileSync(path.join(directory, '.gitignore'), 'utf8')).toContain('*');
+
+  const second = await openIn(bench, directory, { redis: true });
+  await first.close();
+  const redis = new Redis(second.redisUrl as string);
+  bench.atEnd(() => redis.disconnect());
+  expect(await redis.get('city')).toBe('Lund');
+  expect(ownerOf(directory)).toBe(server);
+  await redis.quit();
+
+  await second.close();
+  expect(existsSync(path.join(directory, 'LOCK'))).toBe(false);
+  await eventually('end of the server', () => !isRunning(server));
+});
