@@ -21,7 +21,7 @@ A node that is killed there stays down until it is restarted. Added nodes start 
   --redis-port PORT  serve the Redis protocol: the first server there (0 picks a free port), the others on free ports.
                      All are printed, and each is a Sentinel for the master name "kvorum"
   --no-prompt        read no input, print "Ready: URL" once the servers serve, and run until SIGTERM or Ctrl-C.
-                     SIGHUP stops it only if its output goes to a terminal
+                     SIGHUP stops it only if its output goes to a terminal. npx does not forward SIGTERM to it
   -h, --help         show this help
 
 Examples:

@@ -3,11 +3,9 @@ import { once } from 'node:events';
 import { isatty } from 'node:tty';
 import { deferExit } from './defer-exit.ts';
 import type { LocalCluster } from './local-cluster.ts';
-import { stopWithPackageScript } from './package-script.ts';
 
 /** A signal to stop is the normal end of `run`, and gives the exit status 0. */
 export function runUnattended(run: (signal: AbortSignal) => Promise<number>): Promise<number> {
-  stopWithPackageScript();
   // A script may close its pipe once it has read the line that it waits for.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   // Node.js undoes what `nohup` does to SIGHUP, but `nohup` also takes all output away from the terminal.

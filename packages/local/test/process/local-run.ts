@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
 import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 
-export const KVORUM = fileURLToPath(new URL('../../../kvorum/bin/kvorum.js', import.meta.url));
+const KVORUM = fileURLToPath(new URL('../../../kvorum/bin/kvorum.js', import.meta.url));
 export const PATIENCE = { timeout: 60_000 };
 
 export function startLocal({ cwd = temporaryDirectory(), nodeFlags = [] as string[], flags = [] as string[] } = {}) {

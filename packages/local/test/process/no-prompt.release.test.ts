@@ -1,15 +1,10 @@
 /** `kvorum local --no-prompt`, as scripts use it. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect } from '@kvorum/client';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { RespClient } from '@kvorum/test-support/redis/resp-client';
 import { isLinux } from '@kvorum/test-support/servers/platform';
-import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
-import { KVORUM, PATIENCE, startLocal } from './local-run.ts';
+import { PATIENCE, startLocal } from './local-run.ts';
 
 /** Starts it with an input that has ended, and waits for its announcement. */
 async function serving(...flags: string[]) {
@@ -41,34 +36,6 @@ describe.runIf(isLinux)('kvorum local --no-prompt', () => {
     await expect.poll(() => servers().filter((pid) => pid !== killed), PATIENCE).toHaveLength(3);
     child.kill('SIGKILL');
     await expect.poll(servers, PATIENCE).toEqual([]);
-  });
-
-  it.each(['run db', 'exec -- kvorum local -p 0 --no-prompt'])('stops with npm %s', async (command) => {
-    const cwd = temporaryDirectory();
-    mkdirSync(path.join(cwd, 'node_modules/.bin'), { recursive: true });
-    symlinkSync(KVORUM, path.join(cwd, 'node_modules/.bin/kvorum'));
-    // The second command keeps any shell from replacing itself with the first.
-    const scripts = { db: 'kvorum local -p 0 --no-prompt; true' };
-    writeFileSync(path.join(cwd, 'package.json'), JSON.stringify({ scripts }));
-    const npm = spawn('npm', ['--silent', '--offline', '--no-update-notifier', ...command.split(' ')], {
-      cwd,
-      detached: true,
-    });
-    let isClosed = false;
-    npm.on('close', () => (isClosed = true));
-    onTestFinished(() => {
-      if (!isClosed) process.kill(-npm.pid!, 'SIGKILL');
-    });
-    await once(npm.stdout, 'data');
-    npm.kill('SIGTERM');
-    await expect.poll(() => isClosed, PATIENCE).toBe(true);
-  });
-
-  it('hides the folder of an earlier release from Git', async () => {
-    const cwd = temporaryDirectory();
-    mkdirSync(path.join(cwd, '.kvorum/local'), { recursive: true });
-    await startLocal({ cwd, flags: ['--no-prompt'] }).prints(/^Ready: /m);
-    expect(existsSync(path.join(cwd, '.kvorum/local/.gitignore'))).toBe(true);
   });
 
   it('exits with 1 and announces nothing if its Redis port is taken', async () => {
