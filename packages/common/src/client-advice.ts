@@ -35,7 +35,7 @@ export function inTermsOfOptions(text: string): string {
   );
 }
 
-/** Rewords a message of the library for the command line. */
+/** Rewords a message of the library for the command line, and gives a gateway the server's own words back. */
 export function inTermsOfFlags(text: string): string {
   return Object.values(clientAdvice).reduce(
     (reworded, { options, flags }) => reworded.replaceAll(options, flags),

@@ -5,7 +5,7 @@
  */
 import type { ErrorCode, ErrorReason } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { isSpaceRefusal, reasonOf } from '@kvorum/common/internal';
+import { inTermsOfFlags, isSpaceRefusal, reasonOf } from '@kvorum/common/internal';
 import type { Headers, Reply } from './reply.ts';
 import { json } from './reply.ts';
 
@@ -106,7 +106,7 @@ export function errorReply(error: unknown): Reply {
   const status = isOwn ? error.status : outcome === 'unknown' ? 504 : statusOf(error);
   const headers = { ...requiredHeaders[status], ...(isOwn && error.headers) };
   const { code, reason } = error;
-  return json({ error: isOwn ? error.message : error.detail, code, reason, outcome }, status, headers);
+  return json({ error: isOwn ? error.message : inTermsOfFlags(error.detail), code, reason, outcome }, status, headers);
 }
 
 /** Quotes a user's text in a message, shortened. */

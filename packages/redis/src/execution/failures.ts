@@ -3,7 +3,7 @@
  * something.
  */
 import { KvorumError } from '@kvorum/common';
-import { isSpaceRefusal } from '@kvorum/common/internal';
+import { inTermsOfFlags, isSpaceRefusal } from '@kvorum/common/internal';
 import type { Step } from '../commands/request.ts';
 import { isRequest } from '../commands/request.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
@@ -64,7 +64,7 @@ function failureText(cause: unknown, writes: boolean): string {
   const detail = fromBytes(Buffer.from(cause.detail));
   if (cause.outcome === 'unknown' && writes)
     return `UNKNOWN the command may or may not have been applied, and may still be applied later: ${detail}`;
-  if (cause.code === 'unauthenticated') return `NOAUTH ${detail}`;
+  if (cause.code === 'unauthenticated') return `NOAUTH ${inTermsOfFlags(detail)}`;
   if (cause.code === 'forbidden') return `NOPERM ${detail}`;
   if (cause.retryable || cause.code === 'closed') return `TRYAGAIN the command was not applied: ${detail}`;
   return `${isSpaceRefusal(cause) ? 'OOM' : 'ERR'} ${detail}`;
