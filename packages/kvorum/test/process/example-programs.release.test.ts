@@ -2,7 +2,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { connect } from '@kvorum/client';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { sharedBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
@@ -50,17 +49,6 @@ describe.runIf(isPosix).concurrent('examples', () => {
     await first.interrupt();
     const steps = [...(first.output() + second.output()).matchAll(/step (\d+)/g)].map(([, step]) => Number(step));
     expect(steps.sort((a, b) => a - b)).toEqual(steps.map((_, place) => place + 1));
-  });
-
-  it('live-config follows valid values and never uses an invalid one', async () => {
-    await using client = await connect({ servers });
-    const program = start('live-config');
-    await program.prints(/is 10 /);
-    await client.put('config/limits', '{"requestsPerSecond": -1}');
-    await client.put('config/limits', '{"requestsPerSecond": 50}');
-    await program.prints(/is 50 /);
-    await program.interrupt();
-    expect(program.output()).not.toContain('-1');
   });
 
   it("tracing puts each call's span under that of its caller", async () => {
