@@ -18,6 +18,7 @@ const benchmarks = {
   coordination: 'watches, locks, transactions, TTLs and leases, beside etcd',
   contention: 'turns of transactions and MULTIs on the same keys, also when short of CPU',
   history: 'catching up from a full history, reading one key in it, and its disk space',
+  indexes: 'look-ups in an index at two sizes, and the cost of a write with indexes',
   http: "puts and gets over HTTP with wrk, beside etcd's gateway",
   redis: 'SET and GET on the Redis port, beside the native client and Redis',
   queues: 'BullMQ on the Redis port, beside Redis, and with a long backlog',

@@ -1,6 +1,6 @@
 import { runsOf } from '@kvorum/test-support/sample';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, it } from 'vitest';
 import { decodeText, encodePrefix, encodeText, encodeValue } from '../../src/api/indexes/index-encoding.ts';
 import { compareValues } from './support.ts';
 

@@ -82,6 +82,15 @@ describe('reindex', () => {
     expect(await client.count({ prefix: 'changing#' })).toBe(0);
   });
 
+  it('repairs the entries of more bytes than a transaction can read', { tags: 'release' }, async () => {
+    const padding = 'x'.repeat(1_000_000);
+    for (let number = 0; number < 40; number += 1) await existing('large', { [number]: { number, padding } });
+    const by = (sign: number) =>
+      client.bucket('large', { indexes: { number: { key: ({ number }: { number: number }) => sign * (number + 1) } } });
+    await by(1).reindex();
+    expect(await by(-1).reindex()).toMatchObject({ written: 40, deleted: 40 });
+  });
+
   it('does not finish an index that was dropped meanwhile', async () => {
     await existing('dropped', { a: { email: 'a' } });
     let dropping: Promise<unknown> | undefined;

@@ -30,7 +30,7 @@ function interrupted(name: string, interfere: () => Promise<unknown>) {
 describe.each([
   ['plain', {}],
   ['indexed', { indexes }],
-])('the results of a %s bucket', (name, options) => {
+])('the results of the %s bucket', (name, options) => {
   it('have the versions of the record, and only the steps of the caller', async () => {
     const users = client.bucket(name, options);
     const { version, served } = await users.put('ada', { email: 'a' });

@@ -34,6 +34,43 @@ export async function bucketsInferTheirTypes(client: Client): Promise<void> {
   client.atomic().in(users).put('a', { born: '' });
 }
 
+export async function indexesInferTheirTypes(client: Client): Promise<void> {
+  const schema = z.object({ email: z.string().optional(), born: z.string().transform((day) => new Date(day)) });
+  const users = client.bucket('users', {
+    schema,
+    indexes: { email: { unique: true, key: (user) => user.email }, born: { key: (user) => [user.born, user.email] } },
+  });
+  const plain: Bucket<z.output<typeof schema>, z.input<typeof schema>> = users;
+  await plain.create('ada', { born: '1815-12-10' });
+  typeOf((await users.index('email').get('a'))?.value).is<z.output<typeof schema> | undefined>(true);
+  await users.index('born').getAll([new Date(), 'a']);
+  users.index('born').scan({ prefix: [new Date()], to: [new Date(), 'b'] });
+  await client.transaction((tx) => tx.in(users).index('email').get('a'));
+  client.atomic().in(users).delete('ada');
+  // @ts-expect-error There is no such index.
+  users.index('name');
+  // @ts-expect-error The values are strings.
+  await users.index('email').get(1);
+  // @ts-expect-error The first part is a date.
+  users.index('born').scan({ prefix: ['1815'] });
+  // @ts-expect-error The index is not unique.
+  void users.index('born').get;
+  // @ts-expect-error A transaction reads only unique indexes.
+  await client.transaction((tx) => tx.in(users).index('born'));
+  // @ts-expect-error An index holds no objects.
+  client.bucket('users', { schema, indexes: { all: { key: (user) => user } } });
+
+  const coded = client.bucket('b', { codec: json<{ n: number }>(), indexes: { n: { key: (value) => value.n } } });
+  // @ts-expect-error The values are numbers.
+  await coded.index('n').getAll('1');
+  const annotated = client.bucket('b', { indexes: { n: { unique: true, key: (value: { n: number }) => value.n } } });
+  typeOf((await annotated.index('n').get(1))?.value).is<{ n: number } | undefined>(true);
+  const explicit = client.bucket<{ n: number }>('b', { indexes: { n: { unique: true, key: (value) => value.n } } });
+  typeOf((await explicit.index('n').get(1))?.value).is<{ n: number } | undefined>(true);
+  const indexes = { n: { unique: true, key: (value: { n: number }) => value.n } };
+  await client.namespace('shop/').bucket('b', { indexes }).index('n').get(1);
+}
+
 export async function ownKeysTakeOneString(client: Client, header: string | string[] | undefined): Promise<void> {
   if (typeof header === 'string') await client.put('k', 'v', { idempotencyKey: idempotencyKeyFrom(header) });
   // @ts-expect-error The header may be missing.

@@ -31,6 +31,12 @@ const DUPLICATES_MAX = 1000;
 
 export type Transact = <Result>(body: (tx: EntryTransaction) => Promise<Result>) => Promise<Result>;
 
+/** A key in a batch. Its value counts against the batch's size. */
+interface Item {
+  readonly key: string;
+  readonly value: Uint8Array | undefined;
+}
+
 /** A record whose entry needs a repair. */
 interface Gap {
   readonly index: StoredIndex;
@@ -72,20 +78,18 @@ export class Reindex {
   async sweep(): Promise<number> {
     let deleted = 0;
     for (const index of this.#indexes.all)
-      for await (const entries of batchesOf(this.#entriesOf(index.marker), BATCH_ENTRIES_MAX)) {
-        const suspects = await staleAmong(
-          this.#source,
-          index,
-          entries.map(({ key }) => key),
-        );
-        if (suspects.length === 0) continue;
+      for await (const suspects of batchesOf(this.#suspectsIn(index), BATCH_ENTRIES_MAX))
         deleted += await this.#transact(async (tx) => {
           const stale = await staleAmong(tx, index, suspects);
-          for (const entryKey of stale) tx.delete(entryKey);
+          for (const { key } of stale) tx.delete(key);
           return stale.length;
         });
-      }
     return deleted;
+  }
+
+  async *#suspectsIn(index: StoredIndex): AsyncGenerator<Item, void, undefined> {
+    for await (const entries of batchesOf(this.#entriesOf(index.marker), BATCH_ENTRIES_MAX))
+      yield* await staleAmong(this.#source, index, entries);
   }
 
   async #begin(index: StoredIndex): Promise<Versioned | undefined> {
@@ -206,34 +210,34 @@ export class Reindex {
   }
 }
 
-/** Returns those of the keys whose entries exist and belong to no record. */
+/** Returns those of the entries that exist and belong to no record, each with the value of the record that it names. */
 async function staleAmong(
   reader: Pick<EntryTransaction, 'get'>,
   index: StoredIndex,
-  entryKeys: readonly string[],
-): Promise<string[]> {
-  const isStale = async (entryKey: string): Promise<boolean> => {
-    const entry = await reader.get(entryKey);
-    if (entry === undefined) return false;
-    const key = holderIn(entry);
-    return !(await index.belongsTo(entryKey, key, await reader.get(index.format.fullKey(key))));
+  entries: readonly Item[],
+): Promise<Item[]> {
+  const ifStale = async ({ key }: Item): Promise<Item[]> => {
+    const entry = await reader.get(key);
+    if (entry === undefined) return [];
+    const record = await reader.get(index.format.fullKey(holderIn(entry)));
+    return (await index.belongsTo(key, holderIn(entry), record)) ? [] : [{ key, value: record?.value }];
   };
-  const verdicts = await Promise.all(entryKeys.map(isStale));
-  return entryKeys.filter((_, at) => verdicts[at]);
+  return (await Promise.all(entries.map(ifStale))).flat();
 }
 
-async function* batchesOf(
-  keys: AsyncIterable<ScannedKey>,
+async function* batchesOf<Each extends Item>(
+  items: AsyncIterable<Each>,
   size: number,
-): AsyncGenerator<ScannedKey[], void, undefined> {
-  let batch: ScannedKey[] = [];
+): AsyncGenerator<Each[], void, undefined> {
+  let batch: Each[] = [];
   let bytes = 0;
-  for await (const key of keys) {
-    batch.push(key);
-    bytes += key.value.length;
+  for await (const item of items) {
+    batch.push(item);
+    bytes += item.value?.length ?? 0;
     if (batch.length < size && bytes < BATCH_BYTES_MAX) continue;
     yield batch;
-    [batch, bytes] = [[], 0];
+    batch = [];
+    bytes = 0;
   }
   if (batch.length > 0) yield batch;
 }
