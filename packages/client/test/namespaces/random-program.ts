@@ -71,6 +71,12 @@ const anyStep = fc.oneof(
   step([optional(id)], (db, from) => collect(db.bucket('users').scan({ from }))),
   step([], async (db) => byKey(await collect(db.bucket('users').history()))),
   step([], (db) => db.bucket('users').clear()),
+  step([id, id], async (db, name, nick) => {
+    const people = db.bucket('people', { indexes: { nick: { unique: true, key: (person) => person.nick } } });
+    await db.transaction((tx) => tx.in(people).delete(nick));
+    await people.put(name, { nick });
+    return [await people.index('nick').get(nick), await collect(people.index('nick').scan())];
+  }),
   step([bound], async (db, prefix) => byKey(await collect(db.history({ prefix })))),
   step([anyKey], async (db, k) => {
     const entries = await collect(db.history({ key: k, limit: 2 }));
@@ -98,8 +104,11 @@ export async function transcriptOf(db: Namespace, seed: number, steps: number): 
   await using watch = db.watch({ prefix: '', start: 'state' });
   await watch.ready;
   const outcomes: unknown[] = [];
-  for (const run of fc.sample(anyStep, { seed, numRuns: steps }))
+  for (const run of fc.sample(anyStep, { seed, numRuns: steps })) {
     outcomes.push(await outcomeOf(() => run(db)).catch(refusalOf));
+    // A count waits until every partition has applied an acknowledged transaction. `du` does not.
+    await db.count();
+  }
 
   await db.put('last', '');
   const changes = (await collect(db.history({ prefix: '' }))).length;
