@@ -64,7 +64,11 @@ async function startOpened(directory, options) {
 /** Connects as soon as the log says that the node has its cluster, so that no retry delays the client. */
 async function startBare(directory) {
   const args = [programOf(), 'server', '-p', String(port), '--cluster-size', '1', '--data-dir', directory];
-  const server = startProcess(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'] });
+  // As for the server of `open`, no variable slows the start of Node.js.
+  const server = startProcess(process.execPath, args, {
+    env: { PATH: process.env.PATH },
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
   await new Promise((resolve) => {
     createInterface(server.stderr).on('line', (line) => {
       if (line.includes(' is formed')) resolve();
