@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { after, test } from 'node:test';
 import { open } from 'kvorum/local';
-import { startService } from './service.js';
+import { startService } from './dist/service.js';
 
 // Without a directory, the data is temporary.
 const db = await open({ redis: true });

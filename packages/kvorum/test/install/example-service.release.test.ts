@@ -20,12 +20,16 @@ beforeAll(async () => {
   for (const file of files.trim().split('\n')) cpSync(path.join(root, file), path.join(project, path.basename(file)));
   const flags = ['--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline'];
   await run(project, 'npm', ['install', ...flags, shared.directory(`kvorum-${version}.tgz`)]);
+  await run(project, 'npx', ['tsc']);
   expect(realpathSync(path.join(project, 'node_modules/kvorum'))).not.toContain(root);
 });
 
 /** The service gets no other variables than these and its port. It runs in the bench's directory. */
 function spawnService(bench: Bench, variables: readonly string[]) {
-  return bench.startWith({ wrapper: ['env', '-i', 'PORT=0', ...variables], program: [path.join(project, 'main.js')] });
+  return bench.startWith({
+    wrapper: ['env', '-i', 'PORT=0', ...variables],
+    program: [path.join(project, 'dist/main.js')],
+  });
 }
 
 async function startService(bench: Bench, variables: readonly string[] = []) {

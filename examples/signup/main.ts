@@ -1,6 +1,7 @@
 /** Reads the environment, starts the service, and stops it at a signal. */
 import { readFileSync } from 'node:fs';
 import { open } from 'kvorum/local';
+import type { User } from './service.js';
 import { startService } from './service.js';
 
 const SHUTDOWN_MS_MAX = 20_000;
@@ -14,7 +15,7 @@ if (url === undefined) throw new Error("KVORUM_URL names a cluster, so set REDIS
 const caFile = new URLSearchParams(KVORUM_URL.trim().split('?')[1]).get('ca');
 const redis = caFile === null ? { url } : { url, tls: { ca: readFileSync(caFile) } };
 
-const sendMail = async (user) => console.log(`welcome mail to ${user.email}`);
+const sendMail = (user: User) => console.log(`welcome mail to ${user.email}`);
 const service = await startService({ db, redis, sendMail, port: Number(PORT) });
 // The listeners stay, because Ctrl-C can arrive twice: from the terminal and from npm.
 const stopped = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
