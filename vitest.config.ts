@@ -40,6 +40,9 @@ const BYTE_EQUALITY = fileURLToPath(new URL('test-support/byte-equality.ts', imp
 const { NODE_EXTRA_CA_CERTS } = process.env;
 delete process.env['NODE_EXTRA_CA_CERTS'];
 
+// A client that names no server would connect to the developer's own cluster.
+delete process.env['KVORUM_URL'];
+
 // The threads always run as bundles, which must match the source under test.
 await bundleThreads();
 

@@ -11,10 +11,11 @@ describe('the selection of public API tests', () => {
     import { sibling } from '@kvorum/common/internal';
     import { clean, tainted as renamed } from './helper.ts';`;
   const HELPER = `import { hidden } from '../src/hidden.ts'; export const clean = 1; export const tainted = hidden;`;
-  const select = (code: string) =>
-    publicTestsOf([FILE], ['packages/client/src/index.ts'], (file) => (file === FILE ? IMPORTS + code : HELPER)).get(
-      FILE,
-    );
+  const LEFT_OUT = [{ file: FILE, literal: 'foreign', reason: 'The client would dial it.' }];
+  const select = (code: string) => {
+    const read = (file: string) => (file === FILE ? IMPORTS + code : HELPER);
+    return publicTestsOf([FILE], ['packages/client/src/index.ts'], read, LEFT_OUT).get(FILE);
+  };
 
   it.each([
     ['an entry point', `it('a', () => open());`],
@@ -34,6 +35,7 @@ describe('the selection of public API tests', () => {
     ['internals through a helper', `it('gone', () => renamed);`],
     ['internals through a hook', `describe('s', () => { beforeAll(hidden); it('gone', open); });`],
     ['an internal file', `it('gone', () => new URL('../dist/hidden.js', import.meta.url));`],
+    ['a string that is left out', `it.each([{ host: 'foreign' }])('gone', open);`],
   ])('removes a test that uses %s, and keeps its neighbour', (_, code) => {
     expect(select(code).hasTests).toBe(false);
     const { text } = select(`describe('outer', () => { ${code} it('kept', open); });`);

@@ -1,7 +1,18 @@
-/** The release whose tests run against this build, and those of its tests that are expected to fail. */
+/** The release whose tests run against this build, and those of its tests that are left out or expected to fail. */
+import type { LeftOut } from './public-tests.ts';
 import type { Difference } from './verdict.ts';
 
 export const LAST_RELEASE = 'b1ecd312';
+
+export const LEFT_OUT: readonly LeftOut[] = [
+  'packages/cli/test/process.release.test.ts',
+  'packages/client/test/connect.test.ts',
+  'packages/kvorum/test/program.ci.test.ts',
+].map((file) => ({
+  file,
+  literal: 'nowhere',
+  reason: 'A host without a port is no longer refused, so the client would dial this one.',
+}));
 
 export const EXPECTED_DIFFERENCES: readonly Difference[] = [
   {
@@ -10,5 +21,12 @@ export const EXPECTED_DIFFERENCES: readonly Difference[] = [
     failure: 'REPLICAOF NO ONE',
     reason: 'refusal became a success',
     change: 'A source with keys is imported, with a warning, as in 0.5.',
+  },
+  {
+    file: 'packages/client/test/refused-options.test.ts',
+    title: 'refuses to create a client of "db"',
+    failure: 'to throw an error',
+    reason: 'refusal became a success',
+    change: 'A host without a port means port 45678.',
   },
 ];

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { print } from '../step.ts';
-import { EXPECTED_DIFFERENCES, LAST_RELEASE } from './last-release.ts';
+import { EXPECTED_DIFFERENCES, LAST_RELEASE, LEFT_OUT } from './last-release.ts';
 import { publicTestsOf } from './public-tests.ts';
 import { writeReleaseTree } from './release-tree.ts';
 import { runTests } from './run-tests.ts';
@@ -23,7 +23,8 @@ function writeTests(root: string, filters: readonly string[]): string[] {
   const { files, entryPoints } = writeReleaseTree(LAST_RELEASE, root);
   const candidates = files.filter((file) => file.endsWith('.test.ts') && surfaceOf(file) !== undefined);
   const chosen = candidates.filter((file) => isChosen(file, filters));
-  const pruned = publicTestsOf(chosen, entryPoints, (file) => readFileSync(path.join(root, file), 'utf8'));
+  const read = (file: string): string => readFileSync(path.join(root, file), 'utf8');
+  const pruned = publicTestsOf(chosen, entryPoints, read, LEFT_OUT);
   for (const [file, { text }] of pruned) writeFileSync(path.join(root, file), text);
   return chosen.filter((file) => pruned.get(file)?.hasTests);
 }

@@ -8,6 +8,8 @@ export interface Internals {
   isImport(specifier: string, name: string): boolean;
   /** For `new URL(relative, import.meta.url)`. */
   isFile(relative: string): boolean;
+  /** For a string literal with which a test must not run. */
+  isLeftOut(literal: string): boolean;
 }
 
 export interface Pruned {
@@ -32,6 +34,7 @@ export function prune(text: string, internals: Internals): Pruned {
   const isRemoved = (node: ts.Node): boolean => ts.findAncestor(node, (each) => removed.has(each)) !== undefined;
 
   function isInternal(node: ts.Node): boolean {
+    if (ts.isStringLiteral(node)) return internals.isLeftOut(node.text);
     const file = fileOf(node);
     if (file !== undefined) return internals.isFile(file);
     if (!ts.isIdentifier(node) || ts.findAncestor(node, ts.isPartOfTypeNode) !== undefined) return false;

@@ -10,6 +10,14 @@ const TEST_TOOL = /^(?:[A-Z][A-Z\d_]+|RandomStream|inPairs)$/;
 const TEST_FOLDER = /^packages\/[^/]+\/test\//;
 const PUBLIC_FILE = /^(?:docs\/|fixtures\/|packages\/[^/]+\/(?:bin\/|test\/|package\.json$))/;
 
+/** The tests of a file that contain a string literal, and must not run against this build. */
+export interface LeftOut {
+  readonly file: string;
+  /** The whole literal, without its quotes. */
+  readonly literal: string;
+  readonly reason: string;
+}
+
 export function isInternalPackage(specifier: string): boolean {
   return /^@kvorum\/[^/]+\/(?:internal|core)(?:\/|$)/.test(specifier);
 }
@@ -22,6 +30,7 @@ export function publicTestsOf(
   files: readonly string[],
   entryPoints: readonly string[],
   read: (file: string) => string,
+  leftOut: readonly LeftOut[],
 ): Map<string, Pruned> {
   const pruned = new Map<string, Pruned>();
   const visited = new Set<string>();
@@ -34,6 +43,7 @@ export function publicTestsOf(
       isImport: (specifier, name) =>
         specifier.startsWith('.') ? isInternalExport(resolve(specifier), name) : isInternalPackage(specifier),
       isFile: (relative) => !isPublicFile(resolve(relative)),
+      isLeftOut: (literal) => leftOut.some((each) => each.file === file && each.literal === literal),
     });
     pruned.set(file, result);
   }
