@@ -36,6 +36,7 @@ it.each([
   ['//shop', '/shop/'],
   ['/caf%C3%A9', 'café/'],
   ['/%7Bshop%7D', '{shop}'],
+  ['/a%2Cb%20c', 'a,b c/'],
   ['/@scope/app', '@scope/app/'],
 ])('reads the path "%s" as the namespace %s', (path, namespace) => {
   expect(parseConnectionUrl(`kvorum://db${path}`).namespace).toBe(namespace);
@@ -49,6 +50,7 @@ it.each(['URL\n', 'URL\r\n', '\uFEFF URL ', '"URL"', "'URL'\n"])('unwraps %j', (
 it.each([
   ['kvorum:/db', 'is malformed; write kvorum://HOST'],
   ['"kvorum://db', 'is malformed'],
+  ['kvorums:TOKEN@db', 'is malformed'],
   ['kvorum://', 'names no host'],
   ['kvorums://TOKEN@/shop', 'names no host'],
   ['kvorum://TOKEN@db', 'kvorum:// means plaintext; write kvorums://'],
@@ -67,6 +69,12 @@ it.each([
   ['kvorums://TOKEN@::1', '[IPV6]:PORT'],
   ['kvorum://45679', 'invalid host'],
   ['kvorum://db1,kvorum://db2', 'invalid host at position 2'],
+  ['kvorum://db1/shop,kvorum://db2/shop', 'list all hosts before the namespace'],
+  ['kvorum://db/shop&timeout=2s', 'begin the parameters with "?"'],
+  ['kvorum://db/shop ?timeout=2s', 'in its namespace'],
+  ['kvorum://db/shop;', 'in its namespace'],
+  ['kvorum://db/shop"', 'in its namespace'],
+  ['kvorum://db/${STAGE}', 'in its namespace'],
   ['kvorums://TOKEN@db/100%', 'not percent-encoded UTF-8'],
   ['kvorums://TOKEN@db/shop # production', 'contains "#"'],
   [`kvorum://db/${'n'.repeat(1023)}`, 'has a namespace of more than 1023 bytes'],

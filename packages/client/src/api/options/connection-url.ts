@@ -23,11 +23,13 @@ export interface ConnectionUrl {
 /** Throws the error of a URL. Its argument gives the cause and the remedy. */
 type Refuse = (problem: string) => never;
 
-/** Also matches a URL that lacks a slash or a quote. Without any slash, "kvorum:45678" is a host and a port. */
-const START = /^\s*["']?\s*kvorums?:\//i;
+/** Also matches a URL that lacks a slash or a quote. Without a slash or a token, "kvorum:45678" is an address. */
+const START = /^\s*["']?\s*kvorums?:(?:\/|[^,@]*@)/i;
 const PARTS = /^kvorum(?<tls>s?):\/\/(?:(?<login>[^/?]*)@)?(?<hosts>[^/?]*)\/?(?<path>[^?]*)\??(?<query>.*)$/is;
 const FORM = 'kvorum://HOST[:PORT][,HOST...][/NAMESPACE], or kvorums://TOKEN@HOST... for TLS';
 const PARAMETERS = ['ca', 'timeout'];
+/** These begin a second URL, a parameter or an unexpanded variable, which must not become part of every key. */
+const RESERVED_IN_PATH = /[\s,;&$"]/;
 const ENDS_IN_WORD = /[\p{L}\p{M}\p{N}]$/u;
 
 /** Whether the value is a string or a `URL` with the scheme kvorum or kvorums. The rest of it may be malformed. */
@@ -104,6 +106,11 @@ function readHosts(hosts: string, refuse: Refuse): Address[] {
 function readNamespace(path: string, refuse: Refuse): string {
   const namespace = decode(path) ?? refuse('has a namespace that is not percent-encoded UTF-8; write "%" as %25');
   if (hideTokens(namespace) !== namespace) refuse('has a token in its namespace; write kvorums://TOKEN@HOST/NAMESPACE');
+  if (RESERVED_IN_PATH.test(path)) {
+    const remedy =
+      'list all hosts before the namespace, begin the parameters with "?", or percent-encode the character';
+    refuse(`has a blank or one of , ; & $ " in its namespace; ${remedy}`);
+  }
   const prefix = withSeparator(namespace);
   const bytesMax = defaultLimits.keyBytesMax - 1;
   if (Buffer.byteLength(prefix) > bytesMax) refuse(`has a namespace of more than ${bytesMax} bytes; shorten it`);

@@ -8,7 +8,7 @@ import type { KeyRange } from '@kvorum/common';
 import { Arena, defaultLimits, encodeUtf8, keysWith, KvorumError, rangeEndBytesMax } from '@kvorum/common';
 import { keyAfter } from '@kvorum/common/internal';
 import type { Bytes } from '../key-value.ts';
-import { badArgument, checkSize, keyBytes, rangeBytes } from './arguments.ts';
+import { badArgument, badRequest, checkSize, keyBytes, rangeBytes } from './arguments.ts';
 
 const NO_BYTES = new Uint8Array();
 const BOUND_BYTES_MAX = rangeEndBytesMax(defaultLimits);
@@ -41,9 +41,9 @@ export class KeyScope {
   nested(prefix: string): KeyScope {
     if (typeof prefix !== 'string' || prefix === '')
       throw badArgument('the prefix of a namespace must be a non-empty string, such as "shop/"', prefix);
-    const text = this.prefix + prefix;
     const what = "the namespace's prefix";
-    keyBytes(prefix, what);
+    if (/\p{Surrogate}/u.test(prefix)) throw badRequest(`${what} contains a lone surrogate; pass well-formed text`);
+    const text = this.prefix + prefix;
     const bytes = checkSize(encodeUtf8(text), what, defaultLimits.keyBytesMax - 1);
     return new KeyScope(text, bytes, bytes);
   }
