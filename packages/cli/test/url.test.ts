@@ -61,6 +61,13 @@ describe('a namespace', () => {
     expect(await client.get('to/copy:a')).toMatchObject({ text: '1' });
   });
 
+  it('names the keys that an import keeps as other commands take them', async () => {
+    await cluster().client.put('kept/a', '1');
+    const importing = begin(['import', '-'], { namespace: 'kept/' });
+    importing.streams.input.end('{"key":"a","value":"2"}');
+    expect(await importing.done).toMatchObject({ status: 3, err: expect.stringContaining('another value: "a"') });
+  });
+
   it.each(['backup -', 'restore file', 'restore file --prefix a', 'verify'])('refuses "%s"', async (command) => {
     const { status, out, err } = await run(`put a 1; ${command}`, { namespace: 'refused/' });
     expect({ status, out }).toEqual({ status: 1, out: '' });

@@ -23,8 +23,8 @@ async function startRedis(partitions: number) {
     await cluster.close();
   });
   const { client } = cluster;
-  const run = (command: string[], input = '') =>
-    start(command, { client, input: Readable.from([Buffer.from(input)]) }).done;
+  const run = (command: string[], input = '', options: { namespace?: string } = {}) =>
+    start(command, { ...options, client, input: Readable.from([Buffer.from(input)]) }).done;
   const countOf = (kind: keyof typeof hiddenKinds) => client.count({ prefix: mapKeyToBytes(hiddenKinds[kind]) });
   return { client, redis, run, countOf, open: gateway.open };
 }
@@ -73,15 +73,35 @@ it('refuses to restore into a cluster that has only another database, and names 
   expect(await client.restore(backup)).toBe(1);
 });
 
+it('moves large collections to another namespace or prefix, but no other database', async () => {
+  const { client, redis, run, countOf } = await startFilled();
+  const whole = await run(['export']);
+  const refused = await run(['import', '-', '--prefix', 'new/'], whole.out);
+  expect(refused).toMatchObject({ status: 1, err: expect.stringContaining('cannot get a prefix') as string });
+  expect(await client.count({ prefix: 'new/' })).toBe(0);
+
+  const { out } = await run(['export'], '', { namespace: 'app/' });
+  expect(await run(['import', '-'], out, { namespace: 'shop/' })).toMatchObject({ status: 0 });
+  expect(await run(['import', '-'], out, { namespace: 'shop/' })).toMatchObject({
+    status: 0,
+    out: expect.stringContaining('OK 0 keys'),
+  });
+  expect(await run(['import', '-', '--prefix', 'new/'], out)).toMatchObject({ status: 0 });
+  expect(await run(['import', '-'], out)).toMatchObject({ status: 0 });
+  expect(await countOf('owner')).toBe(10);
+  const expected = await redis.pipeline(APP);
+  await redis.call('del', 'app/list', 'app/huge');
+  for (const prefix of ['shop/', 'new/', '']) {
+    const reads = APP.map((command) => command.map((word) => word.replace('app/', prefix)));
+    expect(await redis.pipeline(reads)).toEqual(expected);
+  }
+});
+
 it.each(['export', 'export --snapshot', 'export app/', 'export app/ --snapshot'])(
   'imports the Redis data that `%s` writes',
   async (line) => {
     const [source, target] = await Promise.all([startFilled(), startRedis(2)]);
     const { out } = await source.run(line.split(' '));
-    expect(await target.run(['import', '-', '--prefix', 'new/'], out)).toMatchObject({
-      status: 1,
-      err: expect.stringContaining('cannot get a prefix') as string,
-    });
     expect(await target.run(['import', '-'], out)).toMatchObject({ status: 0 });
     const isWhole = !line.includes('app/');
     const reads = isWhole ? [...APP, ...OTHERS] : APP;

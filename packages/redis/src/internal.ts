@@ -10,6 +10,7 @@ export { type Call, Refusal, unlessRefused } from './import/call.ts';
 export type { Description } from './import/read-key.ts';
 export { openTarget, writeKey } from './import/write-key.ts';
 export { fromBytes, toBytes } from './resp/reply.ts';
+export { renameOwner } from './import/rename-owner.ts';
 export { type ReadSaved, SavedCollection } from './import/saved-collection.ts';
 export { STAGING_SPACE } from './import/stage-pages.ts';
 export { shapeOf, type Target } from './import/target.ts';

@@ -13,9 +13,11 @@ import { hasRedisFormat3, isHidden, isOfKind, limitsFor, withoutAlias } from '@k
 import { failToSpool, openSpoolFile } from '../input/spool.ts';
 import type { Entry } from './entry.ts';
 import { BadInput, quote } from './entry.ts';
+import { withPrefixedOwner } from './redis/key-prefix.ts';
 
 const BLOCK_BYTES = 256 * 1024;
 const HEAD_BYTES = 19;
+const NO_PREFIX = new Uint8Array();
 
 export interface SpooledEntry extends Required<Entry<Buffer>> {
   /** The entry's offset in the spool. */
@@ -35,7 +37,7 @@ export class EntrySpool {
   #count = 0;
   #keyWithTtl: Uint8Array | undefined;
 
-  /** `prefix` is put before every key. */
+  /** `prefix` is put before every key that is not hidden. */
   constructor(prefix: Uint8Array) {
     this.#prefix = prefix;
   }
@@ -51,16 +53,16 @@ export class EntrySpool {
 
   /** Throws a BadInput for an entry that no cluster would accept. */
   readonly add = (entry: Entry): void => {
-    const { line, key, value, ttlMs, isVoid = false } = withoutAliases(entry);
+    const { line, key, value, ttlMs, isVoid = false } = withPrefixedOwner(this.#prefix, withoutAliases(entry));
+    const isHiddenKey = typeof key !== 'string' && isHidden(key);
+    const prefix = isHiddenKey ? NO_PREFIX : this.#prefix;
     const { keyBytesMax, valueBytesMax } = typeof key === 'string' ? defaultLimits : limitsFor(key, defaultLimits);
-    const keyBytes = this.#prefix.length + Buffer.byteLength(key);
+    const keyBytes = prefix.length + Buffer.byteLength(key);
     const valueBytes = Buffer.byteLength(value);
     if (key.length === 0) throw new BadInput(line, 'the key is empty');
-    this.hasHiddenKeys ||= typeof key !== 'string' && isHidden(key);
-    if (this.hasHiddenKeys && this.#prefix.length > 0)
-      throw new BadInput(line, 'a Redis database or large collection cannot get a prefix; import it without one');
+    this.hasHiddenKeys ||= isHiddenKey;
     if (keyBytes > keyBytesMax) {
-      const size = `${keyBytes} bytes${this.#prefix.length > 0 ? ' with the prefix' : ''}`;
+      const size = `${keyBytes} bytes${prefix.length > 0 ? ' with the prefix' : ''}`;
       throw new BadInput(line, `the key ${quote(key)} has ${size}; the limit is ${keyBytesMax} bytes`);
     }
     if (valueBytes > valueBytesMax)
@@ -80,8 +82,8 @@ export class EntrySpool {
     at = block.writeUInt16LE(keyBytes, at);
     at = block.writeUInt32LE(valueBytes, at);
     at = block.writeUInt8(Number(isVoid), at);
-    put(block, at, this.#prefix);
-    put(block, at + this.#prefix.length, key);
+    put(block, at, prefix);
+    put(block, at + prefix.length, key);
     put(block, at + keyBytes, value);
     if (ttlMs !== undefined) this.#keyWithTtl ??= block.subarray(at, at + keyBytes);
     // Redis data is recognized by bytes that no text has.

@@ -7,7 +7,7 @@ import type { RangeOptions, ScanResult } from '@kvorum/client';
 import type { WholeResult } from '@kvorum/client/internal';
 import { scanWholeOf } from '@kvorum/client/internal';
 import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError } from '@kvorum/common';
-import { inTermsOfFlags, isHidden, isOfKind, linkOf } from '@kvorum/common/internal';
+import { inTermsOfFlags, isOfKind, linkOf } from '@kvorum/common/internal';
 import { counted } from '../text/counted.ts';
 import type { CommandContext } from '../command.ts';
 import { isWritten, layoutOf } from '../command.ts';
@@ -18,14 +18,12 @@ import { bytesToJson } from '../text/show-bytes.ts';
 import { isTerminal } from '../text/style.ts';
 import { toJsonLine } from '../text/terminal-text.ts';
 import { isEncodedText } from './base64-evidence.ts';
+import { relativeTo } from './redis/key-prefix.ts';
 
 const BATCH_KEYS_MAX = 500;
 const BATCH_BYTES_MAX = 1024 * 1024;
 /** A key that changes more often than this gets the TTL of a later value. */
 const REREADS_MAX = 3;
-
-const NO_RELATIVE_KEYS =
-  'the namespace has a large Redis collection, whose parts cannot be exported relative to it; give -s the URL without its path, and export the namespace as a prefix';
 
 interface Exported {
   readonly value: Uint8Array;
@@ -66,17 +64,14 @@ export async function exportKeys({ prefix, snapshot }: ExportCommand, context: C
   }
 
   async function lineOf(scanned: WholeResult): Promise<string> {
-    if (namespace.length > 0 && isHidden(scanned.key)) throw new KvorumError('bad-request', NO_RELATIVE_KEYS);
     const found = await withLifetime(scanned);
     const { lease, expiresInMs } = found?.lifetime ?? {};
     if (lease !== undefined) leased += 1;
     if (found === undefined || lease !== undefined || expiresInMs === 0) return '';
     const ttlMs = expiresInMs && Math.min(Math.max(expiresInMs, KEY_TTL_MS_MIN), KEY_TTL_MS_MAX);
     exported += 1;
-    const record = {
-      ...bytesToJson('key', scanned.key.subarray(namespace.length)),
-      ...bytesToJson('value', found.value),
-    };
+    const { key, value } = relativeTo(namespace, { key: scanned.key, value: found.value });
+    const record = { ...bytesToJson('key', key), ...bytesToJson('value', value) };
     // Without this member, `import` could not tell the line from one that was cut out of the output of etcd or Consul.
     const isAmbiguous = [record['key'], record['value']].some((text = '') => isEncodedText(text));
     const command = isAmbiguous && !record['encoding'] && !record['keyEncoding'] ? 'export' : undefined;

@@ -17,6 +17,7 @@ import { asPartialWrite } from '../process/partial-write.ts';
 import { EntrySpool } from './entry-spool.ts';
 import { BadInput, quote } from './entry.ts';
 import { findDuplicates } from './find-duplicates.ts';
+import { relativeKey } from './redis/key-prefix.ts';
 import type { Parsed } from './read-entries.ts';
 import { readEntries } from './read-entries.ts';
 import { FileCollections } from './redis/file-collections.ts';
@@ -55,7 +56,7 @@ export async function importKeys(command: ImportCommand, context: CommandContext
         yield entries.filter((entry) => !collections.take(entry)).map((entry) => plainWrite(entry, command, context));
       yield collections.writes();
     };
-    await writeEntries(writes(), tally, signal, onProgress);
+    await writeEntries(writes(), tally, context, onProgress);
     return report(command, { ...parsed, warnings: [...parsed.warnings, ...collections.warnings()] }, tally);
   } catch (error) {
     const cause = signal.aborted ? new KvorumError('cancelled', 'the import was cancelled') : error;
@@ -78,7 +79,7 @@ async function check(command: ImportCommand, spool: EntrySpool, context: Command
   if (first === undefined) return parsed;
   const named = duplicates
     .slice(0, DUPLICATES_NAMED_MAX)
-    .map(({ key, lines }) => `${quote(key.subarray(command.keyPrefix.length))} (lines ${lines.join(' and ')})`);
+    .map(({ key, lines }) => `${quote(relativeKey(command.keyPrefix, key))} (lines ${lines.join(' and ')})`);
   const more = duplicates.length > DUPLICATES_NAMED_MAX ? ' and more' : '';
   const cause = `duplicate key${named.length > 1 ? 's' : ''} ${named.join(', ')}${more}; keep one entry for each key`;
   throw new BadInput(first.lines[1], cause);

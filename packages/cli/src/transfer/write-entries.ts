@@ -80,7 +80,7 @@ export function plainWrite(
 export async function writeEntries(
   blocks: AsyncIterable<Iterable<Write>>,
   tally: Tally,
-  signal: AbortSignal,
+  { namespace, signal }: CommandContext,
   onProgress: () => void,
 ): Promise<void> {
   let inFlight = 0;
@@ -94,8 +94,8 @@ export async function writeEntries(
     inFlightBytes += bytes;
     try {
       const outcome = await send();
-      if (outcome === 'missing') tally.missing.push(entry.key);
-      else tally.count(outcome, () => quote(entry.key), entry.ttlMs !== undefined);
+      if (outcome === 'missing') tally.missing.push(entry.key.subarray(namespace.length));
+      else tally.count(outcome, () => quote(entry.key.subarray(namespace.length)), entry.ttlMs !== undefined);
     } catch (error) {
       // One unknown outcome makes that of the import unknown.
       if (failure === undefined || (error instanceof KvorumError && error.outcome === 'unknown'))

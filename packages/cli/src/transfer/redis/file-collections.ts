@@ -118,7 +118,7 @@ export class FileCollections {
     const found = await client.get(key, { timeoutMs });
     const isEqual = found !== undefined && value.equals(found.value);
     if (isEqual && !overwrite) {
-      if (!isVoid) this.#uncompared.push(key);
+      if (!isVoid) this.#uncompared.push(key.subarray(this.#context.namespace.length));
       return 'unchanged';
     }
     const write = () => client.cas(key, { expectedVersion: found?.version ?? 0 }, value, { timeoutMs, ttlMs });

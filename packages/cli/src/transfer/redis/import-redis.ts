@@ -75,7 +75,8 @@ export async function importRedis(command: ImportCommand, context: CommandContex
     const named = { ...key, name: prefix + key.name };
     const outcome = found && (await writeKey(target, { ...found, ...named, expiryMs: found.expiryMs[0], onProgress }));
     if (!found || !outcome || outcome === 'expired') return note(key, 'expired or vanished before the copy', 'gone');
-    tally.count(outcome, () => nameOf(named), found.expiryMs[0] < Infinity);
+    const quoteKey = () => nameOf({ ...key, name: named.name.slice(context.namespace.length) });
+    tally.count(outcome, quoteKey, found.expiryMs[0] < Infinity);
     if (found.hasConsumerGroups && !found.content.hasGroups)
       note(key, `had consumer groups, which were left out (${groupsRemedy})`);
     if (found.hasConsumerGroups === undefined)
