@@ -160,7 +160,8 @@ async function* batchesIn(
   const headOf = ({ key }: ScannedKey): string => key.slice(0, marker.length + HEAD_LENGTH);
   let batch: ScannedKey[] = [];
   let size = Math.min(limit, READS_AT_ONCE);
-  for await (const entry of source.scan({ prefix: marker, from, to, reverse })) {
+  // A batch ends only when the entry after it is known.
+  for await (const entry of source.scan({ prefix: marker, from, to, reverse, likelyKeys: limit + 1 })) {
     if (batch.length >= size && headOf(entry) !== headOf(batch.at(-1) as ScannedKey)) {
       yield batch;
       batch = [];

@@ -23,6 +23,7 @@ export interface TextRange {
   readonly to?: string;
   readonly reverse?: boolean;
   readonly limit?: number;
+  readonly likelyKeys?: number;
 }
 
 const NO_VALUE = new Uint8Array();
@@ -56,9 +57,14 @@ export class KeySource {
 
   /** With the detail `keys`, the values are empty. */
   async *scan(wanted: TextRange, detail: ScanDetail = 'values'): AsyncGenerator<ScannedKey, void, undefined> {
-    const { reverse = false, limit = Infinity, prefix = '' } = wanted;
+    const { reverse = false, limit = Infinity, likelyKeys, prefix = '' } = wanted;
     const groups = groupsOfPrefix(this.layout, Buffer.from(prefix));
-    const entries = scanGroups(groups, this.#source.ask, { range: keyRange(wanted), reverse, limit }, detail);
+    const entries = scanGroups(
+      groups,
+      this.#source.ask,
+      { range: keyRange(wanted), reverse, limit, likelyKeys },
+      detail,
+    );
     for await (const { key, version, value = NO_VALUE } of entries)
       yield { key: textDecoder.decode(key), version, value: new Uint8Array(value) };
   }

@@ -12,6 +12,8 @@ export interface PartOfRange {
   readonly reverse: boolean;
   /** The maximum number of keys to return. */
   readonly limit: number;
+  /** How many keys the consumer is likely to take, if it may take more. It sizes each group's first page. */
+  readonly likelyKeys?: number | undefined;
 }
 
 /** A page of one group, with the node that served it. */
@@ -48,7 +50,7 @@ class Part {
     this.#detail = detail;
     this.#left = wanted.range;
     const isCount = detail === 'count' || detail === 'ttl-count';
-    this.#keysMax = Math.min(wanted.limit, isCount ? PAGE_KEYS_MAX : FIRST_PAGE_KEYS);
+    this.#keysMax = Math.min(wanted.likelyKeys ?? wanted.limit, isCount ? PAGE_KEYS_MAX : FIRST_PAGE_KEYS);
   }
 
   /** Whether the next page must be fetched before `first` is meaningful. */
