@@ -5,6 +5,7 @@
  * close completes, because a socket whose other end does not answer the close frame is destroyed.
  */
 import dns from 'node:dns';
+import type { ClientRequest } from 'node:http';
 import type { LookupFunction, Socket } from 'node:net';
 import { isIP } from 'node:net';
 import type {
@@ -64,6 +65,8 @@ export interface WsDialerOptions {
   readonly onTrouble?: () => void;
   /** The client's name. @internal */
   readonly name?: string;
+  /** Whether the process can exit while connections are open. @internal */
+  readonly allowsExit?: boolean;
   /** Called for each connection, which then uses TLS. Default: plaintext. */
   readonly credentials?: (() => DialCredentials) | undefined;
 }
@@ -73,7 +76,7 @@ const CLOSE_REASON_BYTES_MAX = 123;
 const TEXT_FRAME_REASON = 'protocol error: the server sent a text frame';
 
 const clock = new SystemClock();
-const records = new PartialRecords(clock, CLIENT_RECORD_POLL_MS);
+const records = new PartialRecords(backgroundClock, CLIENT_RECORD_POLL_MS);
 /**
  * The resolver of host names. All clients of the process share it, because they share the threads that run the lookups.
  */
@@ -212,13 +215,20 @@ function maskOptions({ host }: Address, isEncrypted: boolean): ClientOptions {
   return isEncrypted || isLoopback ? { generateMask: (mask) => mask.fill(0) } : {};
 }
 
-function socketOptions({ localPort, closeTimeoutMs }: WsDialerOptions): ClientOptions {
+/** Waits for the connection, because Node.js replaces the socket's handle for each address that it tries. */
+function sendUnreferenced(request: ClientRequest): void {
+  request.once('socket', (socket) => socket.once('connect', () => socket.unref()));
+  request.end();
+}
+
+function socketOptions({ localPort, closeTimeoutMs, allowsExit }: WsDialerOptions): ClientOptions {
   const options: ClientOptions & { closeTimeout: number } = {
     perMessageDeflate: false,
     maxPayload: FRAME_BYTES_MAX,
     skipUTF8Validation: true,
     followRedirects: false,
     closeTimeout: closeTimeoutMs,
+    ...(allowsExit === true && { finishRequest: sendUnreferenced }),
   };
   // ws forwards its options to net.connect, although its types do not list `localPort`.
   return localPort === undefined ? options : Object.assign(options, { localPort });

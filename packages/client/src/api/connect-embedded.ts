@@ -28,7 +28,7 @@ export async function connectEmbedded(server: HeldServer, options: ConnectOption
     const settings = settingsOf(options);
     const signal = checkSignal(options);
     await acquire(server, signal);
-    const transport = following(server, webSocketTransport({ name: nameOf(options) }));
+    const transport = following(server, webSocketTransport({ name: nameOf(options), allowsExit: true }));
     const context = new ClientContext({ servers: [server.address], transport, ...settings });
     client = new NetworkClient(wholeView(context));
     await client.ready({ signal });

@@ -48,7 +48,15 @@ export function connect(servers: Servers | undefined, options?: Omit<ConnectOpti
  */
 export function connect(options?: ConnectOptions): Promise<Client>;
 export async function connect(...args: unknown[]): Promise<Client> {
-  const given = argumentsOf('connect', args);
+  return await readyClient(argumentsOf('connect', args));
+}
+
+/** Like {@link connect}, but the client keeps the process alive only while it has work. */
+export async function connectAllowingExit(url: string, options: ConnectOptions): Promise<Client> {
+  return await readyClient({ ...argumentsOf('connect', [url, options]), allowsExit: true });
+}
+
+async function readyClient(given: Arguments): Promise<Client> {
   const client = newClient(given);
   try {
     await client.ready({ signal: given.options.signal });
@@ -155,6 +163,7 @@ interface Arguments {
   readonly servers: unknown;
   readonly options: ConnectOptions;
   readonly extra: unknown;
+  readonly allowsExit?: boolean;
 }
 
 function argumentsOf(method: Arguments['method'], args: readonly unknown[]): Arguments {
@@ -189,7 +198,8 @@ function newClient(given: Arguments): Client {
   return target.url?.namespace === undefined ? client : client.owningNamespace(target.url.namespace);
 }
 
-function rootClientOf(target: Target, { method, servers, options, extra }: Arguments): NetworkClient {
+function rootClientOf(target: Target, given: Arguments): NetworkClient {
+  const { method, servers, options, extra, allowsExit = false } = given;
   const credentials = resolveCredentials(options, target, process.env);
   const risks: Risk[] = ['address', 'keyspace', 'dryClient'];
   if (credentials === undefined) risks.push('tls');
@@ -199,6 +209,7 @@ function rootClientOf(target: Target, { method, servers, options, extra }: Argum
     credentials,
     localPort: checkLocalPort(options.localPort),
     name: nameOf(options),
+    allowsExit,
   });
   return new NetworkClient(
     wholeView(

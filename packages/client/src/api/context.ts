@@ -7,6 +7,7 @@
 import type { Address, CancelTimer, Clock, GroupId, Layout, Random } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
+import { KeepAlive } from '../adapters/keep-alive.ts';
 import { backgroundClock, SystemClock } from '../adapters/system-clock.ts';
 import { SystemRandom } from '../adapters/system-random.ts';
 import type {
@@ -27,6 +28,7 @@ import { waiting } from '../core/steps/steps.ts';
 import { checkLevel, checkSignal, checkTimeout } from './options/arguments.ts';
 import { toPromise } from './calls/bridge.ts';
 import { callError, namingCounter, rejectInCaller } from './calls/call-error.ts';
+import type { Calls } from './calls/calls.ts';
 import type { CloseHook } from './calls/shutdown.ts';
 import { Shutdown } from './calls/shutdown.ts';
 import { Connections } from './connections/connections.ts';
@@ -67,8 +69,10 @@ export class ClientContext {
   /** Awaited before each write that names a lease. The lease feature installs it. */
   prepareLease: PrepareLease = () => Promise.resolve();
   readonly #clock = new SystemClock();
-  readonly shutdown = new Shutdown(this.#clock, (isForced) => this.#disconnect(isForced));
-  readonly calls = this.shutdown.calls;
+  /** Present if the transport lets the process exit. The client then keeps it alive only while it has work. */
+  readonly #keepAlive: KeepAlive | undefined;
+  readonly shutdown: Shutdown;
+  readonly calls: Calls;
   /**
    * The queue of this client's transactions that have had a conflict. Only the first at a key reserves it, so a client
    * takes one place in the leader's queue.
@@ -90,7 +94,13 @@ export class ClientContext {
     this.#giveUpRefusedMs = giveUpRefusedMs;
     const dialMsMax = Math.min(Math.max(defaultClientTimings.dialMsMax, timeoutMs), TIMER_MS_MAX);
     this.connections = new Connections(servers, transport, dialMsMax, failureNotes);
-    const { dialer, connectTimeoutMs } = this.connections.transport;
+    const { dialer, connectTimeoutMs, allowsExit } = this.connections.transport;
+    if (allowsExit === true) {
+      this.#clock.release();
+      this.#keepAlive = new KeepAlive();
+    }
+    this.shutdown = new Shutdown(this.#clock, (isForced) => this.#disconnect(isForced), this.#keepAlive);
+    this.calls = this.shutdown.calls;
     const timings = { ...defaultClientTimings, connectTimeoutMs, dialMsMax, ...overrides };
     const ports = { clock: this.#clock, random: this.random, dialer, timings };
     this.core = new TracedCore(ports, servers, (event) => this.#onEvent(event), after);
@@ -212,6 +222,7 @@ export class ClientContext {
     this.#cancelLayoutPoll?.();
     this.core.close();
     this.#clock.release();
+    this.#keepAlive?.close();
     return this.connections.close(isForced);
   }
 

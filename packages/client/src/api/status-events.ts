@@ -17,7 +17,9 @@ export function statusEvents({ context, shutdown }: View): AsyncIterableIterator
   let cancelTimer = clock.setTimer(defaultClientTimings.layoutPollMs, poll);
   // The client's own close ends the events only after the last ones.
   const removeHook = shutdown === context.shutdown ? undefined : shutdown.onClose(() => void events.return?.());
+  const allowExit = context.calls.keepAlive();
   const events = connections.events.subscribe(now, () => {
+    allowExit();
     cancelTimer();
     removeHook?.();
   });

@@ -8,8 +8,8 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
-import { SystemClock } from '@kvorum/client';
 import type { HeldServer } from '@kvorum/client/internal';
+import { backgroundClock } from '@kvorum/client/internal';
 import type { Address } from '@kvorum/common';
 import type { Grant, Request } from '@kvorum/server/internal';
 import type { Attachment } from './attach.ts';
@@ -78,7 +78,7 @@ export class EmbeddedServer implements HeldServer {
     this.#attaching = this.#attachAgain(former).catch(({ message }: Error) => {
       this.#warn(`has stopped, and cannot be started again yet: ${message}`);
       if (this.#released !== undefined) return;
-      this.#cancelRestart = new SystemClock().setTimer(RESTART_PAUSE_MS, () => this.#restart(former));
+      this.#cancelRestart = backgroundClock.setTimer(RESTART_PAUSE_MS, () => this.#restart(former));
     });
   }
 

@@ -45,7 +45,11 @@ export class Hold {
   async request(request: Request): Promise<Grant | 'ended' | 'died'> {
     this.#socket.write(`${JSON.stringify(request)}\n`);
     const answer = await this.#messages.next<Grant | Ending>();
-    if (answer !== undefined && 'port' in answer) return answer;
+    if (answer !== undefined && 'port' in answer) {
+      // The client decides how long the process lives.
+      this.#socket.unref();
+      return answer;
+    }
     await this.#awaitClose();
     return answer === undefined ? 'died' : 'ended';
   }
@@ -59,6 +63,7 @@ export class Hold {
   }
 
   #awaitClose(): Promise<void> {
+    this.#socket.ref();
     this.#socket.setTimeout(RELEASE_TIMEOUT_MS);
     return this.closed;
   }

@@ -1,7 +1,7 @@
 /** `open`: checks its arguments, and connects to a cluster or to the embedded server of a directory. */
 import type { Client, ConnectOptions } from '@kvorum/client';
-import { connect, KvorumError } from '@kvorum/client';
-import { connectEmbedded, refuseUnknownOptions } from '@kvorum/client/internal';
+import { KvorumError } from '@kvorum/client';
+import { connectAllowingExit, connectEmbedded, refuseUnknownOptions } from '@kvorum/client/internal';
 import { EmbeddedServer } from './embedded-server.ts';
 import { parseLocation } from './location.ts';
 
@@ -52,10 +52,11 @@ export function open(
 export function open(options?: OpenOptions): Promise<OpenedClient>;
 /**
  * Opens a directory, and creates it if it is missing. Its server is a child process that all openers share, and that
- * ends after the last of them. Every user of the machine can reach that server on loopback. Given a URL, `open` is
- * `connect`; given `undefined`, it opens a temporary directory.
+ * ends after the last of them. Every user of the machine can reach that server on loopback. Given a URL, `open`
+ * connects to that cluster; given `undefined`, it opens a temporary directory.
  *
- * @returns A ready client, which keeps the process alive. Call `close` when done, or declare it with `await using`.
+ * @returns A ready client. It keeps the process alive only while it has work: a call in progress, an open watch, mirror
+ *   or `status` iterator, a lease that it renews, or a lock.
  * @throws A `KvorumError`: `bad-request` for an invalid argument and for a directory that is foreign or unwritable,
  *   `unsupported-version` for a directory of a later release, `unavailable` if another server uses the directory or
  *   the start fails, `unsupported` if this program cannot start a server, `cancelled` if `signal` is aborted. For a
@@ -71,7 +72,7 @@ export async function open(first?: unknown, second?: OpenOptions): Promise<Opene
   if (typeof redis !== 'boolean') throw new KvorumError('bad-request', 'the option redis must be true or false');
 
   const location = parseLocation(isOptionsFirst ? undefined : first);
-  if (location.type === 'url') return connect(location.url, connectOptions);
+  if (location.type === 'url') return connectAllowingExit(location.url, connectOptions);
   const server = new EmbeddedServer(location, { redis });
   const client = await connectEmbedded(server, connectOptions);
   return redis ? Object.defineProperty(client, 'redisUrl', { get: () => server.redisUrl, enumerable: true }) : client;

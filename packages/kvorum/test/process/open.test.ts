@@ -3,7 +3,7 @@ import path from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
 import { testBench } from '@kvorum/test-support/servers/bench';
-import { eventually, openIn, ownerOf } from './support/openers.ts';
+import { eventually, openIn, ownerOf, runUnclosed } from './support/openers.ts';
 
 function isRunning(pid: number): boolean {
   try {
@@ -29,6 +29,7 @@ test('openers share a server, which gets a Redis port on demand and ends with th
   expect(await redis.get('city')).toBe('Lund');
   expect(ownerOf(directory)).toBe(server);
   await redis.quit();
+  expect(await runUnclosed(directory), 'the last step of a program that never closes').toBe('outage');
 
   await second.close();
   expect(existsSync(path.join(directory, 'LOCK'))).toBe(false);

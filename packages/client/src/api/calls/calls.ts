@@ -1,12 +1,13 @@
 /**
  * The boundary between the application and the client: admits calls, counts those in progress for a graceful close,
  * traces them, and names their errors. The steps within a call do not pass through here, so a call that has started can
- * finish while new ones are refused.
+ * finish while new ones are refused. For a client of `open`, the calls also keep the process alive.
  *
  * State: the calls in progress, the iterators that are being read, the drain, and the bodies of `run` that wait for it.
  * Invariants: each `begin` is followed by one `end`; the calls and hooks of a namespace are also those of its parent.
  */
 import type { CancelTimer, Clock } from '@kvorum/common';
+import type { KeepAlive } from '../../adapters/keep-alive.ts';
 import { clientClosed } from '../../core/steps/errors.ts';
 import { callError, rejectInCaller } from './call-error.ts';
 import type { RunningBody } from './nested-runs.ts';
@@ -39,6 +40,7 @@ export const withinCall: Boundary = {
 
 export class Calls implements Boundary {
   readonly #clock: Clock;
+  readonly #keepAlive: KeepAlive | undefined;
   readonly #parent: Calls | undefined;
   readonly #drainHooks = new Set<() => void>();
   #open = 0;
@@ -52,8 +54,9 @@ export class Calls implements Boundary {
   #isInHooks = false;
   #onIdle: (() => void) | undefined;
 
-  constructor(clock: Clock, parent?: Calls) {
+  constructor(clock: Clock, keepAlive?: KeepAlive, parent?: Calls) {
     this.#clock = clock;
+    this.#keepAlive = keepAlive;
     this.#parent = parent;
   }
 
@@ -86,13 +89,25 @@ export class Calls implements Boundary {
 
   begin(): void {
     this.#open += 1;
+    this.#keepAlive?.begin();
     this.#parent?.begin();
   }
 
   end(): void {
     this.#open -= 1;
+    this.#keepAlive?.end();
     if (this.#isDraining && this.#open <= this.#closingBodies.size) this.#clock.defer(this.#checkIdle);
     this.#parent?.end();
+  }
+
+  /** Keeps the process alive for work that `close` does not await. Call the result once, when that work has ended. */
+  keepAlive(): () => void {
+    this.#keepAlive?.begin();
+    return () => this.#keepAlive?.end();
+  }
+
+  keepAliveUntil<Result>(settled: Promise<Result>): Promise<Result> {
+    return this.#keepAlive === undefined ? settled : settled.finally(this.keepAlive());
   }
 
   run<Result>(
@@ -143,7 +158,7 @@ export class Calls implements Boundary {
     if (finish !== undefined)
       items.return = (value) => {
         setPaused(false);
-        return finish(value);
+        return this.keepAliveUntil(finish(value));
       };
     let nextKind = kind;
     items.next = () => {
@@ -206,7 +221,7 @@ export class Calls implements Boundary {
 
   /** The call counts while `start` runs, because a function of the application may close the client from there. */
   #count<Result>(kind: CallKind, start: () => Promise<Result>): Promise<Result> {
-    if (kind === 'waiting') return start();
+    if (kind === 'waiting') return this.keepAliveUntil(start());
     this.begin();
     try {
       return start();

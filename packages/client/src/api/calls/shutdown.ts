@@ -6,6 +6,7 @@
  * forced; a parent knows a namespace only by its calls and hooks, so an idle namespace needs no close to be collected.
  */
 import type { Clock } from '@kvorum/common';
+import type { KeepAlive } from '../../adapters/keep-alive.ts';
 import { defaultClientTimings } from '../../core/index.ts';
 import { Calls } from './calls.ts';
 
@@ -21,6 +22,7 @@ export class Shutdown {
   readonly calls: Calls;
   readonly #clock: Clock;
   readonly #end: End;
+  readonly #keepAlive: KeepAlive | undefined;
   readonly #parent: Shutdown | undefined;
   readonly #hooks = new Set<CloseHook>();
   /** Each cancels one way in which the grace period can end. */
@@ -31,10 +33,11 @@ export class Shutdown {
   /** Resolves `#closed`. Set from the call of `close` until the end. */
   #onClosed: ((ended: Promise<void>) => void) | undefined;
 
-  constructor(clock: Clock, end: End, parent?: Shutdown) {
-    this.calls = new Calls(clock, parent?.calls);
+  constructor(clock: Clock, end: End, keepAlive?: KeepAlive, parent?: Shutdown) {
+    this.calls = new Calls(clock, keepAlive, parent?.calls);
     this.#clock = clock;
     this.#end = end;
+    this.#keepAlive = keepAlive;
     this.#parent = parent;
   }
 
@@ -45,7 +48,7 @@ export class Shutdown {
 
   /** Returns the shutdown of a namespace, which closes by itself or together with this one. */
   nested(): Shutdown {
-    return new Shutdown(this.#clock, endNothing, this);
+    return new Shutdown(this.#clock, endNothing, this.#keepAlive, this);
   }
 
   /**
@@ -64,7 +67,7 @@ export class Shutdown {
   /** With several calls, the grace period that ends first applies. Only the first call has a default grace period. */
   close(graceMs: number | undefined, isForced: boolean): Promise<void> {
     const isFirst = this.#closed === undefined;
-    const closed = (this.#closed ??= new Promise((resolve) => (this.#onClosed = resolve)));
+    const closed = (this.#closed ??= this.calls.keepAliveUntil(new Promise((resolve) => (this.#onClosed = resolve))));
     this.#isForced ||= isForced;
     if (isFirst) this.calls.drain(() => this.#endGrace());
     if (isForced || graceMs === 0 || this.calls.isIdle || this.isClosing) this.#endGrace();

@@ -10,6 +10,8 @@ import { defaultClientTimings } from '../../core/index.ts';
 export interface Transport {
   readonly dialer: Dialer;
   readonly connectTimeoutMs: number;
+  /** Whether the process can exit while connections are open. */
+  readonly allowsExit?: boolean | undefined;
   /** The access token that a new connection presents. */
   token?(): string | undefined;
   /** Why the last connection to the address failed, if that is known. */
@@ -22,7 +24,7 @@ export interface Transport {
 export type OpenTransport = (onTrouble: () => void, dialMsMax: number) => Transport;
 
 export function webSocketTransport(
-  options: Pick<WsDialerOptions, 'credentials' | 'localPort' | 'name'>,
+  options: Pick<WsDialerOptions, 'credentials' | 'localPort' | 'name' | 'allowsExit'>,
 ): OpenTransport {
   const { connectTimeoutMs, tlsConnectTimeoutMs } = defaultClientTimings;
   return (onTrouble, dialMsMax) => {
@@ -30,6 +32,7 @@ export function webSocketTransport(
     return {
       dialer,
       connectTimeoutMs: options.credentials ? tlsConnectTimeoutMs : connectTimeoutMs,
+      allowsExit: options.allowsExit,
       token: () => options.credentials?.().token,
       trouble: (address) => dialer.trouble(address),
       closed: (timeoutMs) => dialer.closed(timeoutMs),

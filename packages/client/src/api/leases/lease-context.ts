@@ -52,11 +52,12 @@ export class LeaseContext {
   }
 
   /**
-   * Ties a renewed lease to the namespace that asked for it. The namespace's close then does to the lease what the
-   * engine does to all leases when the client closes.
+   * Ties a renewed lease to the process, which stays alive for it, and to the namespace that asked for it. The
+   * namespace's close then does to the lease what the engine does to all leases when the client closes.
    */
   endOnClose(lease: KeptLease, tenure: 'owned' | 'adopted'): void {
     this.#renewers.set(lease, (this.#renewers.get(lease) ?? 0) + 1);
+    if (lease.isHeld) lease.onEnd(this.calls.keepAlive());
     const { shutdown } = this.view;
     if (shutdown === this.#client.shutdown) return;
     const onClose: CloseHook = (isForced) => {

@@ -70,7 +70,7 @@ export class LeaseHandle implements Lease {
    * and the lease expires in any case.
    */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.end({}).catch(() => undefined);
+    await this.#context.calls.keepAliveUntil(this.end({})).catch(() => undefined);
   }
 
   async #revoke(options: RequestOptions): Promise<boolean> {

@@ -101,6 +101,7 @@ export class OpenWatch extends WatchIterator implements Watch {
 
   #listenForEnd({ context, shutdown }: View, signal: AbortSignal | undefined): void {
     this.#cleanups.push(
+      shutdown.calls.keepAlive(),
       shutdown.calls.onDrain(() => this.#discard()),
       context.watchSeeds((error) => this.#discard(error)),
       onAbort(signal, () => this.#discard(cancelled(signal, 'the watch'))),

@@ -1,10 +1,11 @@
 /** Applications that call `open`, and the servers that they start. */
 import type { ChildProcessWithoutNullStreams, SpawnOptionsWithoutStdio } from 'node:child_process';
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import type { Bench } from '@kvorum/test-support/servers/bench';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import type { OpenedClient, OpenOptions } from '../../../src/local.ts';
@@ -84,4 +85,12 @@ export async function missingIn(directory: string, keys: readonly string[]): Pro
   for await (const { text } of client.scan()) missing.delete(text);
   await client.close();
   return [...missing];
+}
+
+/** Runs unclosed.js, and resolves with its last step. Rejects unless the process exits by itself, with status 0. */
+export async function runUnclosed(location: string, serverPid?: number): Promise<string | undefined> {
+  const program = fileURLToPath(new URL('unclosed.js', import.meta.url));
+  const args = [program, location, ...(serverPid === undefined ? [] : [String(serverPid)])];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: WAIT_MS_MAX });
+  return stdout.trim().split('\n').at(-1);
 }
