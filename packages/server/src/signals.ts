@@ -44,6 +44,11 @@ function hasMissedStopSignal(): boolean {
   return caught.length === 1 && STOP_SIGNALS.every((signal) => process.listenerCount(signal) === 0);
 }
 
+/** Replaces the handlers of these signals with one that does nothing. */
+export function ignoreSignals(signals: readonly NodeJS.Signals[]): void {
+  for (const signal of signals) process.removeAllListeners(signal).on(signal, () => undefined);
+}
+
 /** From now on a stop signal kills the process, even if the event loop is blocked. */
 export function releaseStopSignals(): void {
   for (const signal of STOP_SIGNALS) process.removeAllListeners(signal);

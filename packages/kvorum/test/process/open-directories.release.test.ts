@@ -83,10 +83,10 @@ test('the directory of a one-node server opens by its URL while that runs, and b
   expect((await (await openIn(bench, directory)).get('shop/city'))?.text).toBe('Lund');
 });
 
-test('the command line reaches an open directory at the port in ports.json', async () => {
+test('the command line reaches an open directory at the port in PORTS', async () => {
   const bench = testBench();
   await (await openIn(bench, bench.directory('data'))).put('city', 'Lund');
-  const { port } = JSON.parse(readFileSync(bench.directory('data/ports.json'), 'utf8')) as { port: number };
+  const { port } = JSON.parse(readFileSync(bench.directory('data/PORTS'), 'utf8')) as { port: number };
   const args = [PROGRAM, 'client', '-s', `${HOST}:${port}`, 'get', 'city'];
   expect((await promisify(execFile)(process.execPath, args)).stdout).toContain('Lund');
 });

@@ -19,7 +19,7 @@ const steps: Record<string, IsReached> = {
   'the format is written': has('FORMAT'),
   'the records are made': has('records'),
   'the state is made': has('state'),
-  'the cluster forms': has('ports.json'),
+  'the cluster forms': has('PORTS'),
   'the client connects': printed('open'),
   'the client writes': printed('key5'),
   'the client closes': printed('closing'),

@@ -50,10 +50,10 @@ describe.runIf(isLinux)('sharing', () => {
     await Promise.all(openers.map((opener) => opener.progress()));
     expect(serversIn(directory)).toEqual([ownerOf(directory)]);
 
-    const ports = readJson(directory, 'ports.json');
+    const ports = readJson(directory, 'PORTS');
     process.kill(ownerOf(directory), 'SIGKILL');
     await Promise.all(openers.map((opener) => opener.progress()));
-    expect(readJson(directory, 'ports.json')).toEqual(ports);
+    expect(readJson(directory, 'PORTS')).toEqual(ports);
 
     const server = ownerOf(directory);
     const last = await openIn(bench, directory);
@@ -111,6 +111,20 @@ describe.runIf(isLinux)('sharing', () => {
     expect(readFileSync(path.join(directory, 'server.log'), 'utf8').match(/listens on/g)).toHaveLength(1);
     expect(await missingIn(directory, ['keylast'])).toEqual([]);
   });
+
+  test.each(['SIGINT', 'SIGUSR2'])(
+    'the %s that a process manager sends to a whole tree leaves the server',
+    async (signal) => {
+      const { bench, directory } = setUp();
+      const db = await openIn(bench, directory);
+      const server = ownerOf(directory);
+      process.kill(server, signal);
+      const opener = new Opener(bench, 'key', directory);
+      await opener.progress();
+      await db.put('city', 'Lund');
+      expect(ownerOf(directory)).toBe(server);
+    },
+  );
 
   test('an opener that is frozen keeps its hold, and a frozen server keeps its openers', async () => {
     const { bench, directory } = setUp();
@@ -199,7 +213,7 @@ describe.runIf(isLinux)('restarts', () => {
       const client = await openIn(bench, directory, { redis: true });
       const { value } = await client.add('runs', 1);
       await client.close();
-      const { port, redisPort } = readJson(directory, 'ports.json');
+      const { port, redisPort } = readJson(directory, 'PORTS');
       expect(client.redisUrl).toBe(`redis://${HOST}:${redisPort}`);
       return { value, port, redisPort };
     };
@@ -214,7 +228,7 @@ describe.runIf(isLinux)('restarts', () => {
     expect(third.port).not.toBe(first.port);
     expect(third.redisPort).not.toBe(first.redisPort);
 
-    writeFileSync(path.join(directory, 'ports.json'), '{"port":');
+    writeFileSync(path.join(directory, 'PORTS'), '{"port":');
     expect((await run()).value).toBe(4n);
   });
 
@@ -224,7 +238,7 @@ describe.runIf(isLinux)('restarts', () => {
     const client = await openIn(bench, directory, { redis: true });
     const { redisUrl } = client;
     await client.put('city', 'Lund');
-    const { port, redisPort } = readJson(directory, 'ports.json');
+    const { port, redisPort } = readJson(directory, 'PORTS');
     const server = ownerOf(directory);
 
     // The opener cannot start a server until this thread yields.

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
@@ -21,6 +21,10 @@ test('openers share a server, which gets a Redis port on demand and ends with th
   await first.put('city', 'Lund');
   expect(first).not.toHaveProperty('redisUrl');
   expect(readFileSync(path.join(directory, '.gitignore'), 'utf8')).toContain('*');
+  const watched = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) =>
+    /\.(?:json|[cm]?js)$/.test(name),
+  );
+  expect(watched, 'files that make nodemon restart').toEqual([]);
 
   const second = await openIn(bench, directory, { redis: true });
   await first.close();

@@ -12,7 +12,7 @@ import { redirectLog } from '../adapters/logs/log-output.ts';
 import { DirectoryUnusable } from '../adapters/storage/data-directory.ts';
 import { CorruptRecord, UnknownFormat } from '../core/index.ts';
 import { embed } from '../embedding.ts';
-import { signalActions } from '../signals.ts';
+import { ignoreSignals, signalActions } from '../signals.ts';
 import { claimForEmbedding } from './claim.ts';
 import { Holds } from './holds.ts';
 import { LogFile } from './log-file.ts';
@@ -24,11 +24,14 @@ import { Service } from './service.ts';
 /** The default would take a container's whole limit, which the application needs too. */
 const MEMORY = '256MiB';
 const NO_PERMISSION = ['EACCES', 'EPERM', 'EROFS'];
+/** PM2 and nodemon send these to all descendants of an application, whose shutdown handler still needs the server. */
+const APPLICATION_SIGNALS = ['SIGINT', 'SIGUSR2'] as const;
 const STANDARD_OUTPUT = 1;
 const OPTIONS = { 'data-dir': { type: 'string' }, temporary: { type: 'boolean' } } as const;
 
 /** Claims the directory, and sets the flags with which the server then starts. Ends the process if that fails. */
 export async function prepareEmbedding(args: string[]): Promise<void> {
+  ignoreSignals(APPLICATION_SIGNALS);
   try {
     const { 'data-dir': directory, temporary = false } = parseArgs({ args, options: OPTIONS }).values;
     if (directory === undefined) throw new Error('only open() from kvorum/local starts an embedded server');

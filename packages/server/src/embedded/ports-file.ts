@@ -1,5 +1,5 @@
 /**
- * The file `ports.json`, from which an embedded server takes the ports of its previous run, and in which people find
+ * The file `PORTS`, from which an embedded server takes the ports of its previous run, and in which people find
  * them. Losing the file only changes the ports, so it is not synced.
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,8 @@ export interface Ports {
   readonly redisPort?: number;
 }
 
-const NAME = 'ports.json';
+/** It holds JSON, but tools such as nodemon restart the application when a `.json` file changes. */
+const NAME = 'PORTS';
 
 /** A copy of a directory has no ports, because it may run beside the original. */
 export function readPorts(directory: string): Ports {

@@ -70,5 +70,5 @@ const steps = {
 
 for (const [name, step] of Object.entries(steps)) {
   await step();
-  console.log(name);
+  process.stdout.write(`${name}\n`);
 }
