@@ -106,7 +106,7 @@ import {
 import type { DeletePrefixOptions, DeletePrefixResult } from './writes/prefix-deletion.ts';
 import { du } from './usage/du.ts';
 import type { UsageOptions, UsageReport } from './usage/usage.ts';
-import { scopedBoundary } from './calls/scoped-boundary.ts';
+import { scopedBoundary, withCallersKey } from './calls/scoped-boundary.ts';
 import type { View } from './view.ts';
 
 const NO_OPTIONS = {};
@@ -184,7 +184,10 @@ export class NetworkClient implements Client {
       if (wantsSnapshot(options)) return getSnapshot(this.#view, keys, options);
       const { scope } = this.#view;
       return Promise.all(
-        keys.map((key) => this.#send('get', key, () => ({ type: 'get', key: scope.key(key) }), options, getResult)),
+        keys.map((key) => {
+          const result = this.#send('get', key, () => ({ type: 'get', key: scope.key(key) }), options, getResult);
+          return withCallersKey(scope, key, result);
+        }),
       );
     });
   }

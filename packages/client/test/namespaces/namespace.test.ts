@@ -177,6 +177,11 @@ describe('an error', () => {
     await expect(call()).rejects.toMatchObject({ operation, key: 'e/k' });
   });
 
+  it('of getMany names a key that it refuses before sending, as it was given', async () => {
+    const key = 'e/'.repeat(512);
+    await expect(view.getMany(['k', key])).rejects.toMatchObject({ code: 'too-large', operation: 'getMany', key });
+  });
+
   it("of a transaction's read names the key without the prefix", async () => {
     const controller = new AbortController();
     const body = (tx) => {

@@ -26,10 +26,22 @@ export function withLocalErrors<Result>(scope: KeyScope, result: Promise<Result>
   });
 }
 
+/** Marks the errors of a step whose key the caller has given, so that the boundary leaves that key as it is. */
+export function withCallersKey<Result>(scope: KeyScope, key: unknown, result: Promise<Result>): Promise<Result> {
+  if (scope.addedBytes === 0) return result;
+  return result.catch((error: unknown) => {
+    throw error instanceof KvorumError ? withLocalKey(error, key) : error;
+  });
+}
+
 function localError(scope: KeyScope, error: unknown): unknown {
   if (!(error instanceof KvorumError) || error.key === undefined || localErrors.has(error)) return error;
   const stored = typeof error.key === 'string' ? encodeUtf8(error.key) : error.key;
-  const local = callError(error, error.operation ?? 'call', scope.localKey(stored)) as KvorumError;
+  return withLocalKey(error, scope.localKey(stored));
+}
+
+function withLocalKey(error: KvorumError, key: unknown): KvorumError {
+  const local = callError(error, error.operation ?? 'call', key) as KvorumError;
   localErrors.add(local);
   return local;
 }
