@@ -44,6 +44,8 @@ const anyStep = fc.oneof(
   step([scan], (db, options) => collect(db.keys(options))),
   step([fc.record(range)], (db, options) => db.count(options)),
   step([optional(bound)], async (db, prefix) => {
+    // A count waits until every partition has applied an acknowledged transaction. `du` does not.
+    await db.count();
     const { keys, entries } = await db.du({ prefix });
     return { keys, entries: byKey(entries.map(({ name, nameText, keys }) => ({ key: name, nameText, keys }))) };
   }),
@@ -104,11 +106,8 @@ export async function transcriptOf(db: Namespace, seed: number, steps: number): 
   await using watch = db.watch({ prefix: '', start: 'state' });
   await watch.ready;
   const outcomes: unknown[] = [];
-  for (const run of fc.sample(anyStep, { seed, numRuns: steps })) {
+  for (const run of fc.sample(anyStep, { seed, numRuns: steps }))
     outcomes.push(await outcomeOf(() => run(db)).catch(refusalOf));
-    // A count waits until every partition has applied an acknowledged transaction. `du` does not.
-    await db.count();
-  }
 
   await db.put('last', '');
   const changes = (await collect(db.history({ prefix: '' }))).length;
