@@ -28,7 +28,7 @@ export const REMEDIES = {
   scope: 'the call would not be restricted by it',
   tls: 'the options for security are tls, token and tokenFile',
   credential: 'the options for security are tls, token and tokenFile',
-  keyspace: 'a client writes every key as it is given; bucket() adds a prefix',
+  keyspace: 'a client writes every key as it is given; its namespace() adds a prefix',
   address: 'give the addresses as servers, such as { servers: "HOST:PORT" }',
 } as const;
 
