@@ -36,7 +36,8 @@ export function indexReads<Output>(context: ClientContext, index: StoredIndex<Ou
       const source = await KeySource.open(context, options);
       try {
         const [, record] = await Promise.all([requireBuilt(source, index), readHolder(source, index, entryKey)]);
-        return record;
+        // An entry may have been missing just before the index was built, so only a later read proves an absence.
+        return record ?? (await readHolder(source, index, entryKey));
       } finally {
         source.release();
       }
