@@ -74,6 +74,7 @@ export type {
   IndexScanOptions,
   IndexValue,
   IndexValueOf,
+  ReindexOptions,
   ReindexResult,
   TransactionIndex,
   UniqueBucketIndex,

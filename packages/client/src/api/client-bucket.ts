@@ -47,8 +47,9 @@ import type {
 import { InvalidValueError } from './buckets/invalid-value-error.ts';
 import { afterWrite } from './calls/after-write.ts';
 import { BucketIndexes, indexNamed, registerIndexes } from './indexes/bucket-indexes.ts';
+import { isNestedIndexKey } from './indexes/index-keys.ts';
 import { indexReads } from './indexes/index-reads.ts';
-import type { IndexedBucket, ReindexResult, UniqueBucketIndex } from './indexes/indexes.ts';
+import type { IndexedBucket, ReindexOptions, ReindexResult, UniqueBucketIndex } from './indexes/indexes.ts';
 import { KeySource } from './indexes/key-source.ts';
 import { Reindex } from './indexes/reindex.ts';
 import { IndexedWrites } from './transactions/indexed-writes.ts';
@@ -198,9 +199,11 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
       hasSkipped = false;
       for await (const found of this.#client.scan({ ...range, cursor, limit: isOneScan ? undefined : left })) {
         cursor = found.key;
-        const entry = await format.entryOrError(format.shortKey(found.keyText), found);
-        if (entry instanceof InvalidValueError) {
-          format.skip(entry);
+        const key = format.shortKey(found.keyText);
+        const isRecord = this.#indexed === undefined || !isNestedIndexKey(key);
+        const entry = isRecord ? await format.entryOrError(key, found) : undefined;
+        if (entry === undefined || entry instanceof InvalidValueError) {
+          if (entry !== undefined) format.skip(entry);
           hasSkipped = left !== Infinity && !isOneScan;
         } else {
           left -= 1;
@@ -252,11 +255,14 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     return indexReads(this.#view.context, indexNamed(this.#indexes, name));
   }
 
-  async reindex(options: CallOptions = {}): Promise<ReindexResult> {
-    refuseUnknownOptions('reindex', options, known.call);
+  async reindex(options: ReindexOptions = {}): Promise<ReindexResult> {
+    refuseUnknownOptions('reindex', options, { drop: true, ...known.call });
+    const { drop = [] } = checkOptions(options);
+    if (!Array.isArray(drop) || !Array.from(drop).every((name) => typeof name === 'string'))
+      throw badArgument('drop must be an array of the names of indexes', drop);
     if (this.#indexes === undefined)
-      throw badRequest('the bucket has no option indexes; declare them, or give indexes: {} to drop all stored ones');
-    return (await this.#repairOf(this.#indexes, options)).run();
+      throw badRequest('the bucket has no option indexes; declare them, or give indexes: {} if none remains');
+    return (await this.#repairOf(this.#indexes, options)).run(drop);
   }
 
   watch(options: BucketWatchOptions = {}): Watch<BucketEvent<Output>> {

@@ -1,7 +1,7 @@
 import { runsOf } from '@kvorum/test-support/sample';
 import fc from 'fast-check';
 import { describe, it } from 'vitest';
-import { decodeText, encodePrefix, encodeText, encodeValue } from '../../src/api/indexes/index-encoding.ts';
+import { encodePrefix, encodeText, encodeValue } from '../../src/api/indexes/index-encoding.ts';
 import { compareValues } from './support.ts';
 
 const awkward = ['\0', ' ', ',', '.', '/', '0', 'z', '{', '}', '~', '\x7f', 'é', '\ud800', '\udfff', '\uffff', '😀'];
@@ -45,9 +45,9 @@ describe('the encoding of indexed values', () => {
     fc.assert(selects, runs);
   });
 
-  it('keeps the name of an index', () => {
+  it('keeps the names of indexes apart', () => {
     fc.assert(
-      fc.property(text, (name) => decodeText(encodeText(name)) === name),
+      fc.property(text, text, (a, b) => encodeText(a).startsWith(encodeText(b)) === (a === b)),
       runs,
     );
   });

@@ -154,14 +154,26 @@ describe('a range', () => {
 });
 
 describe('the keys of an index', () => {
-  it('are in their namespace, and in no bucket', async () => {
+  it('depend only on the stored prefix, and begin with its parent', async () => {
     const shop = client.namespace('sh{op/');
-    const [users, archive] = ['users', 'users/archive'].map((name) => shop.bucket(name, { schema, indexes }));
-    await archive!.put('ada', { email: 'a/}' });
-    expect(await keysOf(users!.keys())).toEqual(['archive/ada']);
-    expect(await entriesOf(shop, 'users%2Farchive')).toEqual(['users%2Farchive#index#uemail,sa.2f|007d,']);
-    const found = await shop.transaction((tx) => tx.in(archive!).index('email').get('a/}'));
+    const users = shop.bucket('users', { schema, indexes });
+    await client.bucket('sh{op/users', { schema, indexes }).put('ada', { email: 'a/}' });
+    await expect(users.put('eve', { email: 'a/}' })).rejects.toMatchObject(taken('eve', 'ada'));
+    expect(await keysOf(users.keys())).toEqual(['ada']);
+    expect(await entriesOf(shop, 'users')).toEqual(['users#index#uemail,sa.2f|007d,']);
+    const found = await shop.transaction((tx) => tx.in(users).index('email').get('a/}'));
     expect(found?.key).toBe('ada');
+  });
+
+  it('are no records to a parent bucket with indexes', async () => {
+    const parent = newBucket();
+    const nested = client.bucket(`${parent.name}/archive`, { schema, indexes });
+    await nested.reindex();
+    expect(await parent.index('email').get('a')).toBeUndefined();
+    await nested.put('ada', { email: 'a' });
+    await nested.touch('ada', 60_000);
+    expect(await parent.reindex()).toMatchObject({ records: 1, written: 1 });
+    expect(await keysOf(parent.scan({ limit: 1 }))).toEqual(['archive/ada']);
   });
 });
 
@@ -195,6 +207,8 @@ describe('bad input', () => {
       () => users.index('toString'),
       () => client.bucket('plain').index('email'),
       () => client.bucket('plain').reindex(),
+      () => users.reindex({ drop: 'team' }),
+      () => users.reindex({ drop: [1] }),
       () => users.index('team').get('x'),
       () => users.index('email').get(undefined),
       () => users.index('email').getAll('a', { prefix: 'a' }),

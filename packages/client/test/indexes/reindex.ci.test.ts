@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { KeySource } from '../../src/api/indexes/key-source.ts';
 import { richJson } from '../../src/index.ts';
 import { collect, refusal, sharedCluster } from '../shared-cluster.ts';
 import { entriesOf, indexes, keysOf, schema } from './support.ts';
@@ -28,6 +29,18 @@ describe('an index that is not built', () => {
     expect(await users.reindex()).toEqual({ records: 2, written: 0, deleted: 0, dropped: [] });
   });
 
+  it('does not report a record as absent because it was built during the look-up', async () => {
+    const users = await existing('racing', { ada: { email: 'a' } });
+    const get = vi.spyOn(KeySource.prototype, 'get');
+    onTestFinished(() => get.mockRestore());
+    // The first read is that of the marker. It is served after the index has been built.
+    get.mockImplementationOnce(async function (this: KeySource, marker) {
+      await users.reindex();
+      return this.get(marker);
+    });
+    expect((await users.index('email').get('a'))?.key).toBe('ada');
+  });
+
   it('is built by a first record that it leaves out', async () => {
     const users = await existing('sparse', {});
     await users.put('ada', {});
@@ -45,6 +58,27 @@ describe('reindex', () => {
     expect(await users.reindex()).toEqual({ records: 3, written: 3, deleted: 2, dropped: [] });
     expect(await keysOf(users.index('email').scan())).toEqual(['added', 'changed', 'persisted']);
     for (const key of await entriesOf(client, 'bypassed')) expect((await client.ttl(key))?.expiresInMs).toBeUndefined();
+  });
+
+  it('reads single keys only where the entries differ from the records', async () => {
+    const records = Object.fromEntries(Array.from({ length: 20 }, (_, at) => [at, { email: `${at}` }]));
+    const users = await existing('cheap', records);
+    await users.reindex();
+    await existing('cheap', { late: { email: 'late' } });
+    const get = vi.spyOn(KeySource.prototype, 'get');
+    onTestFinished(() => get.mockRestore());
+    expect(await users.reindex()).toMatchObject({ records: 21, written: 1 });
+    const entries = get.mock.calls.map(([key]) => key).filter((key) => key.includes(',s'));
+    expect(entries).toEqual(['cheap#index#uemail,slate,']);
+  });
+
+  it('repairs a TTL when nothing else differs', async () => {
+    const users = await existing('ttl', {});
+    await users.put('ada', { email: 'a' }, { ttlMs: 60_000 });
+    await client.persist('ttl/ada');
+    expect(await users.reindex()).toMatchObject({ written: 1 });
+    await client.touch('ttl/ada', 60_000);
+    expect(await users.reindex()).toMatchObject({ written: 1 });
   });
 
   it('reports duplicates, and builds the index once they are gone', async () => {
@@ -69,16 +103,19 @@ describe('reindex', () => {
     expect([skipped, (await users.index('email').get('b'))?.key]).toEqual([['a'], 'b']);
   });
 
-  it('follows a changed definition, and drops an index that is no longer declared', async () => {
+  it('follows a changed definition, and drops only the undeclared indexes that are named', async () => {
     const users = await existing('changing', {});
     await users.put('ada', { email: 'A', team: 'x' });
     const email = { unique: true, key: (user: { email: string }) => user.email.toLowerCase() };
     const next = client.bucket('changing', { indexes: { email, team: { ...indexes.team, unique: true } } });
     await expect(next.index('team').get('x')).rejects.toMatchObject(notBuilt);
-    expect(await next.reindex()).toEqual({ records: 1, written: 2, deleted: 1, dropped: ['team'] });
+    expect(await next.reindex()).toEqual({ records: 1, written: 2, deleted: 1, dropped: [] });
+    expect(await keysOf(users.index('team').getAll('x'))).toEqual(['ada']);
+    expect((await next.reindex({ drop: ['team', 'email', 'unknown'] })).dropped).toEqual(['team']);
     expect((await next.index('email').get('a'))?.key).toBe('ada');
     await expect(users.index('team').getAll('x')).rejects.toMatchObject(notBuilt);
-    expect((await client.bucket('changing', { indexes: {} }).reindex()).dropped).toEqual(['email', 'team']);
+    const drop = ['email', 'team'];
+    expect((await client.bucket('changing', { indexes: {} }).reindex({ drop })).dropped).toEqual(drop);
     expect(await client.count({ prefix: 'changing#' })).toBe(0);
   });
 
@@ -94,7 +131,9 @@ describe('reindex', () => {
   it('does not finish an index that was dropped meanwhile', async () => {
     await existing('dropped', { a: { email: 'a' } });
     let dropping: Promise<unknown> | undefined;
-    const slow = schema.refine(() => (dropping ??= client.bucket('dropped', { indexes: {} }).reindex()));
+    const slow = schema.refine(
+      () => (dropping ??= client.bucket('dropped', { indexes: {} }).reindex({ drop: ['email'] })),
+    );
     const users = client.bucket('dropped', { schema: slow, indexes });
     await expect(users.reindex()).rejects.toMatchObject({ code: 'conflict' });
     await expect(users.index('email').get('a')).rejects.toMatchObject(notBuilt);

@@ -31,9 +31,8 @@ export class BucketIndexes<Output = unknown> {
   readonly #unbuilt: ReadonlyMap<StoredIndex, UnbuiltIndex>;
 
   constructor(context: ClientContext, format: BucketFormat<Output>, definitions: unknown) {
-    const namespace = format.prefix.slice(0, -`${format.name}/`.length);
     this.format = format;
-    this.keys = new IndexKeys(namespace, format.name);
+    this.keys = new IndexKeys(format.prefix);
     this.all = checkDefinitions(definitions).map(([name, each]) => new StoredIndex(format, this.keys, name, each));
     this.#unbuilt = new Map(this.all.map((index) => [index, new UnbuiltIndex(context, index)]));
   }

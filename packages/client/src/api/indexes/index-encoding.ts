@@ -15,7 +15,7 @@ export const LOWEST = ' ';
 /** A character that sorts after every character of an encoding. */
 export const HIGHEST = '\x7f';
 /** Ends a string. It sorts before the encoding of every character. */
-export const TEXT_END = ',';
+const TEXT_END = ',';
 const TUPLE_START = 't';
 const TUPLE_END = ')';
 
@@ -42,14 +42,6 @@ export function encodePrefix(prefix: unknown): string {
 /** Keeps the order of code points. A lone surrogate counts as a code point. */
 export function encodeText(text: string): string {
   return text.replaceAll(/[^0-z]/gu, escapeCharacter) + TEXT_END;
-}
-
-/** The inverse of `encodeText`. */
-export function decodeText(encoded: string): string {
-  const unescape = (escape: string): string => String.fromCodePoint(Number.parseInt(escape.slice(1), 16));
-  return encoded
-    .slice(0, -TEXT_END.length)
-    .replaceAll(/\.[\da-f]{2}|\|[\da-f]{4}|~(?:0[\da-f]|10)[\da-f]{4}/g, unescape);
 }
 
 /** Bounds the length of an encoding. The results stay distinct, but only their heads stay in order. */

@@ -1,19 +1,21 @@
 /**
  * The keys in which a bucket's indexes are stored. docs/reference/disk-format.md describes them. Stateless.
  *
- * Invariant: the keys begin with the bucket's namespace, so its token and quota cover them. No slash follows it, so
- * they are in no bucket of that namespace.
+ * Invariant: the keys depend only on the bucket's stored prefix, so all ways to open the bucket share its indexes.
+ * They replace that prefix from its last slash on, so a token or quota for a shorter prefix covers them too.
  */
 import { createHash } from 'node:crypto';
 import type { Layout } from '@kvorum/common';
 import { defaultLimits, encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';
-import { decodeText, encodeText, HIGHEST, SHORTENED_LENGTH_MAX, TEXT_END } from './index-encoding.ts';
+import { encodeText, SHORTENED_LENGTH_MAX } from './index-encoding.ts';
 
 const UNIQUE = 'u';
 const NOT_UNIQUE = 'n';
 const STAMP = 'x';
 const NEVER_WRITTEN = 'y';
 const MARKER_BYTES_MAX = defaultLimits.keyBytesMax - SHORTENED_LENGTH_MAX;
+/** The end of a marker, an entry or a stamp. */
+const INDEX_KEY = /#index#(?:[nu][^,/]*,[^/]*|x[\da-f]{64}\.\d*)$/;
 
 /** The tries per group to find a key beside another. They all fail only if a tag in the bucket's name routes both. */
 const TRIES_PER_GROUP = 32;
@@ -21,13 +23,8 @@ const TRIES_PER_GROUP = 32;
 export class IndexKeys {
   readonly #root: string;
 
-  constructor(namespace: string, bucket: string) {
-    this.#root = `${namespace}${bucket.replaceAll(/[#%/]/g, encodeURIComponent)}#index#`;
-  }
-
-  /** The range of the markers and entries of all indexes. */
-  get range(): { readonly from: string; readonly to: string } {
-    return { from: this.#root + NOT_UNIQUE, to: this.#root + UNIQUE + HIGHEST };
+  constructor(prefix: string) {
+    this.#root = `${prefix.slice(0, -'/'.length)}#index#`;
   }
 
   /** The key of an index's marker, which is also the prefix of its entries. */
@@ -37,13 +34,6 @@ export class IndexKeys {
     if (bytes <= MARKER_BYTES_MAX) return marker;
     const cause = `the names of the namespace, the bucket and an index take ${bytes} bytes in the index's keys`;
     throw new KvorumError('too-large', `${cause}; shorten them to ${MARKER_BYTES_MAX}`, { reason: 'key-size' });
-  }
-
-  /** The index to which a key in `range` belongs. */
-  indexOf(key: string): { readonly name: string; readonly marker: string } {
-    const nameStart = this.#root.length + 1;
-    const marker = key.slice(0, key.indexOf(TEXT_END, nameStart) + 1) || key;
-    return { name: decodeText(marker.slice(nameStart)), marker };
   }
 
   /** The key that `touch` and `persist` write, because they do not change the version of the record. */
@@ -56,6 +46,11 @@ export class IndexKeys {
   neverWritten(layout: Layout, neighbour: Uint8Array): string {
     return keyBeside(layout, neighbour, this.#root + NEVER_WRITTEN);
   }
+}
+
+/** Whether a key within a bucket belongs to the indexes of a nested bucket, and so is no record. */
+export function isNestedIndexKey(key: string): boolean {
+  return INDEX_KEY.test(key);
 }
 
 /** Appends the first number that routes the key to the group of `neighbour`, so that it adds no group to a commit. */

@@ -27,11 +27,12 @@ export interface IndexDefinition<Value> {
 export type IndexDefinitions<Value> = Readonly<Record<string, IndexDefinition<Value>>>;
 
 /** The values that an index with this definition holds. */
-export type IndexValueOf<Definition> = Definition extends { readonly key: (value: never) => infer Result }
-  ? Result extends readonly unknown[]
-    ? { readonly [Part in keyof Result]: NonNullable<Result[Part]> }
-    : NonNullable<Result>
-  : never;
+export type IndexValueOf<Definition> =
+  Definition extends Readonly<Record<'key', (value: never) => infer Result>>
+    ? Result extends readonly unknown[]
+      ? { readonly [Part in keyof Result]: NonNullable<Result[Part]> }
+      : NonNullable<Result>
+    : never;
 
 /** The names of the indexes that may be unique. */
 export type UniqueIndexName<Indexes> = string &
@@ -109,6 +110,12 @@ export interface TransactionIndex<Output, Key = IndexValue> {
   get(value: Key): Promise<BucketEntry<Output> | undefined>;
 }
 
+/** Options of {@link IndexedBucket.reindex}. `timeoutMs` applies to each step. */
+export interface ReindexOptions extends CallOptions {
+  /** The names of stored indexes to delete. An index stays if the bucket declares it. Default: none. */
+  readonly drop?: readonly string[] | undefined;
+}
+
 /** The result of {@link IndexedBucket.reindex}. */
 export interface ReindexResult {
   /** The number of records that were checked. */
@@ -117,7 +124,7 @@ export interface ReindexResult {
   readonly written: number;
   /** The number of entries that matched no record, and were deleted. */
   readonly deleted: number;
-  /** The names of the stored indexes that the bucket does not declare, and that were deleted. */
+  /** The names in the option `drop` whose indexes were stored, and have been deleted. */
   readonly dropped: readonly string[];
 }
 
@@ -141,13 +148,12 @@ export interface IndexedBucket<Output = unknown, Input = Output, Indexes = Index
    */
   index<Name extends keyof Indexes & string>(name: Name): BucketIndex<Output, IndexValueOf<Indexes[Name]>>;
   /**
-   * Makes the stored indexes match the records and this bucket's declarations: writes missing entries, deletes stale
-   * ones, and drops the indexes that are not declared. It is safe beside writers and other calls of `reindex`, and can
-   * be repeated after a failure. `timeoutMs` applies to each step.
+   * Makes the declared indexes match the records: writes missing entries and deletes stale ones. It is safe beside
+   * writers and other calls of `reindex`, and can be repeated after a failure.
    *
    * @throws A {@link UniqueViolationError} at the end if records share a value of a unique index, which then does not
    *   become built; an {@link InvalidValueError} at the first invalid record, unless the bucket's `onInvalid` is `skip`
    *   or a function.
    */
-  reindex(options?: CallOptions): Promise<ReindexResult>;
+  reindex(options?: ReindexOptions): Promise<ReindexResult>;
 }

@@ -1,13 +1,16 @@
 /** Reads the stored keys of a bucket and its indexes, all at one level or all from one cluster snapshot. */
 import type { KeyLifetime, Layout, ScanDetail, Versioned } from '@kvorum/common';
 import { groupsOfPrefix } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
+import type { BucketFormat } from '../buckets/bucket-format.ts';
 import { getResult, textDecoder, unexpected } from '../calls/results.ts';
 import type { ClientContext } from '../context.ts';
 import type { GetManyOptions, ServedBy } from '../key-value.ts';
 import { keyBytes, keyRange } from '../options/arguments.ts';
 import type { Source } from '../reads/range-reads.ts';
 import { sourceOf } from '../reads/range-reads.ts';
-import { scanGroups } from '../reads/scan.ts';
+import { countWithTtls, scanGroups } from '../reads/scan.ts';
+import { isNestedIndexKey } from './index-keys.ts';
 
 export interface Found extends Versioned {
   readonly served: ServedBy;
@@ -22,8 +25,7 @@ export interface TextRange {
   readonly from?: string;
   readonly to?: string;
   readonly reverse?: boolean;
-  readonly limit?: number;
-  readonly likelyKeys?: number;
+  readonly likelyKeys?: number | undefined;
 }
 
 const NO_VALUE = new Uint8Array();
@@ -57,21 +59,37 @@ export class KeySource {
 
   /** With the detail `keys`, the values are empty. */
   async *scan(wanted: TextRange, detail: ScanDetail = 'values'): AsyncGenerator<ScannedKey, void, undefined> {
-    const { reverse = false, limit = Infinity, likelyKeys, prefix = '' } = wanted;
+    const { reverse = false, likelyKeys, prefix = '' } = wanted;
     const groups = groupsOfPrefix(this.layout, Buffer.from(prefix));
     const entries = scanGroups(
       groups,
       this.#source.ask,
-      { range: keyRange(wanted), reverse, limit, likelyKeys },
+      { range: keyRange(wanted), reverse, limit: Infinity, likelyKeys },
       detail,
     );
     for await (const { key, version, value = NO_VALUE } of entries)
       yield { key: textDecoder.decode(key), version, value: new Uint8Array(value) };
   }
 
-  async firstKey(range: TextRange): Promise<string | undefined> {
-    for await (const { key } of this.scan({ ...range, limit: 1 }, 'keys')) return key;
-    return undefined;
+  /** Scans a bucket's records. */
+  async *records(
+    format: BucketFormat<unknown>,
+    detail: ScanDetail = 'values',
+    likelyKeys?: number,
+  ): AsyncGenerator<ScannedKey, void, undefined> {
+    for await (const stored of this.scan({ prefix: format.prefix, likelyKeys }, detail))
+      if (!isNestedIndexKey(format.shortKey(stored.key))) yield stored;
+  }
+
+  /** False if no key with this prefix has a TTL or a lease. */
+  async mayExpire(prefix: string): Promise<boolean> {
+    if (!supports(this.layout, 'ttlCounts')) return true;
+    const answers = groupsOfPrefix(this.layout, Buffer.from(prefix)).map(async (group) => {
+      for await (const { ttls } of countWithTtls(group, this.#source.ask, keyRange({ prefix })))
+        if (ttls?.count !== 0) return true;
+      return false;
+    });
+    return (await Promise.all(answers)).includes(true);
   }
 
   keepAlive(): void {

@@ -48,5 +48,6 @@ export async function requireBuilt(source: KeySource, index: StoredIndex): Promi
 }
 
 async function hasNoRecords(source: KeySource, { format }: StoredIndex): Promise<boolean> {
-  return (await source.firstKey({ prefix: format.prefix })) === undefined;
+  const first = await source.records(format, 'keys', 1).next();
+  return first.done === true;
 }

@@ -1,20 +1,22 @@
 /**
  * Implements `bucket.reindex()`, and the sweep that follows `clear()`.
  *
- * Plain reads find the records and entries that need a repair. Each batch of repairs is then a transaction that reads
- * them again, so it keeps the invariants of bucket-indexes.ts beside writers and other runs.
+ * One scan of the records and one of the entries find where they differ, and plain reads confirm each suspect. Each
+ * batch of repairs is then a transaction that reads them again, so it keeps the invariants of bucket-indexes.ts beside
+ * writers and other runs.
  *
  * State: the counts and the duplicates of one run. Invariant: a run marks an index as built only if its marker has not
  * been dropped since before the run read the first record.
  */
-import type { Versioned } from '@kvorum/common';
+import type { KeyLifetime, Versioned } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import type { BucketIndexes } from './bucket-indexes.ts';
+import { EntryDifferences } from './entry-differences.ts';
 import { entryTtlMs, suitsRecord } from './entry-lifetime.ts';
 import type { EntryTransaction } from './entry-writes.ts';
 import { holderIn, readRecordTtlMs } from './entry-writes.ts';
-import { HIGHEST, LOWEST } from './index-encoding.ts';
+import { LOWEST } from './index-encoding.ts';
 import type { ReindexResult } from './indexes.ts';
 import type { KeySource, ScannedKey } from './key-source.ts';
 import { readLifetime } from './key-source.ts';
@@ -43,6 +45,9 @@ interface Gap {
   readonly key: string;
 }
 
+/** Whether the entry with this key, for this record, may be missing or stale. */
+type IsSuspect = (entryKey: string, holder: string) => boolean;
+
 export class Reindex {
   readonly #source: KeySource;
   readonly #indexes: BucketIndexes;
@@ -59,11 +64,10 @@ export class Reindex {
     this.#transact = transact;
   }
 
-  async run(): Promise<ReindexResult> {
+  async run(drop: readonly string[]): Promise<ReindexResult> {
     const { all, format } = this.#indexes;
     const markers = await Promise.all(all.map((index) => this.#begin(index)));
-    const deleted = await this.sweep();
-    if (all.length > 0) await this.#fill();
+    const deleted = all.length > 0 ? await this.#reconcile() : 0;
     for (const [at, index] of all.entries())
       if (!this.#violated.has(index.name)) await this.#finish(index, markers[at]);
     const [first, ...others] = this.#duplicates;
@@ -71,14 +75,14 @@ export class Reindex {
       const remedy = "change or delete each record in this error's duplicates, and call reindex() again";
       throw new UniqueViolationError(format.name, [first, ...others], remedy);
     }
-    return { records: this.#records, written: this.#written, deleted, dropped: await this.#dropUndeclared() };
+    return { records: this.#records, written: this.#written, deleted, dropped: await this.#dropUndeclared(drop) };
   }
 
   /** Deletes the stale entries of the declared indexes. Returns their number. */
-  async sweep(): Promise<number> {
+  async sweep(isSuspect: IsSuspect = () => true): Promise<number> {
     let deleted = 0;
     for (const index of this.#indexes.all)
-      for await (const suspects of batchesOf(this.#suspectsIn(index), BATCH_ENTRIES_MAX))
+      for await (const suspects of batchesOf(this.#staleIn(index, isSuspect), BATCH_ENTRIES_MAX))
         deleted += await this.#transact(async (tx) => {
           const stale = await staleAmong(tx, index, suspects);
           for (const { key } of stale) tx.delete(key);
@@ -87,9 +91,43 @@ export class Reindex {
     return deleted;
   }
 
-  async *#suspectsIn(index: StoredIndex): AsyncGenerator<Item, void, undefined> {
-    for await (const entries of batchesOf(this.#entriesOf(index.marker), BATCH_ENTRIES_MAX))
-      yield* await staleAmong(this.#source, index, entries);
+  async *#staleIn(index: StoredIndex, isSuspect: IsSuspect): AsyncGenerator<Item, void, undefined> {
+    for await (const entries of batchesOf(this.#entriesOf(index.marker), BATCH_ENTRIES_MAX)) {
+      const suspects = entries.filter((entry) => isSuspect(entry.key, holderIn(entry)));
+      yield* await staleAmong(this.#source, index, suspects);
+    }
+  }
+
+  /** Repairs the entries. Returns the number of those that it has deleted. */
+  async #reconcile(): Promise<number> {
+    const { all, format } = this.#indexes;
+    const differences = await this.#compare();
+    const isSuspect: IsSuspect = (entryKey, holder) => differences.mayInclude(entryKey, holder);
+    const deleted = differences.isEmpty ? 0 : await this.sweep(isSuspect);
+    // Scans do not return TTLs, so each record is checked by itself if anything expires.
+    const prefixes = [format.prefix, ...all.map(({ marker }) => marker)];
+    const hasTtls = (await Promise.all(prefixes.map((prefix) => this.#source.mayExpire(prefix)))).includes(true);
+    if (hasTtls || !differences.isEmpty) await this.#fill(isSuspect, hasTtls);
+    return deleted;
+  }
+
+  async #compare(): Promise<EntryDifferences> {
+    const { all, format } = this.#indexes;
+    const differences = new EntryDifferences();
+    for await (const stored of this.#source.records(format)) {
+      this.#records += 1;
+      const key = format.shortKey(stored.key);
+      let invalid: InvalidValueError | undefined;
+      for (const index of all) {
+        const located = await index.locate(key, stored);
+        if (located instanceof InvalidValueError) invalid ??= located;
+        else if (located !== undefined) differences.toggle(located.entryKey, key);
+      }
+      if (invalid !== undefined) format.skip(invalid);
+    }
+    for (const { marker } of all)
+      for await (const entry of this.#entriesOf(marker)) differences.toggle(entry.key, holderIn(entry));
+    return differences;
   }
 
   async #begin(index: StoredIndex): Promise<Versioned | undefined> {
@@ -101,16 +139,15 @@ export class Reindex {
     const source = this.#source;
     const marker = await (isBuilding ? setMarker(source, index, begun.version, 'built') : source.get(index.marker));
     if (saysBuilt(marker)) return;
-    const cause = `${index.title} was dropped meanwhile, by the reindex() of a program that does not declare it`;
-    throw new KvorumError('conflict', `${cause}; update or stop that program, and call reindex() again`);
+    const cause = `${index.title} was dropped meanwhile, by the option drop of another reindex()`;
+    throw new KvorumError('conflict', `${cause}; call reindex() again if the index is still needed`);
   }
 
-  async #fill(): Promise<void> {
+  async #fill(isSuspect: IsSuspect, hasTtls: boolean): Promise<void> {
     const { all, format } = this.#indexes;
     const size = Math.ceil(BATCH_ENTRIES_MAX / all.length);
-    for await (const records of batchesOf(this.#source.scan({ prefix: format.prefix }), size)) {
-      this.#records += records.length;
-      const gaps = (await Promise.all(records.map((record) => this.#gapsOf(record)))).flat();
+    for await (const records of batchesOf(this.#source.records(format), size)) {
+      const gaps = (await Promise.all(records.map((record) => this.#gapsOf(record, isSuspect, hasTtls)))).flat();
       if (gaps.length === 0) continue;
       const { written, duplicates } = await this.#transact((tx) => this.#repair(tx, gaps));
       this.#written += written;
@@ -119,28 +156,34 @@ export class Reindex {
     }
   }
 
-  async #gapsOf(stored: ScannedKey): Promise<Gap[]> {
+  async #gapsOf(stored: ScannedKey, isSuspect: IsSuspect, hasTtls: boolean): Promise<Gap[]> {
     const { all, format } = this.#indexes;
     const key = format.shortKey(stored.key);
-    const gaps: Gap[] = [];
-    let invalid: InvalidValueError | undefined;
-    for (const index of all) {
+    const ofRecord = hasTtls ? await this.#lifetimeOf(stored.key) : undefined;
+    const recordTtlMs = ofRecord?.lease === undefined ? ofRecord?.expiresInMs : undefined;
+    const gaps = all.map(async (index): Promise<Gap[]> => {
       const located = await index.locate(key, stored);
-      if (located instanceof InvalidValueError) invalid ??= located;
-      else if (located !== undefined && !(await this.#hasEntry(key, located.entryKey))) gaps.push({ index, key });
-    }
-    if (invalid !== undefined) format.skip(invalid);
-    return gaps;
+      if (located === undefined || located instanceof InvalidValueError) return [];
+      const { entryKey } = located;
+      const isMissing = isSuspect(entryKey, key) && !(await this.#hasEntry(entryKey, key));
+      const needsRepair = isMissing || (hasTtls && !(await this.#hasSuitableTtl(entryKey, recordTtlMs)));
+      return needsRepair ? [{ index, key }] : [];
+    });
+    return (await Promise.all(gaps)).flat();
   }
 
-  async #hasEntry(key: string, entryKey: string): Promise<boolean> {
-    const { context, options } = this.#source;
+  async #hasEntry(entryKey: string, key: string): Promise<boolean> {
     const entry = await this.#source.get(entryKey);
-    if (entry === undefined || holderIn(entry) !== key) return false;
-    const keys = [entryKey, this.#indexes.format.fullKey(key)];
-    const [ofEntry, ofRecord] = await Promise.all(keys.map((each) => readLifetime(context, each, options)));
-    const recordTtlMs = ofRecord?.lease === undefined ? ofRecord?.expiresInMs : undefined;
+    return entry !== undefined && holderIn(entry) === key;
+  }
+
+  async #hasSuitableTtl(entryKey: string, recordTtlMs: number | undefined): Promise<boolean> {
+    const ofEntry = await this.#lifetimeOf(entryKey);
     return ofEntry !== undefined && suitsRecord(ofEntry.expiresInMs, recordTtlMs);
+  }
+
+  #lifetimeOf(key: string): Promise<KeyLifetime | undefined> {
+    return readLifetime(this.#source.context, key, this.#source.options);
   }
 
   async #repair(
@@ -177,19 +220,19 @@ export class Reindex {
     return { index, key, entryKey, ttlMs: entryTtlMs(recordTtlMs), rival: isTaken ? holder : undefined };
   }
 
-  async #dropUndeclared(): Promise<string[]> {
+  /** An index that has become unique, or has ceased to be, is stored twice under its name. */
+  async #dropUndeclared(names: readonly string[]): Promise<string[]> {
     const { all, keys } = this.#indexes;
-    const dropped: string[] = [];
-    let key = await this.#source.firstKey(keys.range);
-    while (key !== undefined) {
-      const { name, marker } = keys.indexOf(key);
-      if (!all.some((index) => index.marker === marker)) {
+    const dropped = new Set<string>();
+    for (const name of names)
+      for (const marker of [keys.marker(name, true), keys.marker(name, false)]) {
+        if (all.some((index) => index.marker === marker)) continue;
+        const first = await this.#source.scan({ prefix: marker, likelyKeys: 1 }, 'keys').next();
+        if (first.done === true) continue;
         await this.#drop(marker);
-        dropped.push(name);
+        dropped.add(name);
       }
-      key = await this.#source.firstKey({ ...keys.range, from: marker + HIGHEST });
-    }
-    return dropped;
+    return [...dropped];
   }
 
   /** Deletes the marker first, so that look-ups fail. Stops if another program begins to build the index again. */
@@ -206,7 +249,7 @@ export class Reindex {
   }
 
   #entriesOf(marker: string): AsyncIterable<ScannedKey> {
-    return this.#source.scan({ prefix: marker, from: marker + LOWEST }, 'keys');
+    return this.#source.scan({ prefix: marker, from: marker + LOWEST });
   }
 }
 

@@ -63,7 +63,7 @@ export class UnbuiltIndex {
   async #search(holders: Search['holders']): Promise<void> {
     const { format } = this.#index;
     const source = await KeySource.open(this.#context, {}).finally(() => (this.#nextSearch = undefined));
-    for await (const stored of source.scan({ prefix: format.prefix })) {
+    for await (const stored of source.records(format)) {
       const located = await this.#index.locate(format.shortKey(stored.key), stored);
       if (located !== undefined && !(located instanceof InvalidValueError))
         holders.get(located.entryKey)?.push(located.record.key);
