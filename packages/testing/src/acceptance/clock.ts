@@ -36,13 +36,14 @@ export function clockSuite(open: Open<OpenedClock>): AcceptanceCase[] {
     const { port: clock } = rig;
     const fired: string[] = [];
     await rig.until((done) => {
-      const cancel = clock.setTimer(5, () => fired.push('cancelled'));
+      // The earlier timer is set first, so that a pause of the process cannot reverse their order.
       const first = clock.setTimer(3, () => {
         fired.push('first');
         cancel();
         cancel();
         first();
       });
+      const cancel = clock.setTimer(5, () => fired.push('cancelled'));
       clock.setTimer(15, done);
     });
     assert.deepEqual(fired, ['first']);
