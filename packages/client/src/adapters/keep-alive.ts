@@ -13,6 +13,10 @@ export class KeepAlive {
   #tasks = 0;
   #cancelTimer: CancelTimer = doNothing;
 
+  get isIdle(): boolean {
+    return this.#tasks === 0;
+  }
+
   begin(): void {
     this.#tasks += 1;
     if (this.#tasks === 1) this.#cancelTimer = this.#clock.setTimer(Infinity, doNothing);

@@ -5,7 +5,6 @@
  * close completes, because a socket whose other end does not answer the close frame is destroyed.
  */
 import dns from 'node:dns';
-import type { ClientRequest } from 'node:http';
 import type { LookupFunction, Socket } from 'node:net';
 import { isIP } from 'node:net';
 import type {
@@ -40,8 +39,10 @@ import { WebSocket } from 'ws';
 import { defaultClientTimings } from '../core/timings.ts';
 import type { DialTrouble } from './dial-trouble.ts';
 import { explainClose, explainDialError, explainStatus, TIMED_OUT } from './dial-trouble.ts';
+import type { KeepAlive } from './keep-alive.ts';
 import { backgroundClock, delay, SystemClock } from './system-clock.ts';
 import { explainTlsError } from './tls-trouble.ts';
+import { sendUnreferenced } from './unreferenced-request.ts';
 
 /** What a TLS connection trusts and presents. */
 export interface DialCredentials {
@@ -65,8 +66,8 @@ export interface WsDialerOptions {
   readonly onTrouble?: () => void;
   /** The client's name. @internal */
   readonly name?: string;
-  /** Whether the process can exit while connections are open. @internal */
-  readonly allowsExit?: boolean;
+  /** Keeps the process alive in place of the connections. @internal */
+  readonly keepAlive?: KeepAlive | undefined;
   /** Called for each connection, which then uses TLS. Default: plaintext. */
   readonly credentials?: (() => DialCredentials) | undefined;
 }
@@ -215,20 +216,14 @@ function maskOptions({ host }: Address, isEncrypted: boolean): ClientOptions {
   return isEncrypted || isLoopback ? { generateMask: (mask) => mask.fill(0) } : {};
 }
 
-/** Waits for the connection, because Node.js replaces the socket's handle for each address that it tries. */
-function sendUnreferenced(request: ClientRequest): void {
-  request.once('socket', (socket) => socket.once('connect', () => socket.unref()));
-  request.end();
-}
-
-function socketOptions({ localPort, closeTimeoutMs, allowsExit }: WsDialerOptions): ClientOptions {
+function socketOptions({ localPort, closeTimeoutMs, keepAlive }: WsDialerOptions): ClientOptions {
   const options: ClientOptions & { closeTimeout: number } = {
     perMessageDeflate: false,
     maxPayload: FRAME_BYTES_MAX,
     skipUTF8Validation: true,
     followRedirects: false,
     closeTimeout: closeTimeoutMs,
-    ...(allowsExit === true && { finishRequest: sendUnreferenced }),
+    ...(keepAlive && { finishRequest: (request) => sendUnreferenced(request, keepAlive) }),
   };
   // ws forwards its options to net.connect, although its types do not list `localPort`.
   return localPort === undefined ? options : Object.assign(options, { localPort });

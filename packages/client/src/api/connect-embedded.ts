@@ -2,6 +2,7 @@
  * Connects to a server that runs for as long as the client holds it, for `open` of `kvorum/local`.
  */
 import type { Address } from '@kvorum/common';
+import { KeepAlive } from '../adapters/keep-alive.ts';
 import { cancelled, onAbort, throwIfAborted } from './calls/bridge.ts';
 import { callError } from './calls/call-error.ts';
 import type { Client, ConnectOptions } from './client.ts';
@@ -28,7 +29,7 @@ export async function connectEmbedded(server: HeldServer, options: ConnectOption
     const settings = settingsOf(options);
     const signal = checkSignal(options);
     await acquire(server, signal);
-    const transport = following(server, webSocketTransport({ name: nameOf(options), allowsExit: true }));
+    const transport = following(server, webSocketTransport({ name: nameOf(options), keepAlive: new KeepAlive() }));
     const context = new ClientContext({ servers: [server.address], transport, ...settings });
     client = new NetworkClient(wholeView(context));
     await client.ready({ signal });

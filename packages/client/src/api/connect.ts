@@ -3,6 +3,7 @@
  */
 import type { Address, Dialer, GroupId, KvorumError } from '@kvorum/common';
 import { toClientName } from '@kvorum/common/internal';
+import { KeepAlive } from '../adapters/keep-alive.ts';
 import type { Seen } from '../core/index.ts';
 import type { BackupRecordUpdate } from './backup-record.ts';
 import type { ClientTimings } from '../core/index.ts';
@@ -53,7 +54,7 @@ export async function connect(...args: unknown[]): Promise<Client> {
 
 /** Like {@link connect}, but the client keeps the process alive only while it has work. */
 export async function connectAllowingExit(url: string, options: ConnectOptions): Promise<Client> {
-  return await readyClient({ ...argumentsOf('connect', [url, options]), allowsExit: true });
+  return await readyClient({ ...argumentsOf('connect', [url, options]), keepAlive: new KeepAlive() });
 }
 
 async function readyClient(given: Arguments): Promise<Client> {
@@ -163,7 +164,7 @@ interface Arguments {
   readonly servers: unknown;
   readonly options: ConnectOptions;
   readonly extra: unknown;
-  readonly allowsExit?: boolean;
+  readonly keepAlive?: KeepAlive;
 }
 
 function argumentsOf(method: Arguments['method'], args: readonly unknown[]): Arguments {
@@ -199,7 +200,7 @@ function newClient(given: Arguments): Client {
 }
 
 function rootClientOf(target: Target, given: Arguments): NetworkClient {
-  const { method, servers, options, extra, allowsExit = false } = given;
+  const { method, servers, options, extra, keepAlive } = given;
   const credentials = resolveCredentials(options, target, process.env);
   const risks: Risk[] = ['address', 'keyspace', 'dryClient'];
   if (credentials === undefined) risks.push('tls');
@@ -209,7 +210,7 @@ function rootClientOf(target: Target, given: Arguments): NetworkClient {
     credentials,
     localPort: checkLocalPort(options.localPort),
     name: nameOf(options),
-    allowsExit,
+    keepAlive,
   });
   return new NetworkClient(
     wholeView(

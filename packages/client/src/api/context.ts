@@ -7,7 +7,6 @@
 import type { Address, CancelTimer, Clock, GroupId, Layout, Random } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
-import { KeepAlive } from '../adapters/keep-alive.ts';
 import { backgroundClock, SystemClock } from '../adapters/system-clock.ts';
 import { SystemRandom } from '../adapters/system-random.ts';
 import type {
@@ -69,8 +68,6 @@ export class ClientContext {
   /** Awaited before each write that names a lease. The lease feature installs it. */
   prepareLease: PrepareLease = () => Promise.resolve();
   readonly #clock = new SystemClock();
-  /** Present if the transport lets the process exit. The client then keeps it alive only while it has work. */
-  readonly #keepAlive: KeepAlive | undefined;
   readonly shutdown: Shutdown;
   readonly calls: Calls;
   /**
@@ -94,12 +91,9 @@ export class ClientContext {
     this.#giveUpRefusedMs = giveUpRefusedMs;
     const dialMsMax = Math.min(Math.max(defaultClientTimings.dialMsMax, timeoutMs), TIMER_MS_MAX);
     this.connections = new Connections(servers, transport, dialMsMax, failureNotes);
-    const { dialer, connectTimeoutMs, allowsExit } = this.connections.transport;
-    if (allowsExit === true) {
-      this.#clock.release();
-      this.#keepAlive = new KeepAlive();
-    }
-    this.shutdown = new Shutdown(this.#clock, (isForced) => this.#disconnect(isForced), this.#keepAlive);
+    const { dialer, connectTimeoutMs, keepAlive } = this.connections.transport;
+    if (keepAlive !== undefined) this.#clock.release();
+    this.shutdown = new Shutdown(this.#clock, (isForced) => this.#disconnect(isForced), keepAlive);
     this.calls = this.shutdown.calls;
     const timings = { ...defaultClientTimings, connectTimeoutMs, dialMsMax, ...overrides };
     const ports = { clock: this.#clock, random: this.random, dialer, timings };
@@ -222,7 +216,7 @@ export class ClientContext {
     this.#cancelLayoutPoll?.();
     this.core.close();
     this.#clock.release();
-    this.#keepAlive?.close();
+    this.connections.transport.keepAlive?.close();
     return this.connections.close(isForced);
   }
 

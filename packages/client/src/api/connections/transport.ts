@@ -3,6 +3,7 @@
  */
 import type { Address, Dialer } from '@kvorum/common';
 import type { DialTrouble } from '../../adapters/dial-trouble.ts';
+import type { KeepAlive } from '../../adapters/keep-alive.ts';
 import type { WsDialerOptions } from '../../adapters/ws-dialer.ts';
 import { WsDialer } from '../../adapters/ws-dialer.ts';
 import { defaultClientTimings } from '../../core/index.ts';
@@ -10,8 +11,8 @@ import { defaultClientTimings } from '../../core/index.ts';
 export interface Transport {
   readonly dialer: Dialer;
   readonly connectTimeoutMs: number;
-  /** Whether the process can exit while connections are open. */
-  readonly allowsExit?: boolean | undefined;
+  /** Present if the connections do not keep the process alive. The client then does so while it has work. */
+  readonly keepAlive?: KeepAlive | undefined;
   /** The access token that a new connection presents. */
   token?(): string | undefined;
   /** Why the last connection to the address failed, if that is known. */
@@ -24,7 +25,7 @@ export interface Transport {
 export type OpenTransport = (onTrouble: () => void, dialMsMax: number) => Transport;
 
 export function webSocketTransport(
-  options: Pick<WsDialerOptions, 'credentials' | 'localPort' | 'name' | 'allowsExit'>,
+  options: Pick<WsDialerOptions, 'credentials' | 'localPort' | 'name' | 'keepAlive'>,
 ): OpenTransport {
   const { connectTimeoutMs, tlsConnectTimeoutMs } = defaultClientTimings;
   return (onTrouble, dialMsMax) => {
@@ -32,7 +33,7 @@ export function webSocketTransport(
     return {
       dialer,
       connectTimeoutMs: options.credentials ? tlsConnectTimeoutMs : connectTimeoutMs,
-      allowsExit: options.allowsExit,
+      keepAlive: options.keepAlive,
       token: () => options.credentials?.().token,
       trouble: (address) => dialer.trouble(address),
       closed: (timeoutMs) => dialer.closed(timeoutMs),

@@ -7,7 +7,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { open } from 'kvorum/local';
 
 const [location, serverPid] = process.argv.slice(2);
-const options = { timeoutMs: 60_000 };
+/** Longer than the test waits, so that no timeout ends the program. */
+const options = { timeoutMs: 600_000 };
 const db = await open(location, options);
 
 /** Resolves only if something else keeps the process alive. */
