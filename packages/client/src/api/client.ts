@@ -73,7 +73,7 @@ export type Servers = string | { readonly href: string } | readonly (string | { 
 /** Options of `connect` and `createClient`. */
 export interface ConnectOptions {
   /** A connection URL, or the addresses of nodes. Default: the URL in `KVORUM_URL`, or else "127.0.0.1:45678". */
-  readonly servers?: Servers | undefined;
+  readonly servers?: Servers;
   /**
    * `true` or an object makes every connection use TLS and verify the server's certificate and host name; there is no
    * fallback to plaintext. `false` means plaintext, and ignores `KVORUM_CA_FILE` and `KVORUM_TOKEN_FILE`. Default: TLS

@@ -185,9 +185,9 @@ function argumentsOf(method: Arguments['method'], args: readonly unknown[]): Arg
 }
 
 function serversOf(first: unknown, { servers }: ConnectOptions): unknown {
+  const text = String(first);
   if (first === undefined) return servers;
   // Up to 0.3 an address in this place was ignored, which was right for any spelling of the default.
-  const text = String(first as string);
   const isLooseDefault = !(first instanceof URL) && isDefaultAddress(text) && parseSeed(text) === undefined;
   if (!isLooseDefault) return first;
   return text === '' ? servers : (servers ?? DEFAULT_SERVER);
