@@ -3,7 +3,7 @@ import type { TestCluster } from '@kvorum/testing/cluster';
 import { startTestCluster } from '@kvorum/testing/cluster';
 import { formatToken, parseToken } from '@kvorum/client';
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { Answer, TestApi } from './support/test-api.ts';
 import { serveApi } from './support/test-api.ts';
 
@@ -287,10 +287,12 @@ it.each(['', 'key=', 'key=a&snapshot=true&level=eventual', 'key=a&'.repeat(101)]
 
 it('answers 504 if a write may have been applied', async () => {
   await put('lost');
+  // Any replica may serve the eventual read, so all of them must have applied the put.
+  await cluster.client.verify();
   cluster.partition(...cluster.nodes.map((node) => [node]));
+  onTestFinished(() => cluster.heal());
   expect(await put('lost?timeout=50ms')).toMatchObject({ status: 504, json: { outcome: 'unknown' } });
   expect(await get('lost?level=eventual')).toMatchObject({ status: 200 });
-  cluster.heal();
 });
 
 it('explains why an ETag that a proxy has weakened does not match', async () => {
