@@ -287,8 +287,13 @@ it.each(['', 'key=', 'key=a&snapshot=true&level=eventual', 'key=a&'.repeat(101)]
 
 it('answers 504 if a write may have been applied', async () => {
   await put('lost');
+  const { version, served } = await cluster.client.get('lost');
   // Any replica may serve the eventual read, so all of them must have applied the put.
-  await cluster.client.verify();
+  for (const { address } of cluster.client.layout.nodes) {
+    const replica = async () =>
+      (await cluster.client.inspect(address)).groups.find(({ group }) => group === served.group);
+    await expect.poll(async () => (await replica()).revision).toBeGreaterThanOrEqual(version);
+  }
   cluster.partition(...cluster.nodes.map((node) => [node]));
   onTestFinished(() => cluster.heal());
   expect(await put('lost?timeout=50ms')).toMatchObject({ status: 504, json: { outcome: 'unknown' } });
