@@ -251,6 +251,10 @@ export interface Client
    * Returns a view of the keys and locks whose names begin with `prefix`. The view adds the prefix to every name that
    * it takes, and removes it from every name that it returns. It shares this client's connection, and sends no request.
    *
+   * Each namespace has its own idempotency keys. A held lock guards writes in any namespace, but a plain
+   * `{ name, token }` names a lock of the namespace that writes. A bucket keeps its own namespace in any transaction. A
+   * `{tag}` in the prefix puts all keys in one partition, and other braces in it disable or change the keys' tags.
+   *
    * @param prefix - Text that is added as it is, so it usually ends with a separator. It counts against the length of
    *   each key.
    * @throws `bad-request` unless `prefix` is a non-empty string; `too-large` if it leaves no room for a key.

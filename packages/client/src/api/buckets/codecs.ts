@@ -52,7 +52,19 @@ type Types = RichType | { readonly [key: string]: Types };
 /**
  * Returns a codec like {@link json} that also stores dates, bigints, and `undefined` in objects and arrays. A value
  * without these is stored as plain JSON, and plain JSON is read as it is, so a bucket can switch to this codec from
- * `json()`.
+ * `json()`. Switch all readers first, because `json()` reads the following envelope as plain data.
+ *
+ * Any other value is stored in an envelope, which stays readable in later releases. For
+ * `{ at: new Date(0), ids: [1, 2n] }`, the envelope is:
+ *
+ * ```text
+ * {"$types": {"at":"date","ids":{"1":"bigint"}},"value":{"at":"1970-01-01T00:00:00.000Z","ids":[1,"2"]}}
+ * ```
+ *
+ * `$types` follows the shape of `value`, by property name or array index, and names the types `date`, `bigint` and
+ * `undefined`. In `value`, a date is ISO 8601 text in UTC, a bigint is decimal text, and `undefined` and an invalid
+ * date are `null`. An envelope begins with exactly `{"$types": `, including the space. A tool that rewrites an envelope
+ * must keep this beginning.
  */
 export function richJson<Value = unknown>(): Codec<Value> {
   return {

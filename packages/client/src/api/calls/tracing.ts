@@ -17,7 +17,11 @@ import { failure } from '../../core/data-path/tasks.ts';
 
 /**
  * The message of the tracing channel `kvorum:call`. All events of a call get the same object, which is complete in the
- * last ones.
+ * last ones. At `start` and `end`, only `operation` is known. The events run in the caller's asynchronous context.
+ *
+ * An iterator such as `scan` is one call, from its first `next()` until it ends. `watch` and `mirror` end when they are
+ * ready, and `connect` appears as `ready`. `close`, `status`, background work and a call's own steps, such as the reads
+ * of a transaction, are not published.
  */
 export interface CallTrace {
   /** The method, as in `KvorumError.operation`: for example `get`, `bucket.put` or `mutex.run`. */

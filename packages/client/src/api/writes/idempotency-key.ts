@@ -38,7 +38,8 @@ const BEYOND_LATIN_1 = /[\u0100-\uffff]/;
 
 /**
  * Returns a new key for the option `idempotencyKey`. Create it just before the first attempt of a write, and pass it to
- * every repeat of that write. It expires after five minutes.
+ * every repeat of that write. It expires after five minutes. The key consists of the time in Unix seconds, `-`, and a
+ * unique id of up to 200 printable ASCII bytes.
  */
 export function createIdempotencyKey(): string {
   return `${Math.floor(backgroundClock.wallMs() / 1000)}-${randomBytes(12).toString('hex')}`;
