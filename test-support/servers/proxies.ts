@@ -1,5 +1,5 @@
 /**
- * Real nginx and HAProxy, on loopback, with the configurations of docs/operations/proxies.md.
+ * Real nginx and HAProxy, on loopback, with the configurations of docs/operations/network.md.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,7 +15,7 @@ import { openTcp } from './raw.ts';
 export const PROXIES = ['nginx', 'haproxy'] as const;
 export type Proxy = (typeof PROXIES)[number];
 
-const PAGE = readFileSync(new URL('../../docs/operations/proxies.md', import.meta.url), 'utf8');
+const PAGE = readFileSync(new URL('../../docs/operations/network.md', import.meta.url), 'utf8');
 /** Debian installs both in /usr/sbin. */
 const env = { ...process.env, PATH: `${process.env['PATH']}${path.delimiter}/usr/sbin` };
 

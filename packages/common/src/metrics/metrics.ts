@@ -550,17 +550,17 @@ export const metricFamilies = {
     help: 'Connections that the server closed to enforce a limit or a deadline.',
     labels: {
       reason: [
-        'slow-reader',
-        'frame-timeout',
-        'frame-budget',
-        'displaced',
-        'memory',
-        'operator',
-        'handshake-timeout',
-        'handshake-budget',
-        'pipelining',
-        'silent',
-        'idle',
+        'slow-reader', // The client stopped reading replies.
+        'frame-timeout', // A frame arrived too slowly.
+        'frame-budget', // Too many frames were unfinished.
+        'displaced', // The client held more than its share of a full node.
+        'memory', // The node was near its memory budget.
+        'operator', // An admin disconnected the client.
+        'handshake-timeout', // A handshake arrived too slowly.
+        'handshake-budget', // Too many handshakes were unfinished.
+        'pipelining', // Too many HTTP requests awaited their responses.
+        'silent', // The connection sent nothing in time.
+        'idle', // The connection was unused at the connection limit.
       ],
     },
   },

@@ -7,7 +7,7 @@ import type { Activity } from './activity.ts';
 import { assertStored } from './library-activities.ts';
 import type { Site } from './machine.ts';
 
-const MANUAL = new URL('../../../../../docs/operations/proxies.md', import.meta.url);
+const MANUAL = new URL('../../../../../docs/operations/network.md', import.meta.url);
 const PROXY = 'http://127.0.0.1:8080';
 const TIMEOUT_MS = 2000;
 
