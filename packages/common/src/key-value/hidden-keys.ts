@@ -1,9 +1,19 @@
 /**
- * The hidden key space, in which gateways keep their own data from cluster version 4 on. docs/internals/hidden-keys.md
- * describes it.
+ * The hidden key space, in which gateways keep their own data from cluster version 4 on. Hidden keys are replicated,
+ * locked and expired like any others.
  *
- * Invariants: only a range that starts in the hidden space contains hidden keys; the history records none; their tags
- * always route them.
+ * 1. Only a range that starts at a hidden key contains hidden keys. That holds for scans, counts, deletes by prefix,
+ *    watches and the history.
+ * 2. The history records no hidden key, so a watch of hidden keys is reset once it falls behind the change ring.
+ * 3. The first `{tag}` of a hidden key routes it, whatever the cluster's routing.
+ * 4. A transaction that names a hidden key has the limits of the extended form (the client's transaction-form.ts).
+ * 5. A group hides keys from its first log entry of cluster version 4 on, so earlier entries apply as in release 0.3.
+ * 6. From cluster version 6, the prefix of a named key does not count against `keyBytesMax`. That also holds for the
+ *    bounds of a range, and for the key in an owner record.
+ *
+ * A _link_ is a value that names its attachments by a random id. The attachment without a suffix is the _head_. It is
+ * freed first, and a link without its head is void. An access token with prefixes may use the attachments whose id it
+ * knows, and the named keys and events under its prefixes, but no temporary key.
  */
 import { bytesToMapKey, mapKeyToBytes } from '../codec.ts';
 import type { KeyRange } from './records.ts';

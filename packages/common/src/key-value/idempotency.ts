@@ -1,6 +1,12 @@
 /**
- * The command that executes another command once for an idempotency key. docs/internals/idempotency.md describes the
- * rules.
+ * The command that executes another command once for an idempotency key. It carries a digest of the key, and a digest
+ * of the request, which is its _fingerprint_. The server's execute-once.ts has the rules. Each group stores its own
+ * results, so a key that is reused in another partition is a new key there.
+ *
+ * A group keeps a result for ten minutes of lease time, and cannot tell a forgotten key from a new one. So the library
+ * starts no attempt more than five minutes after it created a key. A repeat then executes twice only if its delay and
+ * the error of the client's clock together exceed the other five minutes. For a caller's own key, the five minutes
+ * count from the start of each call.
  *
  * Invariants: the wrapper has the key of the wrapped command, which is encoded once; wrappers do not nest.
  */

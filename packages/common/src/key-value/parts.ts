@@ -1,6 +1,6 @@
 /**
- * The commands of a large transaction. A client's request names the transaction as its reservation.
- * docs/internals/large-transactions.md has the rules.
+ * The commands of a large transaction. A client's request names the transaction as its reservation. The server's
+ * large-coordination.ts has the rules.
  */
 import type { GroupId } from '../ids.ts';
 import { TRANSACTION_PARTS_MAX } from '../limits.ts';

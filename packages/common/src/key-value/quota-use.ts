@@ -1,4 +1,4 @@
-/** The query for what one group holds under each quota. docs/internals/quotas.md describes how leaders use it. */
+/** The query for what one group holds under each quota. Leaders send it in their surveys (quota-account.ts). */
 import { SINCE } from '../features.ts';
 import { QUOTA_PREFIX_BYTES_MAX, QUOTAS_MAX } from '../limits.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';

@@ -1,6 +1,6 @@
 /**
  * The command with which a transaction reserves keys at their leader. The leader answers it without the log, and the
- * request names the reservation. docs/internals/reservations.md describes the rules.
+ * request names the reservation. The server's admission/reservations.ts has the rules.
  */
 import type { Reader, Writer } from '../codec.ts';
 import { TRANSACTION_CHECKS_MAX, TRANSACTION_OPERATIONS_MAX } from '../limits.ts';

@@ -1,6 +1,7 @@
 /**
- * The check with which a transaction asks for the slack of a full quota. docs/internals/quotas.md has the rules.
- * Stateless.
+ * The check with which a transaction asks for the slack of a full quota. The leader judges such a transaction against a
+ * limit that is higher by half of the slack (quota-account.ts). It does not ask for a reason, so any writer can reach
+ * that limit, and none can pass it. Stateless.
  *
  * It expects an attachment to be absent that nobody writes. So it always holds, any token may send it, and a node of
  * release 0.6 takes it for an ordinary check.

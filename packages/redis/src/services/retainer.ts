@@ -2,6 +2,9 @@
  * Retains the pages of unlinked collections, so that a revert can bring them back. One retainer serves one visit of a
  * partition, and retained-pages.ts ends the retentions.
  *
+ * One transaction moves the head to page 0, and replaces the owner record by a temporary _retention record_. Without a
+ * head nothing can use or add a page, and without an owner record no quota counts the pages.
+ *
  * State: the history's reach, which it reads once, and what it has retained. That alone stays within the limits.
  */
 import { transactionPartsOf } from '@kvorum/client/internal';

@@ -3,6 +3,10 @@
  * is repeated for `redisWaitMs`. Redis clients take an unknown error for a fault of the program, and some resend their
  * commands after a closed connection.
  *
+ * Waiting is the only response that all clients survive. An error would end a Celery worker, and make Bull fail a
+ * finished job. A closed connection would make ioredis resend a write, and LOADING would break programs that expect
+ * TRYAGAIN.
+ *
  * State: the running job, and whether the connection is ending. Invariants: work is repeated only after a failure that
  * applied nothing, and only while its client is there; once work has failed for a client that has left, none of that
  * client's later writes starts.

@@ -200,6 +200,8 @@ export class Session implements SessionContext {
     this.outageWait.begin(job);
     let replies = await this.#attempt(executor, steps, extend);
     if (replies.failure === 'retryable') {
+      // Celery's kombu 5.2 stops polling when it garbage-collects a connection that was refused while this node was
+      // down. Closing this connection makes the worker start over with a new transport, which has had no refusal.
       if (this.shared.waitMs > 0 && this.shared.services.cluster.isRejoining) {
         this.closesOnFailure = this.hasEnded = true;
         this.interrupt();

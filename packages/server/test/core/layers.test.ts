@@ -3,7 +3,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
-/** From the bottom up, as in docs/internals/architecture.md, state.md and client.md. */
+/** The layers of each folder, from the bottom up. A layer imports only those below it. */
 const LAYERS = {
   'server/src/core': [
     'storage',

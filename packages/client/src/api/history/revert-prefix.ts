@@ -1,5 +1,13 @@
 /**
- * Implements `client.revertPrefix`. docs/internals/history.md describes the design.
+ * Implements `client.revertPrefix`.
+ *
+ * 1. It holds the history of every group, and notes their revisions. These and the point in time are the _plan_.
+ * 2. It reads each group's changes after that time, in several passes if the keys outgrow its memory. A key's first
+ *    change gives the state to restore. If that change lacks its previous value, the change before it gives the state.
+ * 3. It passes over the keys that are in the wanted state, so a repeat is safe. It skips those that changed after the
+ *    plan.
+ * 4. It commits transactions that check each key's version, and repeats a transaction without the keys whose checks
+ *    failed. It uses a large transaction only if that makes the revert atomic. Then it ends the holds.
  *
  * Invariants: a revert that fits into one transaction, ordinary or large, is atomic; a revert
  * that may have written keys leaves its holds in place when it fails, unless it can never continue.

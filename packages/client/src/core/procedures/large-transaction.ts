@@ -1,5 +1,5 @@
 /**
- * Divides a transaction into parts, and commits them together. docs/internals/large-transactions.md has the rules.
+ * Divides a transaction into parts, and commits them together. The server's large-coordination.ts has the rules.
  *
  * State: the parts. Invariants: the keys of a group keep their order; only the failure of `end-parts` can leave the
  * outcome unknown.

@@ -1,6 +1,6 @@
 /**
- * Reserves the keys of a transaction that has had a conflict, so that its next attempt has none.
- * docs/internals/reservations.md describes the rules.
+ * Reserves the keys of a transaction that has had a conflict, so that its next attempt has none. The server's
+ * admission/reservations.ts has the leader's rules.
  *
  * State: the wanted keys, and the current attempt's booking of them in each group. Invariants: groups are reserved in
  * ascending order, so transactions do not wait for each other in a cycle; no failure of a reservation fails the

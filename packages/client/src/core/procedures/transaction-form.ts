@@ -1,5 +1,5 @@
 /**
- * Chooses the form in which a transaction commits. docs/internals/large-transactions.md compares the forms. Stateless.
+ * Chooses the form in which a transaction commits. Stateless.
  *
  * - `ordinary`: one command within the limits of `client.atomic()`.
  * - `extended`: one command with higher limits. It remains because the watches of release 0.4 cannot join parts.

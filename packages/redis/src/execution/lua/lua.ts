@@ -1,6 +1,9 @@
 /**
  * Runs scripts on a draft. Only the thread's program includes this file, and with it the engine.
  *
+ * The engine's instruction limit stops neither a loop around `pcall` nor a slow pattern, and an exception can leave the
+ * engine broken. So the gateway terminates the thread at a script's deadline, and after any exception.
+ *
  * State: the engine, which keeps the compiled scripts, and the script that is running. Invariant: after `evaluate` has
  * thrown a `RangeError` or an error of the engine, the engine is not used again.
  */

@@ -1,6 +1,7 @@
 /**
- * What one node knows of one quota, and how much growth it may admit. docs/internals/quotas.md derives the bound from
- * these rules.
+ * What one node knows of one quota, and how much growth it may admit. A _survey_ asks every group for its use, with a
+ * linearizable query. A quick survey counts unflushed changes by an upper bound, and an exact one has the leaders flush
+ * first. The _slack_ is the amount by which the use may exceed the limit.
  *
  * 1. Growth is admitted only if it fits the limit, with the use that the last survey found and all that this node has
  *    admitted since.
@@ -13,6 +14,12 @@
  * 6. For a write that uses the slack, the limit is higher by half of the slack. The allowances take the other half.
  * 7. If a limit is set below the use, the slack begins at the lowest use since. A node that starts later does not know
  *    that use, and its slack begins at the limit, so that no restart raises the bound.
+ *
+ * These rules bound the use without a clock. Take the latest survey under which any leader admitted growth. It found
+ * the use within the limit plus half of the slack. Every other write was admitted under a survey that began no later,
+ * so each group has since added at most one allowance and one request. The allowances of all groups are the other half
+ * of the slack. A leader of release 0.6 has twice the allowance, so the bound is higher by half of the slack during
+ * that upgrade.
  *
  * State: the last survey, the last figure of each group, the growth that was admitted since, and the use of rule 7.
  */

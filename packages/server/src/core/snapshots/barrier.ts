@@ -6,6 +6,10 @@
  * 2. Ask the leaders to pause and pin.
  * 3. Once all have pinned, ask them to confirm, and tell each which of its intents have a commit record.
  *
+ * A leader applies only the entries that are on its own disk. After the announcement it decides no others for a few
+ * seconds, so the pause does not have to wait for a slow disk. The barrier cannot wait for intents to finish, because
+ * it holds back the entries that would finish them.
+ *
  * Invariant: the attempt ends once, with all pins confirmed or with all pins dropped.
  */
 import type { GroupId, GroupReply, NodeId } from '@kvorum/common';

@@ -19,6 +19,9 @@
  *    conflict it drops its intents in the later groups, and waits there. So it too waits only while it holds no later
  *    group.
  *
+ * The client could save a round of consensus by sending the prepares itself. But the servers would then have to trust
+ * it, and would need a second protocol for clients that die.
+ *
  * State: the base and the votes of the current attempt. It is volatile, and safety does not depend on it.
  */
 import type {

@@ -1,6 +1,26 @@
 /**
- * Takes one large transaction through two-phase commit, from leaving the queue to its last finish.
- * docs/internals/large-transactions.md has the rules.
+ * Takes one large transaction through two-phase commit, from leaving the queue to its last finish. A _part_ is the
+ * checks and operations of some keys of one group, and no key is in two parts. Each part becomes an intent.
+ *
+ * 1. Group 1 is the home of every large transaction, and its leader runs one at a time (large-queue.ts). Each begins by
+ *    taking a new revision of home as its base.
+ * 2. The client sends one part at a time. Home prepares it, returns the vote, and keeps only the intent's name. A part
+ *    that is rejected or fails is dropped, and the client may go on without it. If the outcome of a prepare or a drop
+ *    is unknown, the attempt ends, because that intent could block the later parts.
+ * 3. A part waits for its locks while the earlier parts keep theirs. A small transaction that waits for one of those
+ *    times out and releases its own locks. A part ignores reservations, whose holders may be waiting for this
+ *    transaction.
+ * 4. `decide-parts` writes the commit records of all intents, in the client's session. If home no longer has the parts,
+ *    it stores the result `ended` in the session instead, so that no late `decide-parts` can commit.
+ * 5. Parts have a watermark of their own, because any aborted small transaction would otherwise abort the large one.
+ *    Home does not resolve the parts of the running transaction.
+ * 6. A `finish` applies one part and returns those that are left, so other commands run in between. The next
+ *    transaction begins after the last finish.
+ * 7. A transaction times out if its client is silent or takes too long, and its parts are dropped. If home's leader
+ *    fails, the participants resolve their parts.
+ *
+ * Parts do not count against a group's limit on intents, so they crowd out no other transaction. Home bounds them by
+ * the smallest memory budget of the nodes instead. Quotas judge their sum before the decision.
  *
  * State: the base, the intents of the parts that have succeeded, and the client's latest request. Invariants: one
  * request runs at a time; as in coordination.ts, the intents are dropped only if `decide-parts` certainly has not

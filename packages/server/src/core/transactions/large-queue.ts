@@ -1,6 +1,6 @@
 /**
- * Runs large transactions one at a time, at the leader of their home. docs/internals/large-transactions.md has the
- * rules.
+ * Runs large transactions one at a time, at the leader of their home. So they cannot deadlock, and a node holds the
+ * parts of only one. The numbered rules are in large-coordination.ts.
  *
  * State: the running transaction, and those that wait, in order of arrival. Invariant: a transaction keeps its place
  * only while its client keeps asking.

@@ -1,6 +1,9 @@
 /**
  * Serves the watches of a node. At the end of a turn it matches the new changes, sends them, reports progress, and
- * trims the rings. docs/internals/watch.md describes the parts.
+ * trims the rings.
+ *
+ * Each replica has a ring of recent changes (change-ring.ts), and a feed for each watched target (feed.ts). A
+ * subscription is a cursor into a feed, and a watch has one subscription per group.
  *
  * State: the groups, the watches, and the work that is left for the next turn. Invariants: nothing is matched or sent
  * while a replica applies entries; each of the three stages spends about `watchBytesPerTurnMax` in a turn at most;

@@ -1,4 +1,4 @@
-/** The rules of docs/internals/cluster-snapshots.md. */
+/** The rules of barrier.ts, pins.ts and write-pause.ts in src/core/snapshots. */
 import { hasNoInstant } from '@kvorum/client/core/internal';
 import type { Command, Expiry, GroupId, TransactionOperation } from '@kvorum/common';
 import { decodeCommands, defaultSettings, defaultTimings, encodeRequests, settingsWith } from '@kvorum/common';

@@ -1,4 +1,4 @@
-/** The rules are those of docs/internals/large-transactions.md. */
+/** The rules are those of src/core/transactions/large-coordination.ts. */
 import type { Command, ExecuteRequest, TransactionCheck } from '@kvorum/common';
 import { ATTACHMENT_ID_BYTES, keyOfId } from '@kvorum/common/internal';
 import { describe, expect, it, vi } from 'vitest';

@@ -4,6 +4,14 @@
  * background. A large value is written once, to a value file, and merges copy a reference to it (Lu et al., "WiscKey",
  * 2016).
  *
+ * Every checksum is stored apart from the bytes that it covers, so corruption never appears as a value or an absent
+ * key. The exception is a zeroed end of the journal, which looks like a torn write. For the applied state, the WAL
+ * either still has those entries or reveals the gap.
+ *
+ * The libraries for Node.js did not fit. lmdb 3.5 and classic-level 3.0 were slower at synced random writes, and
+ * sometimes returned wrong results from corrupted pages. The bindings of RocksDB needed Node.js 22, or lacked platforms
+ * and did not sync.
+ *
  * State: the tables, the newest first, the value files, and the journal, which names both. Invariants: a commit is on
  * disk as a whole before any read sees it; a reader keeps seeing the version that it started with; a file that the
  * journal does not name is not needed.

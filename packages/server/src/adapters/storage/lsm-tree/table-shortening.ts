@@ -1,6 +1,14 @@
 /**
  * Drops the garbage of one table where there is no space for a copy of it: part by part, from its end. No merge may
  * take the table meanwhile.
+ *
+ * 1. The needed records of the last blocks become a new table. A record is needed unless a newer table has its key, and
+ *    a tombstone only while an older table has its key.
+ * 2. An index of the remaining blocks is appended to the old file, and a new journal names both tables.
+ * 3. Once no reader has the former index, the new one is copied behind the remaining blocks. Another journal names that
+ *    copy, and the file is truncated.
+ *
+ * Invariant: each step leaves a valid tree, so a crash loses nothing.
  */
 import { fnv1a } from '@kvorum/common';
 import type { RecordSpan } from '../../../core/index.ts';

@@ -2,6 +2,8 @@
  * Decides which segments the WAL keeps. A segment is free once no group needs it or an older one. A group that rarely
  * writes would pin old segments forever. So the live records of the oldest segment are copied to the end of the log if
  * they are very few, or if the log has grown long in relation to its live data.
+ *
+ * The WAL thus stays below about twice the retained entries plus 56 MiB.
  */
 
 /** The number of segments up to which a log never counts as long. */

@@ -1,6 +1,16 @@
 /**
  * The past changes of a group's keys, in numbered segments. docs/internals/history.md describes the design.
  *
+ * 1. Segments are stored newest first. A replica snapshot is sent in key order, and would otherwise never catch up with
+ *    the new segments of a busy group.
+ * 2. Consecutive segments form a _span_. Before its commands, each entry drops the oldest spans while the history
+ *    exceeds its budget or its age. The _floor_ rises to the last dropped revision.
+ * 3. The changes of an intent are recorded at its prepare, as pending. An abort marks them as void.
+ * 4. A change under an excluded prefix only extends the _omission_ of that prefix: the revision and time of its last
+ *    unrecorded change.
+ * 5. A fence or a recovery raises the floor, but drops no span. So earlier changes stay readable, though no watch
+ *    resumes from them.
+ *
  * State: the summary, and the closed segments. Invariants: changes are in the order of their revisions, and a revision
  * lies within one segment; segment numbers are never reused; only the log decides what is recorded and trimmed, and
  * trimming reads nothing.

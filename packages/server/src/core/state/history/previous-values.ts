@@ -1,7 +1,17 @@
 /**
  * The previous values that changes have deferred. From cluster version 5, a change that has not read its key stores no
- * previous value in its segment; the flush that overwrites the key stores it here. docs/internals/history.md describes
- * the design.
+ * previous value in its segment; the flush that overwrites the key stores it here.
+ *
+ * 1. A flush writes one list of values per segment. The nth deferred change of a segment has the nth value. Replicas
+ *    flush at different times, but the lists depend only on the log.
+ * 2. The size of a deferred value is unknown when its change is applied. So the leader adds the size of one span's
+ *    lists to each entry's header, and all replicas count it from that entry on.
+ * 3. A span can thus outgrow the budget. It then stays while the newer spans take under half of the budget, and all
+ *    spans fit the _ceiling_, which is the budget under a hold.
+ * 4. One flush stores at most the ceiling, newest values first, and the leader trims the spans that did not fit.
+ * 5. Whether a flush overflows depends on its timing, so a rise of the ceiling must not save a span that another
+ *    replica has stored only in part. A rise therefore closes the segment, and the former ceiling still applies to
+ *    earlier values.
  *
  * State: what has happened since the last flush, the same for the flush in flight, and the size of each span's values.
  * Invariant: a deferred change's previous value is stored here no later than the change itself; until then the keys'
