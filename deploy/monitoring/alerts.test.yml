@@ -26,7 +26,7 @@ tests:
           - exp_labels: { severity: critical, job: kvorum-a }
             exp_annotations:
               summary: No server of kvorum-a can be scraped.
-              runbook_url: docs/operations/monitoring.md#kvorumclusterdown
+              runbook_url: docs/operations/troubleshooting.md#kvorumclusterdown
       - { alertname: KvorumClusterDown, eval_time: 5m, exp_alerts: [] }
 
   # a2 only restarts, and the other job is not Kvorum.
@@ -46,7 +46,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: a1 of kvorum-a cannot be scraped.
-              runbook_url: docs/operations/monitoring.md#kvorumnodedown
+              runbook_url: docs/operations/troubleshooting.md#kvorumnodedown
       - { alertname: KvorumNodeDown, eval_time: 5m, exp_alerts: [] }
 
   # n3 of a is cut off and suspects the others, which is no majority. a4 and a5 were removed. b has a healthy n3.
@@ -90,7 +90,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, peer: n3 }
             exp_annotations:
               summary: Most nodes of kvorum-a get no answer from n3.
-              runbook_url: docs/operations/monitoring.md#kvorumnodesuspected
+              runbook_url: docs/operations/troubleshooting.md#kvorumnodesuspected
       - { alertname: KvorumNodeSuspected, eval_time: 5m, exp_alerts: [] }
 
   # a2 restarts twice, as in an upgrade and its rollback.
@@ -108,7 +108,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: a1 of kvorum-a restarted at least 3 times in 15 minutes.
-              runbook_url: docs/operations/monitoring.md#kvorumnoderestarting
+              runbook_url: docs/operations/troubleshooting.md#kvorumnoderestarting
       - { alertname: KvorumNodeRestarting, eval_time: 20m, exp_alerts: [] }
 
   # Group 1 of b has a leader, which only b2 does not see.
@@ -134,11 +134,11 @@ tests:
           - exp_labels: { severity: critical, job: kvorum-a, group: '1' }
             exp_annotations:
               summary: Group 1 of kvorum-a has no leader.
-              runbook_url: docs/operations/monitoring.md#kvorumgroupwithoutleader
+              runbook_url: docs/operations/troubleshooting.md#kvorumgroupwithoutleader
           - exp_labels: { severity: critical, job: kvorum-a, group: other }
             exp_annotations:
               summary: Group other of kvorum-a has no leader.
-              runbook_url: docs/operations/monitoring.md#kvorumgroupwithoutleader
+              runbook_url: docs/operations/troubleshooting.md#kvorumgroupwithoutleader
       - { alertname: KvorumGroupWithoutLeader, eval_time: 3m, exp_alerts: [] }
 
   # a has 2 of 3 members, b 4 of 5 and later 3 of 5. c lowered its replication factor from 5 to 3.
@@ -164,25 +164,25 @@ tests:
           - exp_labels: { severity: critical, job: kvorum-a }
             exp_annotations:
               summary: Groups of kvorum-a cannot tolerate another failure.
-              runbook_url: docs/operations/monitoring.md#kvorumquorumatrisk
+              runbook_url: docs/operations/troubleshooting.md#kvorumquorumatrisk
       - alertname: KvorumQuorumAtRisk
         eval_time: 17m
         exp_alerts:
           - exp_labels: { severity: critical, job: kvorum-a }
             exp_annotations:
               summary: Groups of kvorum-a cannot tolerate another failure.
-              runbook_url: docs/operations/monitoring.md#kvorumquorumatrisk
+              runbook_url: docs/operations/troubleshooting.md#kvorumquorumatrisk
           - exp_labels: { severity: critical, job: kvorum-b }
             exp_annotations:
               summary: Groups of kvorum-b cannot tolerate another failure.
-              runbook_url: docs/operations/monitoring.md#kvorumquorumatrisk
+              runbook_url: docs/operations/troubleshooting.md#kvorumquorumatrisk
       - alertname: KvorumQuorumAtRisk
         eval_time: 8h
         exp_alerts:
           - exp_labels: { severity: critical, job: kvorum-a }
             exp_annotations:
               summary: Groups of kvorum-a cannot tolerate another failure.
-              runbook_url: docs/operations/monitoring.md#kvorumquorumatrisk
+              runbook_url: docs/operations/troubleshooting.md#kvorumquorumatrisk
 
   # b heals in time. c lowered its replication factor from 5 to 3.
   - interval: 1m
@@ -207,7 +207,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a }
             exp_annotations:
               summary: Groups of kvorum-a have lacked a member for 15 minutes.
-              runbook_url: docs/operations/monitoring.md#kvorumreplicasmissing
+              runbook_url: docs/operations/troubleshooting.md#kvorumreplicasmissing
 
   # The counter of b1 is reset by a restart.
   - interval: 1m
@@ -226,7 +226,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a }
             exp_annotations:
               summary: Self-healing of kvorum-a is replacing a dead node.
-              runbook_url: docs/operations/monitoring.md#kvorumnodedeclareddead
+              runbook_url: docs/operations/troubleshooting.md#kvorumnodedeclareddead
       - { alertname: KvorumNodeDeclaredDead, eval_time: 40m, exp_alerts: [] }
 
   # a2 receives nothing and a3 applies nothing. a4 is scraped earlier than a1, and b has a shorter log.
@@ -260,11 +260,11 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a2 }
             exp_annotations:
               summary: a2 of kvorum-a is more than 2 minutes behind its groups.
-              runbook_url: docs/operations/monitoring.md#kvorumreplicalagging
+              runbook_url: docs/operations/troubleshooting.md#kvorumreplicalagging
           - exp_labels: { severity: warning, job: kvorum-a, instance: a3 }
             exp_annotations:
               summary: a3 of kvorum-a is more than 2 minutes behind its groups.
-              runbook_url: docs/operations/monitoring.md#kvorumreplicalagging
+              runbook_url: docs/operations/troubleshooting.md#kvorumreplicalagging
 
   # In b, leadership of two groups leaves a restarting node and returns.
   - interval: 1m
@@ -285,7 +285,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a }
             exp_annotations:
               summary: A group of kvorum-a changed its leader at least 4 times in 15 minutes.
-              runbook_url: docs/operations/monitoring.md#kvorumfrequentleaderchanges
+              runbook_url: docs/operations/troubleshooting.md#kvorumfrequentleaderchanges
       - { alertname: KvorumFrequentLeaderChanges, eval_time: 20m, exp_alerts: [] }
 
   # b copies a large group, c completes small moves, and d has none.
@@ -313,7 +313,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a }
             exp_annotations:
               summary: A membership change of kvorum-a has made no progress for 10 minutes.
-              runbook_url: docs/operations/monitoring.md#kvorummovestalled
+              runbook_url: docs/operations/troubleshooting.md#kvorummovestalled
       - { alertname: KvorumMoveStalled, eval_time: 16m, exp_alerts: [] }
 
   # One write in 1,000 is slow on a2, and a3 is idle.
@@ -345,7 +345,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: The 99th percentile of WAL writes on a1 of kvorum-a is above 100 ms.
-              runbook_url: docs/operations/monitoring.md#kvorumslowfsync
+              runbook_url: docs/operations/troubleshooting.md#kvorumslowfsync
 
   # a2 has space for days, and a3 loses half of its space once.
   - interval: 1m
@@ -364,7 +364,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: The disk of a1 of kvorum-a will be full within 4 hours.
-              runbook_url: docs/operations/monitoring.md#kvorumdiskfillingup
+              runbook_url: docs/operations/troubleshooting.md#kvorumdiskfillingup
 
   # a2 reclaims enough space within a minute.
   - interval: 1m
@@ -381,7 +381,7 @@ tests:
           - exp_labels: { severity: critical, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: The disk of a1 of kvorum-a is below its reserve, so writes may be refused.
-              runbook_url: docs/operations/monitoring.md#kvorumdisklow
+              runbook_url: docs/operations/troubleshooting.md#kvorumdisklow
       - { alertname: KvorumDiskLow, eval_time: 3m, exp_alerts: [] }
 
   # The disk of a2 is slow only briefly.
@@ -399,7 +399,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: The disk of a1 of kvorum-a is stalled, or much slower than most others.
-              runbook_url: docs/operations/monitoring.md#kvorumdiskslow
+              runbook_url: docs/operations/troubleshooting.md#kvorumdiskslow
       - { alertname: KvorumDiskSlow, eval_time: 3m, exp_alerts: [] }
 
   # a2 has space.
@@ -417,7 +417,7 @@ tests:
           - exp_labels: { severity: critical, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: The disk of a1 of kvorum-a is full.
-              runbook_url: docs/operations/monitoring.md#kvorumdiskfull
+              runbook_url: docs/operations/troubleshooting.md#kvorumdiskfull
       - { alertname: KvorumDiskFull, eval_time: 2m, exp_alerts: [] }
 
   # The alert lasts for an hour after the rebuild.
@@ -435,14 +435,14 @@ tests:
           - exp_labels: { severity: critical, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: a1 of kvorum-a has found a damaged file.
-              runbook_url: docs/operations/monitoring.md#kvorumdamagedfile
+              runbook_url: docs/operations/troubleshooting.md#kvorumdamagedfile
       - alertname: KvorumDamagedFile
         eval_time: 60m
         exp_alerts:
           - exp_labels: { severity: critical, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: a1 of kvorum-a has found a damaged file.
-              runbook_url: docs/operations/monitoring.md#kvorumdamagedfile
+              runbook_url: docs/operations/troubleshooting.md#kvorumdamagedfile
       - { alertname: KvorumDamagedFile, eval_time: 63m, exp_alerts: [] }
 
   # Reads do not dilute the share of a. b stays below the threshold, and c has less than one write per second.
@@ -470,7 +470,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a }
             exp_annotations:
               summary: More than 0.1% of the writes to kvorum-a have an unknown outcome.
-              runbook_url: docs/operations/monitoring.md#kvorumunknownoutcomes
+              runbook_url: docs/operations/troubleshooting.md#kvorumunknownoutcomes
 
   # The evictions of b are in the past.
   - interval: 1m
@@ -487,7 +487,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a }
             exp_annotations:
               summary: kvorum-a evicts client sessions at its session limit.
-              runbook_url: docs/operations/monitoring.md#kvorumsessionsevicted
+              runbook_url: docs/operations/troubleshooting.md#kvorumsessionsevicted
       - { alertname: KvorumSessionsEvicted, eval_time: 15m, exp_alerts: [] }
 
   # The intent of a1 ends after 2 minutes. b1 is cut off from its group.
@@ -509,7 +509,7 @@ tests:
           - exp_labels: { severity: critical, job: kvorum-a, group: '3', home: '7' }
             exp_annotations:
               summary: Keys of group 3 of kvorum-a are locked until group 7 decides a transaction.
-              runbook_url: docs/operations/monitoring.md#kvorumintentstuck
+              runbook_url: docs/operations/troubleshooting.md#kvorumintentstuck
       - { alertname: KvorumIntentStuck, eval_time: 4m, exp_alerts: [] }
 
   # The node certificate has 30 days and 90 seconds left at the start, and is renewed after 4 minutes.
@@ -527,7 +527,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1, certificate: node }
             exp_annotations:
               summary: The node certificate of a1 of kvorum-a has less than 30 days left.
-              runbook_url: docs/operations/monitoring.md#kvorumcertificateexpiring
+              runbook_url: docs/operations/troubleshooting.md#kvorumcertificateexpiring
       - { alertname: KvorumCertificateExpiring, eval_time: 4m, exp_alerts: [] }
 
   # a2 refreshes its tokens.
@@ -545,7 +545,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: a1 of kvorum-a cannot refresh its tokens.
-              runbook_url: docs/operations/monitoring.md#kvorumtokentablestale
+              runbook_url: docs/operations/troubleshooting.md#kvorumtokentablestale
       - { alertname: KvorumTokenTableStale, eval_time: 4m, exp_alerts: [] }
 
   # The clock of n3 is 5 s ahead for 5 minutes. It finds the others behind, which is no majority.
@@ -571,7 +571,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, peer: n3 }
             exp_annotations:
               summary: The clock of n3 of kvorum-a is more than 1 s away from most other nodes.
-              runbook_url: docs/operations/monitoring.md#kvorumclockskew
+              runbook_url: docs/operations/troubleshooting.md#kvorumclockskew
       - { alertname: KvorumClockSkew, eval_time: 7m, exp_alerts: [] }
 
   # a1 reaches its reserve after 5 hours, and would be full only after 20. a2 is a small volume with steady use.
@@ -593,7 +593,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: The disk of a1 of kvorum-a will be full within 4 hours.
-              runbook_url: docs/operations/monitoring.md#kvorumdiskfillingup
+              runbook_url: docs/operations/troubleshooting.md#kvorumdiskfillingup
 
   # a1 rests near its reserve. a2 reaches it after 19 minutes, and is low from then on. a3 loses half of its space once.
   - interval: 1m
@@ -620,18 +620,18 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: The disk of a1 of kvorum-a is about to reach its reserve.
-              runbook_url: docs/operations/monitoring.md#kvorumdisknearlylow
+              runbook_url: docs/operations/troubleshooting.md#kvorumdisknearlylow
           - exp_labels: { severity: warning, job: kvorum-a, instance: a2 }
             exp_annotations:
               summary: The disk of a2 of kvorum-a is about to reach its reserve.
-              runbook_url: docs/operations/monitoring.md#kvorumdisknearlylow
+              runbook_url: docs/operations/troubleshooting.md#kvorumdisknearlylow
       - alertname: KvorumDiskNearlyLow
         eval_time: 21m
         exp_alerts:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: The disk of a1 of kvorum-a is about to reach its reserve.
-              runbook_url: docs/operations/monitoring.md#kvorumdisknearlylow
+              runbook_url: docs/operations/troubleshooting.md#kvorumdisknearlylow
 
   # Both clusters are at the session limit. a evicts sessions after 1 minute, b after 5.
   - interval: 1m
@@ -651,7 +651,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a }
             exp_annotations:
               summary: kvorum-a evicts client sessions at its session limit.
-              runbook_url: docs/operations/monitoring.md#kvorumsessionsevicted
+              runbook_url: docs/operations/troubleshooting.md#kvorumsessionsevicted
 
   # a2 has a short burst.
   - interval: 1m
@@ -671,7 +671,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: a1 of kvorum-a uses more than 80% of its connections.
-              runbook_url: docs/operations/monitoring.md#kvorumconnectionsnearlimit
+              runbook_url: docs/operations/troubleshooting.md#kvorumconnectionsnearlimit
       - { alertname: KvorumConnectionsNearLimit, eval_time: 3m, exp_alerts: [] }
 
   # The series begins with one burst of refusals. Another follows after ten minutes.
@@ -686,7 +686,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1, token: shop, resource: connections }
             exp_annotations:
               summary: a1 of kvorum-a is full, and refuses connections to the token shop.
-              runbook_url: docs/operations/monitoring.md#kvorumclientrefused
+              runbook_url: docs/operations/troubleshooting.md#kvorumclientrefused
       - { alertname: KvorumClientRefused, eval_time: 9m, exp_alerts: [] }
       - alertname: KvorumClientRefused
         eval_time: 13m
@@ -694,7 +694,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1, token: shop, resource: connections }
             exp_annotations:
               summary: a1 of kvorum-a is full, and refuses connections to the token shop.
-              runbook_url: docs/operations/monitoring.md#kvorumclientrefused
+              runbook_url: docs/operations/troubleshooting.md#kvorumclientrefused
 
   # Both certificates are valid for an hour. a2 renews its own after 40 minutes.
   - interval: 1m
@@ -715,7 +715,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1, certificate: node }
             exp_annotations:
               summary: The node certificate of a1 of kvorum-a has less than 30 days left.
-              runbook_url: docs/operations/monitoring.md#kvorumcertificateexpiring
+              runbook_url: docs/operations/troubleshooting.md#kvorumcertificateexpiring
 
   # The token is used on one node, and then revoked.
   - interval: 1m
@@ -731,7 +731,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a }
             exp_annotations:
               summary: A token that clients of kvorum-a use expires soon.
-              runbook_url: docs/operations/monitoring.md#kvorumtokenexpiring
+              runbook_url: docs/operations/troubleshooting.md#kvorumtokenexpiring
       - { alertname: KvorumTokenExpiring, eval_time: 2m, exp_alerts: [] }
 
   # a4 was removed, and no longer hears from the cluster.
@@ -764,7 +764,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
             exp_annotations:
               summary: a1 of kvorum-a has been short of memory for much of 10 minutes.
-              runbook_url: docs/operations/monitoring.md#kvorummemoryshort
+              runbook_url: docs/operations/troubleshooting.md#kvorummemoryshort
       - { alertname: KvorumMemoryShort, eval_time: 29m, exp_alerts: [] }
 
   # logs/ nears its size, then both limits, then only that on keys, and is emptied. a3 is cut off, and a4 was removed.
@@ -810,7 +810,7 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a, prefix: logs/ }
             exp_annotations:
               summary: The prefix logs/ of kvorum-a uses at least 80% of its quota.
-              runbook_url: docs/operations/monitoring.md#kvorumquotanearlyfull
+              runbook_url: docs/operations/troubleshooting.md#kvorumquotanearlyfull
       - { alertname: KvorumQuotaNearlyFull, eval_time: 5m, exp_alerts: *quota }
       - { alertname: KvorumQuotaNearlyFull, eval_time: 7m, exp_alerts: *quota }
       - { alertname: KvorumQuotaNearlyFull, eval_time: 9m, exp_alerts: [] }
@@ -832,5 +832,5 @@ tests:
           - exp_labels: { severity: warning, job: kvorum-a }
             exp_annotations:
               summary: kvorum-a has missed at least two scheduled backups in a row.
-              runbook_url: docs/operations/monitoring.md#kvorumbackupsmissed
+              runbook_url: docs/operations/troubleshooting.md#kvorumbackupsmissed
       - { alertname: KvorumBackupsMissed, eval_time: 12m, exp_alerts: [] }

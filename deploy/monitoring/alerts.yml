@@ -1,4 +1,4 @@
-# Prometheus alert rules for Kvorum. docs/operations/monitoring.md has a runbook for each.
+# Prometheus alert rules for Kvorum. docs/operations/troubleshooting.md has a runbook for each.
 #
 # The label `job` identifies a cluster, so every aggregation and every join keeps it.
 # Test changes with: promtool test rules alerts.test.yml
@@ -12,7 +12,7 @@ groups:
           severity: critical
         annotations:
           summary: 'No server of {{ $labels.job }} can be scraped.'
-          runbook_url: docs/operations/monitoring.md#kvorumclusterdown
+          runbook_url: docs/operations/troubleshooting.md#kvorumclusterdown
 
       - alert: KvorumNodeDown
         expr: up{job=~".*kvorum.*"} == 0
@@ -21,7 +21,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.job }} cannot be scraped.'
-          runbook_url: docs/operations/monitoring.md#kvorumnodedown
+          runbook_url: docs/operations/troubleshooting.md#kvorumnodedown
 
       # A removed node that still runs keeps exporting its former peers, so only members count.
       - alert: KvorumNodeSuspected
@@ -31,7 +31,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Most nodes of {{ $labels.job }} get no answer from {{ $labels.peer }}.'
-          runbook_url: docs/operations/monitoring.md#kvorumnodesuspected
+          runbook_url: docs/operations/troubleshooting.md#kvorumnodesuspected
 
       - alert: KvorumNodeRestarting
         expr: changes(kvorum_node_start_time_seconds[15m]) >= 3
@@ -39,7 +39,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.job }} restarted at least 3 times in 15 minutes.'
-          runbook_url: docs/operations/monitoring.md#kvorumnoderestarting
+          runbook_url: docs/operations/troubleshooting.md#kvorumnoderestarting
 
       - alert: KvorumMemoryShort
         expr: avg_over_time(kvorum_memory_pressure[10m]) > 0.5
@@ -47,7 +47,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.job }} has been short of memory for much of 10 minutes.'
-          runbook_url: docs/operations/monitoring.md#kvorummemoryshort
+          runbook_url: docs/operations/troubleshooting.md#kvorummemoryshort
 
       # One node that is cut off sees no leader either, so all members must agree. "other" stands for different groups on
       # each node, so there one node is enough.
@@ -61,7 +61,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Group {{ $labels.group }} of {{ $labels.job }} has no leader.'
-          runbook_url: docs/operations/monitoring.md#kvorumgroupwithoutleader
+          runbook_url: docs/operations/troubleshooting.md#kvorumgroupwithoutleader
 
       # No metric has the size of a group, so its recent peak of live members stands in. Two live members never tolerate a
       # failure. The last line keeps the alert quiet when a group is small on purpose.
@@ -77,7 +77,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Groups of {{ $labels.job }} cannot tolerate another failure.'
-          runbook_url: docs/operations/monitoring.md#kvorumquorumatrisk
+          runbook_url: docs/operations/troubleshooting.md#kvorumquorumatrisk
 
       - alert: KvorumReplicasMissing
         expr: |
@@ -91,7 +91,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Groups of {{ $labels.job }} have lacked a member for 15 minutes.'
-          runbook_url: docs/operations/monitoring.md#kvorumreplicasmissing
+          runbook_url: docs/operations/troubleshooting.md#kvorumreplicasmissing
 
       - alert: KvorumNodeDeclaredDead
         expr: max by (job) (increase(kvorum_nodes_declared_dead_total[30m])) > 0
@@ -99,7 +99,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Self-healing of {{ $labels.job }} is replacing a dead node.'
-          runbook_url: docs/operations/monitoring.md#kvorumnodedeclareddead
+          runbook_url: docs/operations/troubleshooting.md#kvorumnodedeclareddead
 
       # The offset is a lower bound, so a slow link or a paused process does not raise it.
       - alert: KvorumClockSkew
@@ -109,7 +109,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The clock of {{ $labels.peer }} of {{ $labels.job }} is more than 1 s away from most other nodes.'
-          runbook_url: docs/operations/monitoring.md#kvorumclockskew
+          runbook_url: docs/operations/troubleshooting.md#kvorumclockskew
 
   - name: kvorum-replication
     rules:
@@ -126,7 +126,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.job }} is more than 2 minutes behind its groups.'
-          runbook_url: docs/operations/monitoring.md#kvorumreplicalagging
+          runbook_url: docs/operations/troubleshooting.md#kvorumreplicalagging
 
       # kvorum_leader_changes_total adds up all groups of a node, so a single restart would exceed a fixed threshold.
       - alert: KvorumFrequentLeaderChanges
@@ -135,7 +135,7 @@ groups:
           severity: warning
         annotations:
           summary: 'A group of {{ $labels.job }} changed its leader at least 4 times in 15 minutes.'
-          runbook_url: docs/operations/monitoring.md#kvorumfrequentleaderchanges
+          runbook_url: docs/operations/troubleshooting.md#kvorumfrequentleaderchanges
 
       # A removed node may have missed the end of its own removal.
       - alert: KvorumMoveStalled
@@ -148,7 +148,7 @@ groups:
           severity: warning
         annotations:
           summary: 'A membership change of {{ $labels.job }} has made no progress for 10 minutes.'
-          runbook_url: docs/operations/monitoring.md#kvorummovestalled
+          runbook_url: docs/operations/troubleshooting.md#kvorummovestalled
 
   - name: kvorum-storage
     rules:
@@ -159,7 +159,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The 99th percentile of WAL writes on {{ $labels.instance }} of {{ $labels.job }} is above 100 ms.'
-          runbook_url: docs/operations/monitoring.md#kvorumslowfsync
+          runbook_url: docs/operations/troubleshooting.md#kvorumslowfsync
 
       - alert: KvorumDiskSlow
         expr: kvorum_disk_slow == 1
@@ -168,7 +168,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} is stalled, or much slower than most others.'
-          runbook_url: docs/operations/monitoring.md#kvorumdiskslow
+          runbook_url: docs/operations/troubleshooting.md#kvorumdiskslow
 
       # Writes are refused at the reserve, which nodes before 0.3 do not have. The second condition ignores a single large drop, such as
       # a received snapshot, once it is over.
@@ -182,7 +182,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} will be full within 4 hours.'
-          runbook_url: docs/operations/monitoring.md#kvorumdiskfillingup
+          runbook_url: docs/operations/troubleshooting.md#kvorumdiskfillingup
 
       # Covers a disk that fills in steps, or too fast for the alert above. A single drop leaves the window before the alert fires.
       - alert: KvorumDiskNearlyLow
@@ -198,7 +198,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} is about to reach its reserve.'
-          runbook_url: docs/operations/monitoring.md#kvorumdisknearlylow
+          runbook_url: docs/operations/troubleshooting.md#kvorumdisknearlylow
 
       - alert: KvorumDiskLow
         expr: kvorum_disk_low == 1
@@ -207,7 +207,7 @@ groups:
           severity: critical
         annotations:
           summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} is below its reserve, so writes may be refused.'
-          runbook_url: docs/operations/monitoring.md#kvorumdisklow
+          runbook_url: docs/operations/troubleshooting.md#kvorumdisklow
 
       - alert: KvorumDiskFull
         expr: kvorum_disk_full == 1
@@ -215,7 +215,7 @@ groups:
           severity: critical
         annotations:
           summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} is full.'
-          runbook_url: docs/operations/monitoring.md#kvorumdiskfull
+          runbook_url: docs/operations/troubleshooting.md#kvorumdiskfull
 
       # A small node may find its damage and rebuild between two scrapes.
       - alert: KvorumDamagedFile
@@ -224,7 +224,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.job }} has found a damaged file.'
-          runbook_url: docs/operations/monitoring.md#kvorumdamagedfile
+          runbook_url: docs/operations/troubleshooting.md#kvorumdamagedfile
 
   - name: kvorum-clients
     rules:
@@ -237,7 +237,7 @@ groups:
           severity: warning
         annotations:
           summary: 'More than 0.1% of the writes to {{ $labels.job }} have an unknown outcome.'
-          runbook_url: docs/operations/monitoring.md#kvorumunknownoutcomes
+          runbook_url: docs/operations/troubleshooting.md#kvorumunknownoutcomes
 
       # A node that is cut off keeps intents that the others have finished, so only replicas with a leader count. A folded group has
       # no series of kvorum_group_has_leader.
@@ -250,7 +250,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Keys of group {{ $labels.group }} of {{ $labels.job }} are locked until group {{ $labels.home }} decides a transaction.'
-          runbook_url: docs/operations/monitoring.md#kvorumintentstuck
+          runbook_url: docs/operations/troubleshooting.md#kvorumintentstuck
 
       # The least recently used session goes first. Sessions divided by evictions per second is how long it had been idle, and after
       # 2 minutes its client is not retrying anything.
@@ -264,7 +264,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.job }} evicts client sessions at its session limit.'
-          runbook_url: docs/operations/monitoring.md#kvorumsessionsevicted
+          runbook_url: docs/operations/troubleshooting.md#kvorumsessionsevicted
 
       - alert: KvorumConnectionsNearLimit
         expr: kvorum_connection_slots_used > 0.8 * kvorum_connection_slots
@@ -273,7 +273,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.job }} uses more than 80% of its connections.'
-          runbook_url: docs/operations/monitoring.md#kvorumconnectionsnearlimit
+          runbook_url: docs/operations/troubleshooting.md#kvorumconnectionsnearlimit
 
       # A series begins with a token's first refusal, which increase() does not see.
       - alert: KvorumClientRefused
@@ -284,7 +284,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.job }} is full, and refuses {{ $labels.resource }} to the token {{ $labels.token }}.'
-          runbook_url: docs/operations/monitoring.md#kvorumclientrefused
+          runbook_url: docs/operations/troubleshooting.md#kvorumclientrefused
 
       # Every node reports the use of the whole cluster. One that is cut off or removed has old figures, so most members must agree.
       - alert: KvorumQuotaNearlyFull
@@ -303,7 +303,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The prefix {{ $labels.prefix }} of {{ $labels.job }} uses at least 80% of its quota.'
-          runbook_url: docs/operations/monitoring.md#kvorumquotanearlyfull
+          runbook_url: docs/operations/troubleshooting.md#kvorumquotanearlyfull
 
   - name: kvorum-backups
     rules:
@@ -315,7 +315,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.job }} has missed at least two scheduled backups in a row.'
-          runbook_url: docs/operations/monitoring.md#kvorumbackupsmissed
+          runbook_url: docs/operations/troubleshooting.md#kvorumbackupsmissed
 
   - name: kvorum-security
     rules:
@@ -328,7 +328,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The {{ $labels.certificate }} certificate of {{ $labels.instance }} of {{ $labels.job }} has less than 30 days left.'
-          runbook_url: docs/operations/monitoring.md#kvorumcertificateexpiring
+          runbook_url: docs/operations/troubleshooting.md#kvorumcertificateexpiring
 
       - alert: KvorumTokenExpiring
         expr: max by (job) (kvorum_tokens_expiring) > 0
@@ -336,7 +336,7 @@ groups:
           severity: warning
         annotations:
           summary: 'A token that clients of {{ $labels.job }} use expires soon.'
-          runbook_url: docs/operations/monitoring.md#kvorumtokenexpiring
+          runbook_url: docs/operations/troubleshooting.md#kvorumtokenexpiring
 
       # A removed node serves no data, and may be cut off on purpose.
       - alert: KvorumTokenTableStale
@@ -346,4 +346,4 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.job }} cannot refresh its tokens.'
-          runbook_url: docs/operations/monitoring.md#kvorumtokentablestale
+          runbook_url: docs/operations/troubleshooting.md#kvorumtokentablestale

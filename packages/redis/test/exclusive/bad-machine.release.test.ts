@@ -1,6 +1,6 @@
 /**
  * Crosses the faults of one of three machines with what users do, and prints the table of pauses in
- * docs/operations/bad-machine.md. bad-machine/row.ts has the schedule of a row.
+ * docs/benchmarks.md. bad-machine/row.ts has the schedule of a row.
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';

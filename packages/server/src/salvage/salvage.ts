@@ -1,5 +1,18 @@
 /**
- * Turns the data directories of stopped nodes into a per-partition backup. docs/operations/salvage.md has the rules.
+ * Turns the data directories of stopped nodes into a per-partition backup.
+ *
+ * 1. Each group comes from the replica with the highest configuration, accepted ballot and log length, as a new leader
+ *    would choose. Its whole log is replayed, because the stored decided index lags behind acknowledged writes.
+ * 2. A group is complete if its absent and damaged replicas form no majority, so they acknowledged no write alone.
+ * 3. If the newest replica's state is corrupt, its log is replayed on another replica's state. An intact state wins
+ *    even if that log does not reach back to it, and two damaged states do not fill each other's gaps.
+ * 4. Without an intact state, `--allow-partial` saves the keys with valid checksums. The replay stops before the first
+ *    entry that reads a damaged record, because the outcome of that entry is unknown.
+ * 5. A damaged WAL is read up to its first damage. A group uses that part only if it marks all of the stored state as
+ *    decided, since a later leader may otherwise have replaced the entries.
+ *
+ * The data is read twice, to check it and to write it. Memory grows with the logs and with the number of large
+ * collections and unreadable keys, not with the values. docs/operations/recovery.md explains the report.
  */
 import { accessSync, constants, existsSync, lstatSync, realpathSync } from 'node:fs';
 import path from 'node:path';
