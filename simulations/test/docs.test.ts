@@ -1,7 +1,8 @@
 /**
- * Checks the documentation against the repository: links, named files and scripts, and the protocol rules that tests
- * cite.
+ * Checks the documentation against the repository: links, named files and scripts, references to the manual in other
+ * files, and the protocol rules that tests cite.
  */
+import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -61,6 +62,32 @@ describe.each(['README.md', 'CONTRIBUTING.md', ...files('docs', '.md')])('%s', (
   it('names npm scripts that exist', () => {
     const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
     expect(captures(page, /\bnpm run (\w+(?:[:-]\w+)*)/g).filter((name) => !(name in scripts))).toEqual([]);
+  });
+});
+
+/** A page of the manual with an optional anchor, as a path from the repository's root or at the end of a URL. */
+const PAGE_REFERENCE = /(?<![\w-])docs\/[\w/-]+\.md(?:#[\w-]+)?/g;
+
+describe('references to the manual outside Markdown', () => {
+  const referencesIn = (text: string): string[] => text.match(PAGE_REFERENCE) ?? [];
+
+  it('are recognized in paths and URLs', () => {
+    const section = 'docs/operations/recovery.md#lost-quorum';
+    const text = `See ${section}. Or https://git.example/kvorum/${section}, or '../../docs/README.md'.`;
+    expect(referencesIn(text)).toEqual([section, section, 'docs/README.md']);
+  });
+
+  // An unpacked source archive has no list of tracked files.
+  it.runIf(exists('.git'))('lead to a page and its heading', () => {
+    const search = ['grep', '--files-with-matches', '-I', '-z', 'docs/', '--', ':!*.md'];
+    const referring = execFileSync('git', search, { cwd: root, encoding: 'utf8' }).split('\0').filter(Boolean);
+    const broken = referring.flatMap((file) =>
+      referencesIn(read(file))
+        .filter((reference) => !resolves('README.md', reference))
+        .map((reference) => `${file}: ${reference}`),
+    );
+    expect(referring).toContain('deploy/monitoring/alerts.yml');
+    expect(broken).toEqual([]);
   });
 });
 
