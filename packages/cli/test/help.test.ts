@@ -39,6 +39,17 @@ test.each([...topics, ...commandTable.map(({ name }) => name)])('"help %s" fits 
     expect(out.replaceAll(/\s+/g, ' ')).toContain(line.replaceAll(/\s+/g, ' '));
 });
 
+test.each(commandTable)(
+  '"help $name" has each shell command in quotes, or whole on a line of its own',
+  async (spec) => {
+    const { out } = await run(`help ${spec.name}`);
+    for (const example of spec.details.filter((line) => /(?<!")kvorum client /.test(line))) {
+      expect(example).toMatch(/^ {2}\S/);
+      expect(out.split('\n')).toContain(example);
+    }
+  },
+);
+
 test('--help explains the command alone, also with --json', async () => {
   expect(await run('get --help --json')).toEqual(await run('help get'));
 });

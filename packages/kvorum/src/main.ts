@@ -75,7 +75,7 @@ Commands:
   kvorum security   creates and rotates certificates, and enforces security on a running cluster
   kvorum token      creates, lists and revokes access tokens
   kvorum migrate    turns the data directories of release 0.0 into a backup
-  kvorum playground serves a page on which you break a simulated cluster with the mouse, with seven lessons
+  kvorum playground serves a page on which you break a simulated cluster with the mouse, with 9 lessons
   kvorum lab        compares replication protocols, or runs a node of a cluster file with added latency
   kvorum levels     checks a consistency level in simulation, on a built-in example or your own file
   kvorum simulate   runs seeded fault scenarios on a simulated cluster and checks every history

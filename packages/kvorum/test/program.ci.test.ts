@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { UNBUNDLED } from '@kvorum/test-support/servers/server-process';
+import { lessons } from '../../../simulations/src/playground/lessons.ts';
 import { scriptOf, writeCode } from '../src/load-bundle.ts';
 
 const path = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
@@ -37,6 +38,10 @@ test.each(['inspect', 'repair'])('the program has "server %s", and its help', as
   const refused = await program('server', command, '/nowhere');
   expect(refused).toMatchObject({ status: 1, out: '' });
   expect(refused.err).toContain('/nowhere is not a Kvorum data directory');
+});
+
+test('the help counts the lessons of the playground', async () => {
+  expect((await program('--help')).out).toContain(`with ${lessons.length} lessons`);
 });
 
 describe('the program "server" in a checkout', () => {

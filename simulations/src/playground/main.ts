@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { terminalOutput } from '../cli/console.ts';
 import { outputFile } from '../cli/flag-values.ts';
+import { lessons } from './lessons.ts';
 
 const HOST = '127.0.0.1';
 const MORE = `
@@ -14,7 +15,7 @@ The page runs the production node and client in the simulator, and needs no netw
 
 const command = new Command('kvorum playground')
   .description(
-    'Serves a page on which you break a simulated cluster with the mouse, compare protocols, and follow seven lessons.',
+    `Serves a page on which you break a simulated cluster with the mouse, compare protocols, and follow ${lessons.length} lessons.`,
   )
   .addOption(
     new Option('-p, --port <n>', `port on ${HOST} (default: a free one)`).argParser(portNumber).conflicts('out'),

@@ -82,7 +82,7 @@ const revert = defineCommand({
     'If VERSION is not retained, or the key changes meanwhile, nothing is written and the exit status is 3.',
     '',
     '"revert --prefix config/ --to 10m" also deletes the keys created since. It shows its plan first, and asks on a terminal. It skips',
-    'the keys that it cannot restore or that change after the preview; the exit status is then 3. Up to 1,000 keys, it is atomic.',
+    'the keys that it cannot restore or that change after the preview; the exit status is then 3. The preview says whether it will be atomic.',
   ],
   hasForms: true,
   parse(given, key, version): PrefixRevert | KeyRevert {

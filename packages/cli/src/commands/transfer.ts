@@ -23,7 +23,9 @@ const exportCommand = defineCommand({
   flags: [{ name: '--snapshot', summary: 'read all partitions at one instant' }],
   example: 'export user:',
   details: [
-    'To write a file: kvorum client export user: > users.jsonl',
+    'To write a file:',
+    '  kvorum client export user: > users.jsonl',
+    '',
     'Binary keys and values are base64. A key keeps the TTL that it has left.',
     'Keys with a lease are left out. Without --snapshot, writes made while',
     'the export runs may appear in it. --timeout applies to each request.',

@@ -88,7 +88,7 @@ const cas = defineCommand({
   ],
   example: 'cas city Stockholm Göteborg',
   details: [
-    'cas KEY --absent NEXT and cas KEY --version N NEXT are the other two forms. If the comparison fails,',
+    '"cas KEY --absent NEXT" and "cas KEY --version N NEXT" are the other two forms. If the comparison fails,',
     'nothing is written, the current value is shown, and the exit status is 3.',
     ...valueNotes,
   ],
