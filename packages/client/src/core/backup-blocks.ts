@@ -10,6 +10,21 @@
  * Format 3 adds an end block with the tokens and revocations, marked in the same way. A backup cannot lose them and
  * still look complete. Format 4 adds one with the quotas, which the tokens may follow.
  * Format 5 adds one with the groups that a salvage has lost, so that no older client takes the file for a whole backup.
+ *
+ * The later formats have these fields:
+ * - Format 2: each key ends with its remaining milliseconds, or 0 for none.
+ * - Format 3: the tokens and the two lists of fingerprints follow the totals, as in the server's token table.
+ * - Format 4: the quotas follow the totals, as in the layout.
+ * - Format 5: the ids of the lost groups follow the totals. Then come a flag for quotas, and any quotas and tokens.
+ *
+ * Sections without an end, which older readers skip, carry further facts. Their group ids are:
+ * - 65535, empty and before the trailer: the backup has the attachments of every link that had any. A link without a
+ *   head was then void in the cluster too, and is restored unchanged.
+ * - 65534, empty: the backup is a salvage.
+ * - 65533, empty: the backup was taken during an unfinished restore, as the nodes' status showed just before or just
+ *   after a section's instant.
+ * - 65532: the settings that differ from their defaults (backup-settings.ts). Its one page has the key `history`, with
+ *   the history's policy as on the wire, and `keyspace-events`, with the flags. Readers ignore other keys.
  */
 import type { GroupId, PageEntry, Reader, Version } from '@kvorum/common';
 import {

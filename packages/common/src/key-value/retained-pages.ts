@@ -1,8 +1,11 @@
 /**
- * The stored form of a deleted collection that a revert can bring back. docs/reference/disk-format.md specifies it.
+ * The stored form of a deleted collection that a revert can bring back.
  *
  * The pages stay where they are. The head moves to page 0, so nothing can use or add a page. A temporary _retention
  * record_ replaces the owner record, so no quota counts them.
+ *
+ * The retention record needs cluster version 6. Its key is the prefix of hidden keys, `tr` and the collection's id. Its
+ * value is the Unix time in milliseconds, a comma, the size of the pages, a comma, and the former linking key.
  */
 import { bytesToMapKey, mapKeyToBytes } from '../codec.ts';
 import { ATTACHMENT_ID_BYTES, attachmentIdOf, hiddenKinds, isOfKind, keyOfId } from './hidden-keys.ts';

@@ -4,6 +4,14 @@
  *
  * Invariant: an absent field is encoded as zero or as empty text and is absent again after decoding, so equal layouts
  * have equal bytes.
+ *
+ * The fields, in order:
+ * - Per node: the zone, and any reason for leaving (`drained`, `dead` or `lost`).
+ * - Per group: the configuration number, the move (`planned`, `copying` or `cancelled`, and its members), and the
+ *   revision and source of a recovery.
+ * - The number of founders, and the highest node id ever assigned.
+ * - The goal of the change in progress: whether to rebalance, and the replication factor.
+ * - Why the last change failed.
  */
 import type { Reader, Writer } from '../codec.ts';
 import { readKind } from '../key-value/fields.ts';

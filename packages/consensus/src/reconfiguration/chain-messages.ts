@@ -3,6 +3,9 @@
  *
  * Invariant: everything of the first configuration has the encoding of plain Sequence Paxos, so a group that has never
  * moved works with older binaries. Later configurations append their number.
+ *
+ * After the first configuration, a group's heartbeat state ends with the configuration's number, and the protocol state
+ * of a replica snapshot ends with the configuration.
  */
 import type { Reader, Writer } from '@kvorum/common';
 import { DecodeError, EPOCH_MAX, readKind } from '@kvorum/common';

@@ -1,9 +1,20 @@
 /**
  * The stored form of a text that is too long for one value: chunks among the attachments of its key, and a reference
- * that lists their names. docs/reference/disk-format.md specifies them. Stateless.
+ * that lists their names. Stateless.
  *
  * Invariant: a committed chunk never changes, and its name is never used again. So a chunk that exists belongs to the
  * reference that was read, and it needs no check.
+ *
+ * From cluster version 6, a string whose stored form would exceed 1 MiB lies in chunks. So does the value of an entry
+ * whose page would exceed 1 MiB. The link (pages.ts) then has `redis-3:` in place of `redis-2:`, and keeps that as long
+ * as its id.
+ * - A chunk, under the head's key, `~` and a name: 256 KiB of the text, or the rest. A name has 12 random characters
+ *   and two digits in base 36. A chunk with a TTL is staged, and no reference names it.
+ * - A reference: the text's length in decimal digits, and the names of its chunks in order, separated by commas.
+ * - A long string: a link of the type `string`, an owner record, and a head with three items: the linking key, `0` and
+ *   the reference.
+ * - A long entry: a leaf page with three items: the entry's key, an empty item and the reference. BYTES in its parent
+ *   counts the whole text.
  */
 import { ATTACHMENT_ID_BYTES, hiddenKinds } from '@kvorum/common/internal';
 

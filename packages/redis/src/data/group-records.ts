@@ -1,5 +1,5 @@
 /**
- * The records of consumer groups in the trees of a stream. docs/reference/disk-format.md specifies them. Stateless.
+ * The records of consumer groups in the trees of a stream. Stateless.
  *
  * - `directory`: each group by name, each consumer by group and name, and the names by number.
  * - `pending`: each pending entry by group and id.
@@ -7,6 +7,21 @@
  *
  * Records refer to groups and consumers by number, from 1, so a long name is not repeated. All fields have a fixed
  * size, so an update never grows under a full quota.
+ *
+ * G and C are the numbers of a group and of a consumer, in 5 bytes each. A time is Unix milliseconds in 6 bytes, and a
+ * count has 8 bytes. All numbers are big-endian. The three trees follow the tree of the stream's entries, and hold:
+ * - Directory, under `c`, G and a consumer's name: C, and the time of the consumer's last activity.
+ * - Directory, under `g` and a group's name: G, the last delivered id, and the count of entries read or -1.
+ * - Directory, under `n`, G and C: the consumer's name. Each group also has an empty record with C = 0.
+ * - Pending, under G and an id: C, the time of the last delivery, and the count of deliveries.
+ * - Index, under G, C and an id: nothing.
+ *
+ * A stream's header has one of three sizes. The longer two need cluster version 6.
+ * - 16 bytes: the last id.
+ * - 40 bytes: also the highest id that XDEL has deleted, and the number of removed entries in 8 bytes.
+ * - 100 to 999 bytes: also spaces, as a reserve. The stream has groups, and its link has `redis-3:`.
+ *
+ * A stream with groups leaves its pages once its trees have at most 512 bytes together, unless the cluster has quotas.
  */
 import { decodeInt64, encodeInt64, STREAM_ID_BYTES } from './stream.ts';
 import type { Entry } from './tree.ts';

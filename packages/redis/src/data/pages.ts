@@ -1,9 +1,44 @@
 /**
  * The stored form of a large collection: a head with the tops of its trees, and a page for each other node. Both are
- * attachments of the collection's key. docs/reference/disk-format.md specifies them.
+ * attachments of the collection's key.
  *
  * Invariants: every change writes the head, and gives the changed pages a new stamp, which their parents repeat. So a
  * page with the expected stamp belongs to the head that was read, and it needs no check and can be cached.
+ *
+ * A write moves a collection above 2 KiB into pages (format 2), and back once none of its trees has more than 1 KiB of
+ * entries. Readers accept format 1 (value.ts) up to 1 MiB, because these stay one value:
+ * - A collection under a prefix of `--keep-previous`.
+ * - A hash of up to 128 fields whose names and values have up to 64 bytes, which keeps its order of insertion.
+ * - Until a later write, a collection whose move would bring a transaction's new pages above 2 MiB, or that follows
+ *   2,000 other changes in the transaction.
+ *
+ * HIDDEN is the prefix of hidden keys. ID is 16 random characters in braces, chosen at each move into pages. RENAME
+ * keeps the ID. If a transaction frees more than 2,048 pages and up to 2 MiB remain, the rest gets a new ID, and the
+ * sweeper deletes all old pages. These keys are stored:
+ * - The link, under the collection's key and with its TTL: HIDDEN, `a`, ID, `redis-2:` and the type. It counts as
+ *   absent if its head is missing or names another key.
+ * - The head, under HIDDEN, `a`, ID: items for the linking key, the highest page number so far, a stream's header or an
+ *   empty item, and each tree's height and root node. Each revert adds a leading zero to the highest page number, and
+ *   an edit drops the zeros.
+ * - A page, under the head's key and the page number in base 36: a stamp of 6 characters, and a node.
+ * - The owner record, under HIDDEN, `b`, ID: the linking key.
+ * - A note, under HIDDEN, `tu`, a tag and up to eight IDs: empty, with a TTL. The links to these IDs have gone under a
+ *   quota.
+ *
+ * Each tree is a B+ tree with counts, whose nodes are sequences of items. A leaf has height 0, and holds each entry's
+ * key and value:
+ * - `list`: an empty key, since the counts give the index, and the element.
+ * - `set`: the member, and an empty value.
+ * - `hash`: the field and its value.
+ * - `zset`: in the first tree, the member and the score. In the second, the score followed by the member, and an empty
+ *   value. A score is an IEEE 754 double with its sign bit flipped, or all bits if it is negative, so that bytes
+ *   compare like numbers.
+ * - `stream`: the id, and the fields and values as items.
+ *
+ * An inner node holds each child's separator and the text `PAGE,STAMP,COUNT,BYTES`, with decimal numbers. COUNT counts
+ * the entries below the child, and BYTES is the size of their keys and values plus 4 for each. A key belongs to the
+ * last child whose separator is not above it, and the first separator is ignored. A node is split above 2 KiB, unless
+ * it is a leaf with one entry or has fewer than four children. Nodes are deleted when empty, and never merged.
  */
 import { KvorumError } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';

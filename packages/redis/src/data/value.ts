@@ -1,8 +1,19 @@
 /**
- * The types of Redis values, and their stored form as one value, which docs/reference/disk-format.md specifies.
+ * The types of Redis values, and their stored form as one value.
  *
  * Invariants: decoding an encoded value returns an equal one; bytes that no encoding yields are a string, so decoding
  * never fails.
+ *
+ * Format 1 is the bytes `ff 00`, the text `kvorum-redis-1:`, the type, a colon and the items. An item is a length in
+ * decimal digits, a colon, and that many bytes. The items of each type are:
+ * - `list`: the elements, from left to right.
+ * - `set`: the members.
+ * - `hash`: each field and its value.
+ * - `zset`: each member and its score, as JavaScript prints it, from the lowest rank.
+ * - `stream`: the header (group-records.ts). With groups, one item follows for each of their trees, and holds that
+ *   tree's keys and values as items. Then come each entry's id, and one item that holds its fields and values as items.
+ *   An id has 16 bytes: the milliseconds, then the sequence number.
+ * - `string`: one string that itself begins with the marker, or with the prefix of hidden keys and `a`.
  */
 import { ATTACHMENT_ID_BYTES, hiddenKinds } from '@kvorum/common/internal';
 import { inPairs, unpaired } from '../resp/encode-reply.ts';

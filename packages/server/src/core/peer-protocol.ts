@@ -1,6 +1,18 @@
 /**
  * The protocol between the nodes of a cluster. A frame is a list of messages for any number of groups. Messages between
  * the replicas of a group are opaque here, because the group's replication protocol encodes them.
+ *
+ * Every message tolerates loss, duplication and reordering. These rules complete the types below:
+ * - `forward-as` is a `forward` of an authorized `open-session` or `execute`, preceded by the client's principal.
+ *   `forward-by` also names the client's access token. `forward-for` is a `forward` of a read, preceded by 32-bit
+ *   hashes of its client's access token, address, name and connection.
+ * - A `snapshot-part` that covers only deleted keys holds a placeholder record, because an empty part ends the
+ *   transfer. In `snapshot-changes`, an empty value deletes a record. `snapshot-request-sized` is a `snapshot-request`,
+ *   preceded by the size that the part may have. The sender may choose a smaller size.
+ * - From cluster version 3, `spare` may name a removed node, which the layout tells apart.
+ * - `disk-space` is sent while the sender can take less than 1 GiB. `memory` is sent every ten rounds, and when
+ *   `isFull` changes. `clock-request` is sent at most every 10 s.
+ * - A `sync-wave` without groups says that a wave will follow.
  */
 import type { GroupId, GroupReply, GroupRequest, Layout, NodeId, NodeLayout, Writer } from '@kvorum/common';
 import {

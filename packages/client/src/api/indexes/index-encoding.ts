@@ -1,10 +1,22 @@
 /**
- * The stored encoding of indexed values. docs/reference/disk-format.md describes it. Stateless.
+ * The stored encoding of indexed values. Stateless.
  *
  * Invariants:
  * 1. Encodings sort as their values do, and none is a prefix of another.
  * 2. An encoding is printable ASCII, so strings compare as the stored bytes do. It has no brace, which would route its
  *    key, and no slash, which would put its key into a bucket.
+ *
+ * Digits are lowercase hexadecimal, and to invert a digit is to subtract it from 15. The encodings are:
+ * - Text: each code point, and then `,`. Those from `0` to `z` stay. A lower one is `.` and 2 digits, a higher one `|`
+ *   and 4 digits, and one above U+FFFF `~` and 6 digits.
+ * - Boolean: `b0` or `b1`.
+ * - Date: `d` and its milliseconds, with the digits of a number.
+ * - Bigint: `i1`, the number of its magnitude's digits in 8 digits, and those digits. A negative one has `i0`, and the
+ *   rest inverted.
+ * - Number: `n` and the 16 digits of its magnitude as an IEEE 754 double with the sign bit set. They are inverted for a
+ *   number below 0.
+ * - String: `s` and its text.
+ * - Tuple: `t`, its parts and `)`.
  */
 import { createHash } from 'node:crypto';
 import { types } from 'node:util';

@@ -1,8 +1,19 @@
 /**
- * The keys in which a bucket's indexes are stored. docs/reference/disk-format.md describes them. Stateless.
+ * The keys in which a bucket's indexes are stored. Stateless.
  *
  * Invariant: the keys depend only on the bucket's stored prefix, so all ways to open the bucket share its indexes.
  * They replace that prefix from its last slash on, so a token or quota for a shorter prefix covers them too.
+ *
+ * Each key begins with the stored prefix without its last slash, and `#index#`. The rest is:
+ * - For a marker: `u` for a unique index or `n` for another, and the index's name as text (index-encoding.ts). The
+ *   value is `building` or `built`.
+ * - For an entry: the same, and the record's position. The value is the record's key.
+ * - For a stamp: `x`, the SHA-256 of the record's stored key, `.` and a number. The value is empty. `touch` and
+ *   `persist` write the stamp, which lives ten minutes. Its number is the lowest that routes it to the record's
+ *   partition. Keys with `y` are never written.
+ *
+ * A position is the encoded value, followed by the record's key as text unless the index is unique. A position above
+ * 512 characters is stored as its first 512 and the SHA-256 of the whole. Digests are lowercase hexadecimal.
  */
 import { createHash } from 'node:crypto';
 import type { Layout } from '@kvorum/common';

@@ -4,6 +4,9 @@
  * bit marks it as stale. The body holds the registers.
  *
  * Invariant: a changed sketch has a stale count, so that a Redis which receives it counts again.
+ *
+ * The 16,384 registers are run-length encoded (sparse) up to 3,000 bytes, and otherwise take 6 bits each (dense). Redis
+ * can encode the same registers with other bytes. A count that Redis has cached in the header is used.
  */
 import { fail, toBytes } from '../../resp/reply.ts';
 import { addToDense, DENSE_BYTES, encodeDense, mergeDense } from './dense.ts';

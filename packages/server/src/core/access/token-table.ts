@@ -4,6 +4,12 @@
  * Invariants: the table holds hashes, never tokens; names and hashes are unique; its encoding fits
  * `TOKEN_TABLE_BYTES_MAX`. Edits are idempotent: one that has nothing to do returns the same object. The caller numbers
  * the versions.
+ *
+ * Encoding:
+ * - The format (1 byte, 1), the table's version (`uint`), and whether the cluster is enforced.
+ * - Per token: the SHA-256 of its text in hex, its name, role and prefixes, any expiry, and the time of its creation.
+ * - The first 48 bits of the hashes of the last 1,024 revoked tokens, and of all initial admin tokens, so that none of
+ *   them is added again.
  */
 import type { Reader } from '@kvorum/common';
 import { decodeAll, OtherFormat, TOKEN_TABLE_BYTES_MAX, TOKENS_MAX, Writer } from '@kvorum/common';

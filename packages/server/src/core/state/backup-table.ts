@@ -4,6 +4,9 @@
  *
  * Invariant: while a schedule exists, only a complete backup resets the count of missed ones. An agent that keeps
  * restarting, and announces its schedule each time, therefore cannot postpone the alert.
+ *
+ * Stored form (side record 19 of group 1, from cluster version 6): the start of the last backup (0 for none), the
+ * schedule's interval (0 for none), and the time from which missed backups count.
  */
 import type { BackupStatus, RecordBackupCommand } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';

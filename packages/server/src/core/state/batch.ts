@@ -1,5 +1,15 @@
 /**
  * The format of a group's log entries: the commands of one turn, and the time that has passed since the previous entry.
+ *
+ * From cluster version 3, the entry of a data group has a header after its commands. Each version appends fields:
+ * - Version 3: the wall-clock time, the number of partitions, and optionally the disk space that is spare for history.
+ * - Version 4: the cluster version (`uint`), and optionally the group's limit on kept replies (`uint`, 2^34 for none)
+ *   and whether the group is busy (`bool`).
+ * - Version 5: optionally a history span's first segment and the size of its deferred previous values (`uint` each).
+ *   The group's limit on sessions (`uint`) may follow.
+ * - Version 6: a `bool` if the cluster routes by whole keys.
+ *
+ * Before a later field, 2^53 - 1 stands for an absent span or an absent limit on sessions.
  */
 import type { Arena, CommandBlock, Version } from '@kvorum/common';
 import { decodeAll, OtherFormat, readCommandBlock, Reader, writeCommandBlock, Writer } from '@kvorum/common';

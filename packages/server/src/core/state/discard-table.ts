@@ -4,6 +4,9 @@
  * as absent from the fence on, and a sweep removes them in steps that log time paces.
  *
  * State: the fence's revision and the sweep's cursor. Invariant: the sweep changes nothing that a read can see.
+ *
+ * Stored form (side record 20, from cluster version 6, only while the sweep runs): the fence's revision, the sweep's
+ * next key (`bytes`), and its log time.
  */
 import type { KeyRange, Version } from '@kvorum/common';
 import { copyBytes, FRAME_BYTES_MAX, keysWith, mapKeyToBytes } from '@kvorum/common';

@@ -1,6 +1,8 @@
 /**
  * What a purge leaves of a stored reply that held values: the fact that the command was executed, so that no retry
  * executes it again.
+ *
+ * Such a reply is stored as a mismatch with the version 2^53 - 1.
  */
 import type { CommandResult } from '@kvorum/common';
 import { valueBytesOf } from '@kvorum/common/internal';

@@ -5,6 +5,8 @@
  * State: the time of the last applied entry. It is stored from the first entry of cluster version 4 on, so the rule
  * then holds under any leader. Invariants: what counts as absent never returns; what an intent has locked counts as
  * present, because its transaction may still commit.
+ *
+ * Stored form (side record 14): the log time and the lease time of that entry.
  */
 import { supports } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';

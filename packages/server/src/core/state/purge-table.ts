@@ -5,6 +5,11 @@
  *
  * State: the purges whose sweep has not ended, and its cursors. Invariants: a new purge restarts the sweep, which
  * serves all of them; a purge is completed only when no live record holds one of its values.
+ *
+ * Stored form (side record 15, from cluster version 4): the open purges, each with a revision, the number of the first
+ * idempotency result after it, and a range. Then come the sweep's next segment and next result, its log time, and the
+ * last completed purge. From cluster version 6, the key of the next owner or retention record (`bytes`) follows until
+ * those records are swept.
  */
 import type { GroupId, KeyRange, Version } from '@kvorum/common';
 import { copyBytes, FRAME_BYTES_MAX } from '@kvorum/common';

@@ -1,6 +1,9 @@
 /**
  * The records that a group keeps beside the users' keys, such as timers, leases and sessions. Records of a kind share a
  * prefix, and are addressed by name: the rest of the storage key, as a map key.
+ *
+ * A record's key is the byte 0x6c, its kind (`sideKinds`) and its name. In a name, a group has 2 bytes, a digest 16 and
+ * any other number 7. In a body, numbers are `uint`s. The module that stores a kind specifies it in its header.
  */
 import type { GroupId, Reader } from '@kvorum/common';
 import { bytesToMapKey, keysWith, mapKeyToBytes, Writer } from '@kvorum/common';

@@ -3,6 +3,9 @@
  * holds the records, then the offset of each, then their count (four bytes each). A record is the length of its key
  * (two bytes), the key and the value. The highest bit of the length marks a tombstone, and the next bit marks a
  * reference in place of the value.
+ *
+ * A reference is the value's CRC-32 (four bytes), then its length, file number and offset (`uint` each). A reference
+ * that a newer record shadows may point to bytes that are gone.
  */
 import type { KeyRange } from '@kvorum/common';
 import { Writer } from '@kvorum/common';

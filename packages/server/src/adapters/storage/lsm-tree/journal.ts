@@ -2,6 +2,9 @@
  * The journal holds the part of a tree that is not in its tables. Its first frame has the list of tables, the records
  * that are in none of them, the journal's own size, and the list of value files if there are any. Each later frame has
  * the records of one commit. The file is preallocated, and has one write in flight at a time.
+ *
+ * Frames have the same form as in the WAL. The tables are listed newest first, each with the offset, length and
+ * checksum of its index. A value file is listed with its number and length (`uint` each).
  */
 import type { Reader } from '@kvorum/common';
 import { decodeAll, DecodeError, Writer } from '@kvorum/common';

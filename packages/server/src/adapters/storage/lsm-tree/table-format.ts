@@ -4,6 +4,9 @@
  * its keys. From the first block with a reference to a value file on, each entry ends with the size of the values that
  * the table has referred to so far (six). The checksum of the index is in the journal, so any other bytes than those
  * that were written are detected on read.
+ *
+ * The flags are 1 if the block has tombstones, and 2 if the entry ends with that size. While a table is being
+ * shortened, unused bytes precede its index.
  */
 import type { Writer } from '@kvorum/common';
 import { numberedName } from '../storage-files.ts';

@@ -1,6 +1,16 @@
 /**
  * The SCRUB file, which keeps the schedule, progress and findings of scrubs across restarts. It is no node record,
  * because it must be written while the process fails, and when the node records are damaged themselves.
+ *
+ * Format: one JSON object in UTF-8, with times in milliseconds since the Unix epoch. If the file is unreadable, the
+ * node logs `scrub.forgotten`, and a scrub is due.
+ * - `logId`: the id of the WAL. With another WAL, `damage` and `position` are void.
+ * - `endedAtMs`: the end of the last scrub.
+ * - `cleanAtMs` (optional): the end of the last clean scrub.
+ * - `damage`: a list of `part` (`records`, `log` or `state`) and `finding`.
+ * - `lastRebuild` (optional): `atMs`, and the `damage` that caused the rebuild.
+ * - `position` (optional): the `part`, the next `key` in hexadecimal, and the `bytes` read of an unfinished scrub. In
+ *   the part `log`, a key is a segment's number in decimal digits.
  */
 import { readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -1,4 +1,11 @@
-/** The stored records of the timer index. */
+/**
+ * The stored records of the timer index.
+ *
+ * They are these side records, from cluster version 2:
+ * - 3, the summary: the number of timers, and a time before which there is none.
+ * - 4, a deadline: the name is the key, and the body is the deadline of its timer.
+ * - 5, a timer: the name is the deadline and the key. It has no body.
+ */
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { RecordKind } from '../side-records.ts';
 import { nameToNumber, NUMBER_NAME_LENGTH, numberToName, SIDE_RECORD, sideKinds } from '../side-records.ts';

@@ -1,9 +1,17 @@
 /**
- * The stored form of a segment's deferred previous values. docs/reference/disk-format.md specifies it.
+ * The stored form of a segment's deferred previous values.
  *
  * The values are entries in the order of their changes. Full parts come first, and the head has the rest, with the
  * number of entries in each part. Invariant: the records depend only on the entries, not on the flushes that wrote
  * them.
+ *
+ * From cluster version 5, a change without an item 9 or 12 (segment.ts) has deferred its previous value.
+ * - A part has its segment's key, followed by the part's number (4 bytes). It holds entries, then the number of entries
+ *   in each earlier part, and the number of those parts (4 bytes each). Only the head, whose number is 2^32 - 1, lists
+ *   earlier parts. Any other part ends with the entry that brings it to 128 KiB.
+ * - The nth entry belongs to the segment's nth deferred change, aborted ones included. It is a length (4 bytes) and the
+ *   body of a key's record. It is empty if the key was absent, and one zero byte if a purge has erased it.
+ * - Side record 16 lists each span's first segment and the bytes of its entries.
  */
 import type { GroupId } from '@kvorum/common';
 import { bytesToMapKey, decodeAll, DecodeError, mapKeyToBytes, Reader, Writer } from '@kvorum/common';

@@ -3,6 +3,18 @@
  * sends it. These annotations may precede it: its origin, which holds until the next one, what it replaced, and the
  * expiry of either value. From cluster version 5, a change that does not say what it replaced has deferred that
  * (previous-values.ts).
+ *
+ * Stored form (side record 13, from cluster version 3): the name is 2^53 - 1 minus the segment's number. The body has
+ * the revision of the last change, and the items. An item begins with a tag. The tags from 10 to 13 need cluster
+ * version 4.
+ * - 0, 1, 2: a put, delete or expiry. An aborted change adds 16. An erased change adds 32, and its value and previous
+ *   value are zeros.
+ * - 8: the wall-clock time and the access token's name of the following changes.
+ * - 9: the version and value that the next change replaced.
+ * - 10: like 8, with a time of the group's clock.
+ * - 11: like 10, for an intent: the time and the home's revision as `f64`, the home, and the access token's name.
+ * - 12: the next change's key was absent.
+ * - 13: the next item's value had a lease (1), an unknown TTL (2), or a TTL (its milliseconds plus 3).
  */
 import type { GroupId, KeyRange, Version, Versioned } from '@kvorum/common';
 import { copyBytes, DecodeError, FRAME_BYTES_MAX, Reader, Writer } from '@kvorum/common';

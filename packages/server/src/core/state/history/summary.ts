@@ -1,4 +1,11 @@
-/** The record that describes a group's history, and holds its open segment. A replica reads it when it opens. */
+/**
+ * The record that describes a group's history, and holds its open segment. A replica reads it when it opens.
+ *
+ * Stored form (side record 12, from cluster version 3): the settings, the last entry header, the floor, the list of
+ * spans, the first stored segment, the open segment, and the open intents. Cluster version 4 appends the group's clock,
+ * the omissions and the holds. Version 5 appends the first segment that defers previous values, and each span's counted
+ * size of those values.
+ */
 import type { FloorReason, Reader, Version } from '@kvorum/common';
 import { DecodeError, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
 import type { HistoryOmission, HistoryPolicy } from '@kvorum/common/internal';

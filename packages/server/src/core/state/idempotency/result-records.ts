@@ -1,4 +1,14 @@
-/** The stored records of the result table. */
+/**
+ * The stored records of the result table.
+ *
+ * They are these side records, from cluster version 2:
+ * - 6, the queue: the numbers of the next result and of the oldest.
+ * - 7, a result: the name is the principal and the idempotency key's digest. The body has the fingerprint, and the
+ *   result as in a reply. From cluster version 4, the byte 255 and the list of the command's keys may follow the
+ *   fingerprint of a result that holds values.
+ * - 8, a result's deadline: the name is the result's number. The body has the result's name, and the deadline in lease
+ *   time.
+ */
 import {
   bytesToMapKey,
   decodeAll,

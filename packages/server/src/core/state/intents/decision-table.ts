@@ -3,6 +3,12 @@
  *
  * State: a commit record for each committed intent that its group may not have applied yet, and the watermark.
  * Invariant: an attempt whose base is below the watermark never commits from now on, so an abort needs no record.
+ *
+ * Stored form, from cluster version 3:
+ * - Side record 10, a commit record: the name is the intent's group and revision. The body has the same two, the
+ *   revision of the decision in this group and, from cluster version 4, the transaction's time.
+ * - Side record 11, the watermark: the lowest base with which an attempt can still commit. From cluster version 5, the
+ *   watermark of large transactions follows once it is above 0.
  */
 import type { Version } from '@kvorum/common';
 import type { Decision, IntentId } from '@kvorum/common/internal';

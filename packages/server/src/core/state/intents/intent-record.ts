@@ -1,6 +1,15 @@
 /**
  * An intent: a prepared share of a transaction across groups, whose fate this group does not know yet. Also its stored
  * record.
+ *
+ * Stored form (side record 9, from cluster version 3): the name is the intent's revision. The body has the revision,
+ * home, base and log time, and then the lists of shared locks, exclusive locks, overdue expiries and writes. From
+ * cluster version 4, each write's TTL follows if any write has one. In a part of a large transaction (cluster version
+ * 5), the bytes 0 and 1 precede the home.
+ *
+ * A write is a key and a version, which is 0 for a delete. Any other version is followed by the deadline and the lease,
+ * each 0 for none, and the value. A version below the intent's revision changes only the expiry, and has an empty
+ * value.
  */
 import type { GroupId, Reader, Version, Writer } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, FRAME_BYTES_MAX, mapKeyToBytes } from '@kvorum/common';

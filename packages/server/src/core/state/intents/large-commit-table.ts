@@ -3,6 +3,9 @@
  *
  * State: one record with the commits, ordered by their last revisions. Invariant: a commit is known before any of its
  * parts is applied.
+ *
+ * Stored form (side record 18, from cluster version 5): a list with the first and last revision of each of the latest
+ * 1,024 large transactions.
  */
 import type { Version } from '@kvorum/common';
 import type { LargeCommit } from '@kvorum/common/internal';

@@ -4,6 +4,8 @@
  * State: the lease of each key, the keys of each lease, and a count of the keys by hash, with which a plain put finds
  * out that its key has no lease without allocating. Invariant: a key is listed here exactly while its record names the
  * lease.
+ *
+ * Stored form (side record 1, from cluster version 2): the name is the key, and the body is the id of its lease.
  */
 import { bytesToMapKey, fnv1a, mapKeyToBytes } from '@kvorum/common';
 import type { Flush } from '../../storage/record-span.ts';

@@ -1,4 +1,13 @@
-/** The part of a lease that one group holds, and its stored record. */
+/**
+ * The part of a lease that one group holds, and its stored record.
+ *
+ * Stored form (side record 2, from cluster version 2): the name is the lease's id. The body has the id, the principal,
+ * the TTL, the creating revision, the deadline in lease time, the linked parts (group and revision), and any claim.
+ *
+ * A claim has the lock's name, the fencing token, the number of permits and the value. Lock queues are rebuilt from the
+ * claims. The byte before a claim is 1. It is 2 (cluster version 3) if the claim ends with a label and, while it holds
+ * the lock, the log time at which it got the lock.
+ */
 import type { LeasePart, Version } from '@kvorum/common';
 import {
   bytesToMapKey,

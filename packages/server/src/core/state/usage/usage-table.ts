@@ -3,6 +3,9 @@
  *
  * State: a tally for each prefix. Invariant: a counted tally equals the use of the stored keys, and is stored with
  * them.
+ *
+ * Stored form (side record 17, from cluster version 5): a list with each quota's prefix as text, its keys and its
+ * bytes.
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, FRAME_BYTES_MAX } from '@kvorum/common';
