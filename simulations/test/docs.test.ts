@@ -101,7 +101,9 @@ describe('protocol rules', () => {
   });
 
   it('of Raft and Multi-Paxos include those that tests cite', () => {
-    const stated = captures('docs/lab/protocol-rules.md', /^- ([RM]\d+)\. /gm);
+    const stated = ['raft/raft.ts', 'multi-paxos/multi-paxos.ts'].flatMap((file) =>
+      captures(`packages/consensus/src/${file}`, /^ \* - ([RM]\d+)\. /gm),
+    );
     const ids = [...cited(/\brules? ([RM]\d+)\b/g)];
     expect(ids).not.toEqual([]);
     expect(ids.filter((id) => !stated.includes(id))).toEqual([]);

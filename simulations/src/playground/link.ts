@@ -1,6 +1,7 @@
 /**
- * A run as a URL fragment: `run=RELEASE~FORMAT~DATA~CHECKSUM`. The data is JSON in base64url; docs/lab/playground.md
- * describes it.
+ * A run as a URL fragment: `run=RELEASE~FORMAT~DATA~CHECKSUM`. It has at most 128 KiB. DATA is the JSON array
+ * `[protocol, beside, nodes, partitions, seed, time, actions, connected]` in base64url, and CHECKSUM is its
+ * MurmurHash3. The optional `connected` lists the clients that open their sessions beforehand.
  *
  * Invariant: `readLink` returns a plan within all bounds of plan.ts, or throws a `BadLink` that quotes nothing of its
  * input but a release.

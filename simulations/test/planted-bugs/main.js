@@ -1,4 +1,19 @@
-/** `npm run mutants`: see docs/testing/mutation-testing.md. */
+/**
+ * `npm run mutants`, which docs/testing/simulation.md introduces.
+ *
+ * A mutant is checked by one or more methods:
+ * - Simulation (bugs/): a run must fail with the mutant and pass without it.
+ * - Named test (bugs/): the test that the mutant names must fail with the mutant and pass without it.
+ * - Known-bad input (bugs/checkers.js): the weakened checker must accept an input of ../checkers/known-bad.ts. A
+ *   survivor means that an input is missing.
+ * - Exhaustive search (../exhaustive/bugs.js): the search must find a violation. A mutant that needs more than 15
+ *   actions runs only by name, with `npm run simulate:exhaustive -- --bugs NAME`.
+ *
+ * A simulation starts at the seed that found.json gives as a hint, then tries short runs, and then full ones. Hints go
+ * stale when messages or timers change. New hints are saved in .mutants/found.json; copy them into the committed file
+ * if searches become slow. A hint without a `brief` run marks a long search, which runs only by name or with `--all`.
+ * The mutant's named test, if it has one, always runs.
+ */
 import { Command, InvalidArgumentError } from 'commander';
 import { searchedBugs } from '../exhaustive/bugs.js';
 import { checkerMutants } from './bugs/checkers.js';

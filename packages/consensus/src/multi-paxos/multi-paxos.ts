@@ -18,6 +18,19 @@
  *
  * There is no PreVote and no CheckQuorum. A member that does not hear from the leader for an election timeout takes a
  * higher ballot, and every member that it asks promises that ballot.
+ *
+ * These rules settle what the papers leave open, or differ from them. Tests cite them by id.
+ * - M1. A member has promised the highest ballot it has seen. Ballots rotate among the members, so each has one owner.
+ * - M2. Entries are accepted in order, so the log has no gaps and an entry is chosen only if all earlier ones are. Each
+ *   entry keeps the ballot in which it was last accepted; these ballots never increase along the log.
+ * - M3. For each position, a new leader takes the entry with the highest ballot that a quorum reports. A log with a
+ *   different entry at that position has no later entry that could have been chosen.
+ * - M4. The leader has that log accepted again in its own ballot. Whatever a quorum accepts in that ballot is decided,
+ *   so no no-op is needed.
+ * - M5. A member also records the ballot that created each entry. Two logs with the same creating ballot at a position
+ *   are equal up to it, so entries that a member has are not sent again.
+ * - M6. A member that misses the leader for one or two rounds, or receives `timeout-now`, takes a higher ballot, which
+ *   every member promises. A leader without a quorum rejects requests but leads until it is deposed.
  */
 import type { NodeId } from '@kvorum/common';
 import { invariant } from '../invariant.ts';

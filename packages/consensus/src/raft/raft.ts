@@ -3,6 +3,21 @@
  *
  * Papers: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014); Ongaro, "Consensus:
  * Bridging Theory and Practice" (2014), for PreVote, CheckQuorum and reads.
+ *
+ * Votes and replies to appends are sent only once the state that they report is on disk.
+ *
+ * These rules settle what the papers leave open, or differ from them. Tests cite them by id.
+ * - R1. The node's heartbeats, shared by all groups, replace empty appends and their replies. They carry nothing about
+ *   third members.
+ * - R2. Time is counted in heartbeat rounds. After one round without a leader, one member, chosen by the term, asks for
+ *   pre-votes; the others do so after two. A leader without a quorum rejects requests after one round and steps down
+ *   after two.
+ * - R3. A leader begins its term with a no-op, without which it could neither commit earlier entries nor serve reads.
+ *   Nothing may follow a stop-sign, so an undecided one is rewritten in the new term instead.
+ * - R4. A leader with a stalled disk transfers leadership at once to the member with the most of its log, without
+ *   pre-votes (thesis, section 3.10). A killed or partitioned leader must first be missed for a round.
+ * - R5. Entries carry no term. The hard state records where each term begins, and accompanies a snapshot.
+ * - R6. Raft makes no progress if the only member that reaches a quorum lacks an entry that another member has.
  */
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../entry.ts';

@@ -1,4 +1,15 @@
-/** The rule that says which imports and files of a test are public. See docs/testing/tests.md. */
+/**
+ * The rule that says which imports and files of a test are public.
+ *
+ * A test is removed from its file if it uses one of these, directly or through a function, a hook or a helper of its
+ * package:
+ * - An import from an `/internal` or `/core` entry point, or from test-support/core.
+ * - An import from a source file that is no entry point, except for constants in capitals and two utilities.
+ * - A path from `import.meta.url` to anything but a program in `bin`, an entry point, a manifest, a fixture, the docs
+ *   or another file of the tests.
+ * - A string that `LEFT_OUT` in last-release.ts lists with a reason. Today's version of the test must cover its other
+ *   cases.
+ */
 import path from 'node:path';
 import type { Pruned } from './prune.ts';
 import { prune } from './prune.ts';

@@ -9,6 +9,18 @@
  * - `turnUsMax`: the longest turn in its runs, in microseconds, if that is not to be left to the seed.
  * - `seconds`: the simulated length of its runs, if the scenario's own is too short.
  * - `bound`: a text that the complaint must contain, if only one bound is to catch the bug.
+ *
+ * Writing a mutant:
+ * - If two declarations share the name `at`, add `module` to the edit, such as `sequence-paxos/follower`. `find`
+ *   ignores line breaks and indentation.
+ * - A random schedule runs a protocol alone in milliseconds, and finds interleavings that whole nodes rarely reach. If
+ *   few seeds catch a mutant, give it a scenario that repeats the coincidence it needs, as in
+ *   simulations/src/scenarios/coincidences.ts.
+ * - A test's `title` must match the end of exactly one test's full name, which is the titles of its `describe` blocks
+ *   and its own, joined by spaces. The test must run the product in its own process, because the mutant does not reach
+ *   a server that the test starts. `--check` does not detect a test that is missing, ambiguous or failing.
+ * - A mutant with both a `test` and a `scenario` must be caught by both.
+ * - Do not add a mutant that no client could observe.
  */
 import { boundBugs } from './bounds.js';
 import { coordinationBugs } from './coordination.js';
