@@ -1,5 +1,23 @@
 /**
  * Names of release 0.0, as aliases of current code. See docs/reference/deprecated.md.
+ *
+ * The packages consensus and server have such a file too. These names of 0.0 also still work, and an arrow points to
+ * the replacement:
+ * - `limits` → `defaultLimits`, `defaultTimings` and constants such as `FRAME_BYTES_MAX`.
+ * - The consensus inputs `round` and `news` → `heartbeat-round` and `heartbeat-news`.
+ *
+ * These names described the storage, formats or single protocol of 0.0, and have no faithful alias:
+ * - `LogStorage`, `LogMutation` → `ReplicatedLogStorage` with `LogWrite`, and `NodeRecords`.
+ * - `Batch.timeMs` → `elapsedMs` and `outageMs`, since expiry counts in log time.
+ * - `ReplicatedLog.leader`, `promisedBallot` → `term`, or the same members of `SequencePaxos`.
+ * - `Served.index` in a decoded frame → `Served.revision`.
+ * - `CommandResult.version` is undefined in the result `failed`, so narrow by `type` first.
+ * - `GroupRequest`, `GroupReply`, `PeerMessage` and `LoggedCommand` now carry batches of commands.
+ * - `seal`, `unseal`, `readSealed` and `openStorages` have new arguments, since records have a format number.
+ * - `ReplicatedLog`, `Input`, `Effects` and `Persist` need the type argument `SequencePaxosTypes`, and `Outgoing` needs
+ *   `Message`.
+ * - `StateStorage.commit` and `writeMessage` use the current formats: `RecordSpan` and `sequencePaxosCodec`.
+ * - The program `client` of `@kvorum/client` → that of `@kvorum/cli`, or `kvorum client`.
  */
 import type { Reader, Writer } from './codec.ts';
 import { defaultLimits, FRAME_BYTES_MAX, NODES_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from './limits.ts';

@@ -1,5 +1,9 @@
 /**
  * Every flag of V8 that the server sets. A flag holds for all threads of the process.
+ *
+ * Under saturating puts, only `--heap-growing-percent` has saved much CPU time: up to a fifth.
+ * `--no-parallel-scavenge`, and on Node.js 24 `--semi-space-growth-factor`, have saved none there, and can cost up to a
+ * tenth.
  */
 import { setFlagsFromString } from 'node:v8';
 import type { Worker } from 'node:worker_threads';
