@@ -1,6 +1,13 @@
 /**
  * Plans the members of every group from the present ones. Stateless and deterministic. See docs/internals/placement.md.
  *
+ * It first chooses the members (assign.ts), and then reorders the fewest groups that even out the preferred leaders.
+ * Group 0 has almost no load, so both steps first even out the partitions alone. Group 0 then takes the nodes that hold
+ * the fewest replicas, and as its leader the member that leads the fewest groups.
+ *
+ * A replica without a possible target stays on its leaving node. A node that is only down keeps its replicas, but is
+ * the first to lose them when a group shrinks.
+ *
  * Invariants: a node that is leaving or down gains no replica. A group shrinks only if the goal says so. Planning a
  * plan changes nothing.
  */

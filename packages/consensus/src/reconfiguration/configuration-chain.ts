@@ -1,7 +1,21 @@
 /**
  * Sequence Paxos with changing members: one instance per configuration, over one log whose positions continue. A
  * stop-sign ends a configuration (Ng, Haridi and Carbone, "Omni-Paxos", EuroSys 2023, section 6).
- * docs/internals/reconfiguration.md has the rules.
+ * docs/internals/membership.md#reconfiguration describes a move.
+ *
+ * The log is the authority on a group's members. The layout holds the goal, and the latest _established_ configuration:
+ * the latest one that has had a leader.
+ *
+ * 1. The leader proposes the stop-sign once every newcomer and a quorum of the next members have caught up.
+ * 2. A cancelled move ends with a stop-sign that names the present members, so the log decides the race between a
+ *    cancellation and the move. Newcomers keep their data until the outcome is established.
+ * 3. A replica enters the next configuration when it has applied every entry before the decided stop-sign. One that has
+ *    missed them fetches them (catch-up.ts). Former members serve them until the move is established.
+ * 4. A replica serves a replica snapshot only after it has flushed the start of its configuration, so the configuration
+ *    that it reports is that of the state.
+ * 5. A replica is deleted only under a persisted layout with at least its configuration, and leaves a tombstone.
+ * 6. A learner does not finish in a log that ends with a stop-sign, because it may have voted in the next
+ *    configuration.
  *
  * State: the instance of the present configuration, and the goal that the node has set. Invariants: a replica enters a
  * configuration only with every entry before its start; an instance sees only messages and heartbeats of its own

@@ -1,6 +1,20 @@
 /**
  * The access control of a node. This file wires the parts to the requests, the connections and the refresh timer.
- * docs/internals/access.md describes them.
+ *
+ * 1. The node that a client connects to checks every request (rules.ts). A credential that arrives in plaintext counts
+ *    as anonymous. An anonymous caller may send everything but `access` to a node that is not enforced, and nothing to
+ *    one that is.
+ * 2. Each command carries its sender's principal through forwarding and the log. A token's principal derives from its
+ *    hash, not its name, so a restored token keeps its principal.
+ * 3. Members refresh their copy of the token table by linearizable reads. A copy older than `tokenStalenessMs` allows
+ *    tokens only to monitor. Node certificates do not depend on the table.
+ * 4. A member adds its initial admin hash unless the table has had that hash before. A node without a table accepts
+ *    only that hash, and only for monitoring unless it is a founder.
+ * 5. An edit after `cluster recover` outranks every earlier table, even a newer one on a node that is still down.
+ * 6. `enforce` sets a flag in the table if the serving member has a TLS link to every other member. A node that sees
+ *    the flag, or first started secured, persists that, and from then on refuses to start without certificates.
+ * 7. Until then, a plaintext peer cannot forward reads or changes of the table. But it takes part in consensus, so it
+ *    can read the hashes from the log and forge entries.
  *
  * Invariants: an open node sends and stores nothing for it, unless the node finds that its cluster is enforced, and
  * then it stops; at cluster version 1 no node sends or proposes anything.

@@ -7,6 +7,9 @@
  * 4. A revoked sender keeps its rights for `GRACE_MS`, under another name, so that it can finish its restore and then
  *    revoke that name.
  *
+ * A restore makes a dry run, writes the keys, merges the tokens, and only then clears its markers, so a rerun repeats
+ * the merge.
+ *
  * Invariant: merging the same backup again returns the same table.
  */
 import { equalBytes, TOKEN_TABLE_BYTES_MAX, TOKENS_MAX } from '@kvorum/common';

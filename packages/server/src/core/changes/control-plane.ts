@@ -2,6 +2,13 @@
  * The parts of a member that change the cluster: requests of operators, the coordinator, spares and layout polls. This
  * file wires them to the heartbeat rounds and to the peers. docs/internals/membership.md describes them.
  *
+ * Any member serves a `change` request by proposing the changed layout. A `recover` that includes group 0 cannot be
+ * decided, so the contacted node adopts that layout directly, and heartbeats spread it.
+ *
+ * A spare sends join requests to the members in turn, and each member tells the others, so any coordinator knows it.
+ * Healing uses a spare that was heard from recently and has disk space. `recover` instead asks the spares for their
+ * status, because they may still be waiting for the lost nodes to answer.
+ *
  * Invariant: at cluster version 1 it sends and proposes nothing.
  */
 import type { Address, ClusterChange, Layout, Metrics, NodeId, ReplyBody, Settings } from '@kvorum/common';

@@ -3,6 +3,15 @@
  * and proposes the result by compare-and-swap. Stateless, so a new leader continues from the layout alone. See
  * docs/internals/placement.md.
  *
+ * 1. It marks dead nodes, and takes back those that have returned.
+ * 2. It cancels the moves that can no longer succeed, and removes leaving nodes that hold nothing.
+ * 3. It plans again if needed, and clears the goal once a plan is empty.
+ * 4. It starts planned moves, up to `movesPerNodeMax` per target, and first for the groups with the fewest live
+ *    members. A move waits while a target is down, or while its old or its new members lack a quorum.
+ *
+ * Only a group's log knows whether a started move has reached its stop-sign. So a started move stays in the layout,
+ * even if it is cancelled, until the group ends it or is recovered.
+ *
  * Invariant: the planner runs only in a call that returns a layout, so a cluster that is idle or stuck costs one scan
  * of its groups.
  */

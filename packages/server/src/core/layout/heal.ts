@@ -1,6 +1,10 @@
 /**
  * Decides which dead nodes to evict, and which spares replace them. Stateless.
  *
+ * Healing begins only if one of the node's groups has a quorum. It only rebuilds the missing replicas, and avoids nodes
+ * that recently had a full disk. A new coordinator waits before it judges a node, because it may have been cut off
+ * itself.
+ *
  * Invariants: a node is marked `dead` only if live nodes can take all its replicas, so healing never lowers a group's
  * size. Without a spare, it has that mark only while its groups can stay spread over their hosts.
  */

@@ -3,6 +3,9 @@
  *
  * If one of three hosts fails, the other two could take its replicas. Each would then hold half as much data again,
  * and every group would have its majority on one machine. Healing waits instead.
+ *
+ * The coordinator checks this before each plan, and clears the node's mark if the suitable targets have failed since. A
+ * node whose moves already concentrate a group is exempt, because a spare or an operator has caused those moves.
  */
 import type { GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { Topology } from '@kvorum/common/internal';

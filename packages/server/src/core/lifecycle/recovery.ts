@@ -3,6 +3,13 @@
  * or it replaces another node. The member restarts as a learner, and votes again in each group once it has caught up.
  * A removed node that is added again restarts too.
  *
+ * A node that is added again gets a new id. It persists that layout, deletes its replicas, and only then persists the
+ * new identity, so a crash repeats the steps.
+ *
+ * In a cluster that was never changed, `--replace` gives the lost node's replicas to a learner with a new id. A member
+ * answers that learner's `recall` only with the new layout on disk, so by the time the new node votes, no member
+ * listens to the old one. In other clusters, `--replace` moves the replicas.
+ *
  * State: the groups in which the node is a learner, the number of WAL writes that it lost, and its last rebuild.
  * Invariants: a loss is persisted before the replicas reopen; a node that cannot recover safely stops.
  */

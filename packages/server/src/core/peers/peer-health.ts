@@ -5,6 +5,9 @@
  * For example, a peer starts to lose packets. It stays alive throughout. Its second stall puts it on probation, so it
  * receives no more groups. After the fifth it must step down, and it may lead again once it has been well for a while.
  *
+ * The followers of a peer that must step down object to it (leader-election.ts), if the members that may lead form a
+ * majority. The lab's protocols cannot object, so the node withholds that leader's heartbeat replies from them.
+ *
  * Invariant: a peer that may lead is alive, and need not step down.
  */
 import type { Timings } from '@kvorum/common';

@@ -1,7 +1,16 @@
 /**
- * Decides which inputs of a log replica need a step of their own, and whether a follower may apply entries later. The
- * rules are under "When a group is stepped" in docs/internals/architecture.md. Delaying an input is always safe;
- * heartbeat rounds bound the delay.
+ * Decides which inputs of a log replica need a step of their own, and whether a follower may apply entries later. A
+ * step has a fixed cost, so a replica asks for one only when something waits for its result. Delaying an input is
+ * always safe, because the network could have delayed it too. Heartbeat rounds bound the delay.
+ *
+ * 1. A write or an `accept` waits for the end of the WAL write in flight.
+ * 2. A linearizable read joins the next step if earlier reads await their confirmation.
+ * 3. An `accepted` or a sync that decides nothing, and a `decide` at a follower, join the next step.
+ * 4. Any other input is stepped in its turn.
+ *
+ * A write thus takes two steps of the leader and one of each follower. A follower also applies several entries
+ * together. It delays no entry while it has a watch or a near deadline, has just served a local read, or belongs to the
+ * metadata group.
  *
  * State: the replica's role after its last step. Invariant: whatever changes the role causes a step, a new watch too,
  * so a follower judges an input without visiting its log.

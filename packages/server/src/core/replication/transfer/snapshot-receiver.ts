@@ -4,6 +4,13 @@
  * clients to serve. If a sender fails, the next member resumes after the last key if its state has the same log
  * position, and otherwise starts over. Parts with changes raise the position (snapshot-source.ts).
  *
+ * The records are stored under a new _generation_, and one record switches generations once the last part is on disk. A
+ * transfer starts over if the receiver restarts. It also starts over if the sender fails after the keys, during the
+ * history: previous values that were written ahead of a flush make two states of one position differ there.
+ *
+ * The receiver has one write in progress, and the parts that arrive meanwhile share the next. Each side keeps the parts
+ * in flight within a quarter of `peerBacklogBytesMax`, unless single chunks exceed that.
+ *
  * State: the fetches in flight, at most one per group, their pace, and the size of each sender's parts. Invariants: an
  * installed state belongs to one log position; the old state stays in force until the last part has been checked and
  * is durable.

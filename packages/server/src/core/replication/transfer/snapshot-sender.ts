@@ -3,6 +3,9 @@
  * send one, part by part as the receiver requests them (snapshot-source.ts). All members keep their logs from the
  * transfer's position on, because any of them may be the leader when it ends.
  *
+ * That position stays fixed before cluster version 3, after a change of members, and once the changes outrun the
+ * transfer. The logs then grow in memory, and one beyond `retainedForSnapshotBytesMax` is trimmed regardless.
+ *
  * State: by receiver and group, the transfer in flight and the position from which the log is kept. Invariants: only a
  * part with changes raises the position of a transfer; the changes that all transfers have queued stay within
  * `flushBytesPerNode`.
