@@ -1,6 +1,6 @@
 /**
  * The timings of a node, which the composition root passes down. A timing that counts heartbeat rounds needs no timer,
- * because it is checked when a round ends. The comments become docs/reference/timings.md.
+ * because it is checked when a round ends.
  */
 export const defaultTimings = {
   /** The interval between heartbeats (`--heartbeat-round`). It grows where replies take longer. */

@@ -1,7 +1,4 @@
-/**
- * The timings of a client, and the bounds on the work that it gives to servers. The comments become
- * docs/reference/timings.md.
- */
+/** The timings of a client, and the bounds on the work that it gives to servers. */
 export const defaultClientTimings = {
   /** An unanswered attempt is repeated at another node after this time, or after twice the usual latency. */
   attemptTimeoutMs: 1000,

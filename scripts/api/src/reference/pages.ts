@@ -1,10 +1,9 @@
 /**
- * Generates the reference pages for flags, limits, timings, errors, metrics and Redis commands from the built product.
+ * Generates the reference pages for flags, limits, errors, metrics and Redis commands from the built product.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
-import { defaultClientTimings } from '@kvorum/client/core';
 import * as common from '@kvorum/common';
 import * as internal from '@kvorum/common/internal';
 import { run } from '../program.ts';
@@ -75,7 +74,7 @@ const COORDINATION_LIMITS: readonly ConstantName[] = [
 
 /** The pages whose files differ from what the code says. */
 export function staleReferencePages(root: string): Page[] {
-  const pages = { flags, limits, timings, errors, metrics, 'redis-commands': redisCommands };
+  const pages = { flags, limits, errors, metrics, 'redis-commands': redisCommands };
   return Object.entries(pages)
     .map(([name, page]) => ({ file: `docs/reference/${name}.md`, text: `${[NOTICE, ...page(root)].join('\n\n')}\n` }))
     .filter(
@@ -85,18 +84,59 @@ export function staleReferencePages(root: string): Page[] {
 
 function flags(root: string): string[] {
   const program = { script: path.join(root, 'packages/kvorum/bin/kvorum.js'), cwd: root };
-  const section = (command: string): string[] => {
-    const help = run(program, [...command.split(' '), '--help']).trim();
-    return [`## kvorum ${command}`, `\`\`\`text\n${help}\n\`\`\``];
-  };
+  const helps = new Map(COMMANDS.map((command) => [command, run(program, [...command.split(' '), '--help']).trim()]));
+  const sections = [...helps].flatMap(([command, help]) => {
+    const parentHelp = helps.get(command.split(' ').slice(0, -1).join(' '));
+    const section = [`## kvorum ${command}`, textBlock(withoutInherited(help, parentHelp))];
+    return command === 'client' ? [...section, ...clientCommands(root)] : section;
+  });
   return [
     '# Commands and flags',
-    'These are the help texts of the commands that run and administer a cluster. `kvorum --help` also lists `lab`, `levels` and `simulate`.',
-    ...COMMANDS.flatMap(section),
+    'These are the help texts of the commands that run, use and administer a cluster. A subcommand also takes the ' +
+      'connection flags of its parent. `kvorum --help` lists all commands.',
+    ...sections,
     '## Server variables and keys',
-    '[Configuration](../operations/configuration.md) explains how the three sources combine.',
+    '[Deployment](../operations/deployment.md#configuration) explains how flags, variables and the configuration file combine.',
     optionNames(root),
   ];
+}
+
+/** Omits the paragraphs that a subcommand's help repeats from the help of its parent. */
+function withoutInherited(help: string, parentHelp = ''): string {
+  const inherited = new Set(parentHelp.split('\n\n'));
+  return help
+    .split('\n\n')
+    .filter((paragraph) => !inherited.has(paragraph) && !paragraph.startsWith('Global Options:'))
+    .join('\n\n');
+}
+
+/** The part of a `CommandSpec` of packages/cli that the reference reads. */
+interface ClientCommand {
+  readonly name: string;
+  readonly summary: string;
+  readonly flags: readonly { readonly name: string; readonly value?: string; readonly summary: string }[];
+  readonly example: string;
+}
+
+function clientCommands(root: string): string[] {
+  const load = (file: string): unknown => createRequire(import.meta.url)(path.resolve(root, 'packages/cli/dist', file));
+  const { commandTable } = load('command-table.js') as { commandTable: readonly ClientCommand[] };
+  const { usageOf } = load('arguments/command-spec.js') as { usageOf: (command: ClientCommand) => string };
+  const describe = (command: ClientCommand): string => {
+    const flagLines = command.flags.flatMap(({ name, value, summary }) => [
+      value === undefined ? `  ${name}` : `  ${name} ${value}`,
+      `      ${summary}`,
+    ]);
+    return [`${usageOf(command)}: ${command.summary}`, ...flagLines, `Example: ${command.example}`].join('\n');
+  };
+  return [
+    'Each of the following commands also takes `--json` and `--timeout`. `kvorum client help COMMAND` explains it further.',
+    ...commandTable.flatMap((command) => [`### kvorum client ${command.name}`, textBlock(describe(command))]),
+  ];
+}
+
+function textBlock(text: string): string {
+  return `\`\`\`text\n${text}\n\`\`\``;
 }
 
 /** The part of packages/server/src/config/options.ts that the reference reads. */
@@ -141,7 +181,7 @@ function serverLimits(root: string, describe: (name: string) => string): string[
     return [`\`${name}\``, formatLimit(name, value), least === value ? '' : formatLimit(name, least), describe(name)];
   });
   return [
-    `The defaults are those of a server with the default [memory budget](../operations/memory.md) of ${formatBytes(shares.MEMORY_BYTES_DEFAULT)}. ` +
+    `The defaults are those of a server with the default [memory budget](../operations/tuning.md#memory) of ${formatBytes(shares.MEMORY_BYTES_DEFAULT)}. ` +
       'A second value is that at the smallest budget. Some queues shrink further while memory is short. ' +
       'Only `clientConnectionsMax` and `snapshotBytesPerSecond` have flags of their own.',
     table(['Name', 'Default', `At ${formatBytes(shares.MEMORY_BYTES_MIN)}`, 'Bounds'], rows),
@@ -165,28 +205,6 @@ function limits(root: string): string[] {
     '## Transactions, TTLs, leases and locks',
     'These are fixed, because the replicas of a partition must agree on them.',
     constants(COORDINATION_LIMITS),
-  ];
-}
-
-function timings(root: string): string[] {
-  const rows = (file: string, values: Readonly<Record<string, number>>): string => {
-    const describe = docComments(path.join(root, file));
-    const row = ([name, value]: [string, number]): string[] => [
-      `\`${name}\``,
-      formatLimit(name, value),
-      describe(name),
-    ];
-    return table(['Name', 'Default', 'Meaning'], Object.entries(values).map(row));
-  };
-  return [
-    '# Timings',
-    'A name with `Ms` counts milliseconds, and a name with `Rounds` counts heartbeat rounds.',
-    '## Server',
-    'Most of these have no flag. Timeouts that wait for another node grow with [the heartbeat round and the election timeout]' +
-      '(../operations/tuning.md#heartbeats-and-elections).',
-    rows('packages/common/src/timings.ts', common.defaultTimings),
-    '## Client',
-    rows('packages/client/src/core/timings.ts', defaultClientTimings),
   ];
 }
 
