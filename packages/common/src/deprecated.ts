@@ -1,5 +1,5 @@
 /**
- * Names of release 0.0, as aliases of current code. See docs/reference/deprecated.md.
+ * Names of release 0.0, as aliases of current code. See docs/reference/compatibility.md.
  *
  * The packages consensus and server have such a file too. These names of 0.0 also still work, and an arrow points to
  * the replacement:

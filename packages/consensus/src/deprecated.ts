@@ -1,5 +1,5 @@
 /**
- * Names and call forms of release 0.0, translated to current code. See docs/reference/deprecated.md.
+ * Names and call forms of release 0.0, translated to current code. See docs/reference/compatibility.md.
  *
  * The package exports the subclasses below under the names of their base classes. They add no state and no protocol
  * rule: they accept the earlier argument shapes and add the earlier field names to results.

@@ -9,7 +9,7 @@ import { bundleThreads, REDIS_THREAD, TREE_THREAD } from '../../../scripts/bundl
 
 const root = new URL('../../../', import.meta.url);
 
-/** For maintainers, who need a POSIX shell: see docs/reference/platforms.md. */
+/** For maintainers, who need a POSIX shell: see docs/reference/compatibility.md. */
 const POSIX_ONLY = ['packages/kvorum version'];
 const PROGRAMS = ['node', 'npm', 'tsc', 'vitest', 'eslint', 'oxlint', 'oxfmt', 'lerna', 'typedoc', 'mkdir'];
 

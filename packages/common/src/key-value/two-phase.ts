@@ -1,6 +1,6 @@
 /**
  * The commands of a transaction across groups: the one that a client sends, and those of the two-phase commit that its
- * coordinator runs. docs/internals/two-phase-commit.md describes the protocol.
+ * coordinator runs. docs/internals/transactions.md describes the protocol.
  */
 import type { Reader, Writer } from '../codec.ts';
 import { DecodeError } from '../codec.ts';

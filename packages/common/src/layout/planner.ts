@@ -1,5 +1,6 @@
 /**
- * Plans the members of every group from the present ones. Stateless and deterministic. See docs/internals/placement.md.
+ * Plans the members of every group from the present ones. Stateless and deterministic. See
+ * docs/internals/membership.md.
  *
  * It first chooses the members (assign.ts), and then reorders the fewest groups that even out the preferred leaders.
  * Group 0 has almost no load, so both steps first even out the partitions alone. Group 0 then takes the nodes that hold

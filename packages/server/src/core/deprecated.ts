@@ -1,5 +1,5 @@
 /**
- * Names of release 0.0, as aliases of current code. See docs/reference/deprecated.md.
+ * Names of release 0.0, as aliases of current code. See docs/reference/compatibility.md.
  */
 import type { Command } from '@kvorum/common';
 import { crc32, decodeAll, defaultTimings, writeCommand, Writer } from '@kvorum/common';

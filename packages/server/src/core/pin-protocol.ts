@@ -1,6 +1,6 @@
 /**
  * The messages between the coordinator of a cluster snapshot and the nodes that lead the groups. They need cluster
- * version 3. docs/internals/cluster-snapshots.md describes the protocol.
+ * version 3. docs/internals/transactions.md describes the protocol.
  */
 import type { ErrorCode, GroupId, Reader, Writer } from '@kvorum/common';
 import { errorCodes, FRAME_BYTES_MAX, PARTITIONS_MAX, readKind } from '@kvorum/common';

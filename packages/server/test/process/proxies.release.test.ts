@@ -1,5 +1,5 @@
 /**
- * The configurations of docs/operations/proxies.md, in real nginx and HAProxy in front of real servers. Skipped without
+ * The configurations of docs/operations/network.md, in real nginx and HAProxy in front of real servers. Skipped without
  * those programs, unless `CI` is set.
  */
 import { once } from 'node:events';

@@ -1,6 +1,6 @@
 /**
  * A consistent snapshot of the whole cluster. One node coordinates it and serves all its reads.
- * docs/internals/cluster-snapshots.md describes the protocol.
+ * docs/internals/transactions.md describes the protocol.
  *
  * Invariants: the snapshot's instant lies between the call of `openSnapshot` and its return; once it has ended, every
  * read fails.

@@ -1,6 +1,6 @@
 /**
  * Applies an operator's change to a layout: validates it, merges it with the change in progress, and stores the plan as
- * planned moves. Stateless. See docs/internals/placement.md.
+ * planned moves. Stateless. See docs/internals/membership.md.
  *
  * Invariant: a change that has nothing left to do returns the same layout object, so repeating a command is safe.
  */

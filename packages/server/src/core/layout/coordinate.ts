@@ -1,7 +1,7 @@
 /**
  * Drives the change in progress, and starts healing. The leader of group 0 calls `coordinate` in every heartbeat round
  * and proposes the result by compare-and-swap. Stateless, so a new leader continues from the layout alone. See
- * docs/internals/placement.md.
+ * docs/internals/membership.md.
  *
  * 1. It marks dead nodes, and takes back those that have returned.
  * 2. It cancels the moves that can no longer succeed, and removes leaving nodes that hold nothing.

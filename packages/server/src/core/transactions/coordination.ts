@@ -1,6 +1,6 @@
 /**
  * Takes one transaction across groups through two-phase commit, at the leader of its home.
- * docs/internals/two-phase-commit.md describes the protocol.
+ * docs/internals/transactions.md describes the protocol.
  *
  * 1. The first attempt prepares all other shares at once, and no prepare waits.
  * 2. After a conflict, an attempt prepares all shares, home's too, in the order of their groups, and each prepare waits

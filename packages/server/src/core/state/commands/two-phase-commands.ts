@@ -1,6 +1,6 @@
 /**
  * What the commands of two-phase commit do to a group's state. `execute` has checked that no intent is in their way.
- * Stateless. docs/internals/two-phase-commit.md describes the protocol.
+ * Stateless. docs/internals/transactions.md describes the protocol.
  */
 import type { Version } from '@kvorum/common';
 import { NO_KEY } from '@kvorum/common';
