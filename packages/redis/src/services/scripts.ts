@@ -3,7 +3,8 @@
  * the other nodes. If the cluster refuses that write, the script is known at this node only. Libraries send a script
  * again after `NOSCRIPT`.
  *
- * Each caller stores its own copy, so that it can be flushed or displaced without the copies of others.
+ * Each caller stores its own copy, so that it can be flushed or displaced without the copies of others. A token
+ * that may only read, or that has prefixes, can flush only its own copies.
  *
  * State: the caches, the latest writes, and how much this node has stored since it last trimmed. Invariant: no number
  * of EVALs displaces a loaded script.

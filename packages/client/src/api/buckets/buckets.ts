@@ -229,6 +229,8 @@ export interface Bucket<Output = unknown, Input = Output> {
    * Compare-and-swap: atomically writes `next` if the key matches `expectation`. A mismatch is not an error. The
    * bucket's TTL applies as in {@link Bucket.put}.
    *
+   * `expected` is compared by its encoded bytes, in which the order of properties matters, so prefer `expectedVersion`.
+   *
    * @returns `applied: true` with the new version, or `applied: false` with the key's current value and version.
    * @throws An {@link InvalidValueError} if `expected` cannot be encoded, or if `next` or the value found by a mismatch
    *   fails the codec or schema; the errors of {@link Client.cas}.
