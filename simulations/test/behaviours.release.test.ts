@@ -1,6 +1,5 @@
 /**
- * What a replicated store must do whatever protocol it runs: the seven expectations of a student project that had Raft
- * (docs/lab/comparison.md), of each protocol.
+ * Seven things that a replicated store must do whatever protocol it runs, checked for each protocol.
  */
 import type { ReplicationProtocol } from '@kvorum/server/core';
 import { protocols } from '@kvorum/server/core';

@@ -208,8 +208,7 @@ function secureOptions({ context, token }: DialCredentials, headers: Record<stri
 
 /**
  * RFC 6455 masks frames so that a proxy cannot mistake their content for HTTP. No proxy reads them under TLS or on
- * loopback, and there a mask of zero lets both ends skip a pass over every byte. docs/reference/wire-protocol.md has
- * the measurements.
+ * loopback, and there a mask of zero lets both ends skip a pass over every byte.
  */
 function maskOptions({ host }: Address, isEncrypted: boolean): ClientOptions {
   const isLoopback = host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'));

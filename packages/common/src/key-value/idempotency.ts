@@ -8,6 +8,10 @@
  * the error of the client's clock together exceed the other five minutes. For a caller's own key, the five minutes
  * count from the start of each call.
  *
+ * A delayed first attempt needs no such limit, because its session ends after ten idle minutes. An outage does not
+ * count against the ten minutes, because nobody can retry during it. Fences and recoveries keep the results, but
+ * backups do not contain them.
+ *
  * Invariants: the wrapper has the key of the wrapped command, which is encoded once; wrappers do not nest.
  */
 import { DecodeError } from '../codec.ts';

@@ -1,6 +1,6 @@
 /**
  * Recognizes the Redis data that needs the feature `redisFormat3`, so that a restore or an import can refuse it before
- * its first write. docs/reference/disk-format.md specifies the forms. Stateless.
+ * its first write. docs/reference/disk-format.md lists the modules that specify the forms. Stateless.
  */
 import { bytesToMapKey } from '../codec.ts';
 import { defaultLimits } from '../limits.ts';

@@ -15,7 +15,8 @@
  *    that it reports is that of the state.
  * 5. A replica is deleted only under a persisted layout with at least its configuration, and leaves a tombstone.
  * 6. A learner does not finish in a log that ends with a stop-sign, because it may have voted in the next
- *    configuration.
+ *    configuration. Its layout may be stale too, so its node is a learner in every group until it has read the current
+ *    layout.
  *
  * State: the instance of the present configuration, and the goal that the node has set. Invariants: a replica enters a
  * configuration only with every entry before its start; an instance sees only messages and heartbeats of its own

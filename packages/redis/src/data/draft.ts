@@ -264,6 +264,7 @@ export class Draft {
       const value = this.#values.get(key);
       if (isWritten && typeof value === 'string' && needsChunks(value)) this.#freeLongString(key);
       if (isWritten) this.#writes.add(key, value, ttl);
+      // Unlike `touch`, `expire` raises the version, so the checks of other transactions notice the new TTL.
       else this.#writes.changes.push({ type: 'expire', key, ttl });
     }
     return this.#writes.finish();

@@ -2,6 +2,10 @@
  * The positions of scans, by cursor. They are stored in the cluster too, so that any node continues a scan. If that
  * write fails, as it does on a full disk, the cursor works at this node only.
  *
+ * SCAN reads many pages at once, and stores the last name of each page in one temporary key. Its cursor is a digest of
+ * those pages, plus a page's number. Before the node returns a page that it has read ahead, it checks the versions of
+ * the page's keys with linearizable reads, and drops the keys that are gone.
+ *
  * State: the positions that this node has lately saved, and the pages that SCAN has read ahead.
  */
 import { LRUCache } from 'lru-cache';

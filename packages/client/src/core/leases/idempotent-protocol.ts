@@ -29,6 +29,7 @@ export function* grantIdempotently(
   idempotency: Idempotency,
 ): Steps<KeptLease> {
   const groups = dataGroups(yield* requests.layout());
+  // The home derives from the idempotency key, so every retry reaches the stored grant.
   const home = groups[idempotency.key.reduce((rest, byte) => (rest * 256 + byte) % groups.length, 0)] as GroupId;
   const id = drawLeaseId(requests.random, home);
   const grant = { type: 'lease-grant', key: NO_KEY, lease: id, ttlMs, remainingMs: ttlMs } as const;

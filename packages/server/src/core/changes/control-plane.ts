@@ -1,6 +1,6 @@
 /**
  * The parts of a member that change the cluster: requests of operators, the coordinator, spares and layout polls. This
- * file wires them to the heartbeat rounds and to the peers. docs/internals/membership.md describes them.
+ * file wires them to the heartbeat rounds and to the peers. docs/internals/membership.md gives an overview.
  *
  * Any member serves a `change` request by proposing the changed layout. A `recover` that includes group 0 cannot be
  * decided, so the contacted node adopts that layout directly, and heartbeats spread it.

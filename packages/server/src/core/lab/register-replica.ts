@@ -2,6 +2,9 @@
  * The replica of a protocol that replicates each key independently, the counterpart of log-replica.ts. Any member
  * serves requests, and there is no log to apply.
  *
+ * The registers are stored in the node records instead of the WAL. A write replaces one record of many, so a log would
+ * have to copy the others repeatedly.
+ *
  * State: the operations in flight at this member, and the sessions that it opened. Invariant: a command is submitted to
  * the registers once, however often its client retries it. Sessions exist only in one member's memory, so if that
  * member fails, the client gets an unknown outcome.

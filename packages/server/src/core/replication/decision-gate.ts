@@ -6,6 +6,9 @@
  * nothing that a snapshot holds, so it is answered during the pause, once a quorum has its entry and its result is
  * certain.
  *
+ * Every later leader will apply an entry that a quorum has. Until the entry is applied, reads report the lease's
+ * remaining time without that renewal.
+ *
  * State: whether a pause is expected, whether one is in force, and what is known of the entries that it holds back.
  */
 import type { LeaseId } from '@kvorum/common';

@@ -2,6 +2,9 @@
  * A group's keys as they were at one log position. It needs no flush and no disk space, and it outlives the replica
  * that it was taken from.
  *
+ * While it is open, it keeps replaced tables on disk, and the memtable and the unflushed log entries in memory. It does
+ * not survive a restart of the node.
+ *
  * State: a view of the storage, a copy of the unflushed changes, and the intents, commit records and overdue leases of
  * that moment.
  */

@@ -9,6 +9,9 @@
  *
  * No rule depends on a clock: a pause that times out only lets a leader decide more. Invariants: only a confirmed pin
  * is read; a pin that is not renewed, or whose coordinator has restarted, is dropped.
+ *
+ * A quorum may have accepted entries beyond a pin. But followers learn decisions only from the leader, so no client has
+ * seen those entries. A new leader's pin includes the whole log that it has adopted.
  */
 import type { ErrorCode, GroupId, GroupReply, Metrics, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';

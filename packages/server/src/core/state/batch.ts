@@ -1,7 +1,10 @@
 /**
  * The format of a group's log entries: the commands of one turn, and the time that has passed since the previous entry.
  *
- * From cluster version 3, the entry of a data group has a header after its commands. Each version appends fields:
+ * An entry begins with the elapsed time, the part of it that was an outage (`uint` each), and the list of commands.
+ * From cluster version 3, two limits on expiry may follow (`uint` each): the bytes of tombstones (2^34 for none) and
+ * the number of keys (2^14 - 1 for none). The entry of a data group has both, and then a header. Each version appends
+ * fields to that header:
  * - Version 3: the wall-clock time, the number of partitions, and optionally the disk space that is spare for history.
  * - Version 4: the cluster version (`uint`), and optionally the group's limit on kept replies (`uint`, 2^34 for none)
  *   and whether the group is busy (`bool`).

@@ -3,6 +3,11 @@
  * the idempotency results, newest first, in steps that log time paces. It also frees the retained pages of the purged
  * keys. Each node then erases the values from its files (eraser.ts).
  *
+ * The client sends a purge to every data group, because the home of a transaction stores values of other groups' keys.
+ * The sweep begins when the earlier intents have finished. After a RENAME into another partition, the group of a
+ * collection's pages cannot see that its key is deleted until a gateway has retained the pages. If the purge comes
+ * first, the gateway frees them instead.
+ *
  * State: the purges whose sweep has not ended, and its cursors. Invariants: a new purge restarts the sweep, which
  * serves all of them; a purge is completed only when no live record holds one of its values.
  *

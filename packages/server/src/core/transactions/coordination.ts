@@ -22,6 +22,12 @@
  * The client could save a round of consensus by sending the prepares itself. But the servers would then have to trust
  * it, and would need a second protocol for clients that die.
  *
+ * An intent is named by its group and revision. A duplicated prepare therefore leaves an intent that no commit record
+ * names, and that intent aborts.
+ *
+ * A transaction names all its checks and writes when it commits. So it needs neither old versions nor a clock, unlike
+ * in Percolator. Nor does it need Calvin's global sequencer, through which one slow partition would delay all others.
+ *
  * State: the base and the votes of the current attempt. It is volatile, and safety does not depend on it.
  */
 import type {

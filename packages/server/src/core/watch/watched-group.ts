@@ -2,6 +2,10 @@
  * One replica as watches see it. Decides where each watch starts: a cursor that the member has applied is served at
  * once, and any other start waits for the leader's revision and for the member to reach it.
  *
+ * A subscription waits to start while an intent writes its target. Starting below the intent would deliver writes that
+ * were acknowledged before the watch was opened. The expiry feed has a ring of its own, because the history has no
+ * named keys from which that feed could catch up.
+ *
  * State: the group's watches, and those that wait to start. Invariants: a start is judged only by a query that was sent
  * after its request had arrived; no subscription starts at or above an open intent that writes its target.
  */

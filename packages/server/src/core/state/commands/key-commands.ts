@@ -79,7 +79,10 @@ export function hasKeys(keys: Keyspace, ignoresPages: boolean): boolean {
   return keys.hasAnyIn({ start: NO_KEY, end: undefined }) || keys.hasAnyIn(hidden);
 }
 
-/** The keys that one command deletes, their size with their values, and the key that follows them. */
+/**
+ * The keys that one command deletes, their size with their values, and the key that follows them. Unlike a scan, it
+ * cannot pause in a long run of tombstones, because the replicas have compacted different ones.
+ */
 export function firstKeysOf(
   keys: Keyspace,
   { key: start, end }: DeleteRangeCommand,

@@ -11,6 +11,9 @@
  * 5. A fence or a recovery raises the floor, but drops no span. So earlier changes stay readable, though no watch
  *    resumes from them.
  *
+ * A _hold_ keeps the changes that the revert of a prefix needs. It triples the budget and adds an hour to the age,
+ * unless a shortage of disk space has shrunk the budget. It lapses after an hour of log time.
+ *
  * State: the summary, and the closed segments. Invariants: changes are in the order of their revisions, and a revision
  * lies within one segment; segment numbers are never reused; only the log decides what is recorded and trimmed, and
  * trimming reads nothing.

@@ -13,6 +13,9 @@
  *    replica has stored only in part. A rise therefore closes the segment, and the former ceiling still applies to
  *    earlier values.
  *
+ * Under cluster version 4, a change reads its previous value when it is applied. Puts in an entry that a leader of
+ * release 0.4 has marked as busy, and removals of leased keys, keep none.
+ *
  * State: what has happened since the last flush, the same for the flush in flight, and the size of each span's values.
  * Invariant: a deferred change's previous value is stored here no later than the change itself; until then the keys'
  * table still has it.

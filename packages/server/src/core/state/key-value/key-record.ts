@@ -2,7 +2,7 @@
  * The stored record of a key: flags, its version, an optional deadline in log time, lease and original TTL, and its
  * value.
  *
- * The deadline or the lease is present only if a flag says so. With flag 4 (cluster version 4), the TTL that the key
+ * The deadline is present with flag 1, and the lease with flag 2. With flag 4 (cluster version 4), the TTL that the key
  * was written with precedes the value.
  */
 import type { PageEntry, Reader, Version, Writer } from '@kvorum/common';
