@@ -1,7 +1,9 @@
 /**
  * The cluster's `notify-keyspace-events`. It is a temporary key, so FLUSHALL ignores it, and only a writer without
  * prefixes can change it. Its value is the flags. If CONFIG SET has enabled events, a space and a cursor follow.
- * Stateless.
+ *
+ * Only expiry has events. The gateway joins commands into transactions, so it cannot name the command behind any other
+ * change. Stateless.
  */
 import type { Client } from '@kvorum/client';
 import { transactionPartsOf } from '@kvorum/client/internal';

@@ -28,6 +28,9 @@ export interface LeaseOptions extends RequestOptions {
 /**
  * A lease that this client holds. Keys that are written with it are deleted when it expires or is revoked. Leaving an
  * `await using` block revokes it, and never throws.
+ *
+ * The first write with a lease to each further partition costs four extra round trips. A client that does not hold the
+ * lease pays two for each later write.
  */
 export interface Lease extends AsyncDisposable {
   /** The lease's id. Any client of the same principal, such as one with the same access token, can use it. */
