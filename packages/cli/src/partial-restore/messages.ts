@@ -1,4 +1,10 @@
-/** What a partial restore counts and prints. */
+/**
+ * What a partial restore counts and prints.
+ *
+ * With --json, each listed key is an object with `key`, `preview` and `action`: `create`, `overwrite`, `delete`, `keep`
+ * or `skip`. The last two actions also have a `reason`, which is a key of `reasons`. The preview and the result each
+ * end with an object that has the fields of `Counts`.
+ */
 import { warningOf } from '@kvorum/client/internal';
 import { KINDS } from '../backup/outcome.ts';
 import type { Message } from '../output/report.ts';

@@ -11,10 +11,14 @@ type Answers = readonly Pick<NodeAnswer, 'status'>[];
 const OVERDUE_MISSES = 2;
 
 export interface BackupView extends BackupStatus {
+  /** Whether at least two scheduled backups in a row are missing. */
   readonly overdue: boolean;
 }
 
-/** How far back a revert of any prefix can go. */
+/**
+ * How far back a revert of any prefix can go. `sinceMs` is the earliest time that every partition can serve, apart from
+ * excluded or purged keys, and `reachMs` is how long ago that was.
+ */
 export type RevertView =
   | { readonly state: 'available'; readonly sinceMs: number; readonly reachMs: number }
   /** `empty`: nothing has been written yet. `unavailable`: a partition can serve no revert. */
