@@ -26,7 +26,7 @@ export function Events({ view: { events, groups } }: { readonly view: ClusterVie
                 <span class="badge warn">{state}</span>
               </span>
               <p>
-                Group {id} is moving <Change from={from} to={members} />
+                Group <GroupId id={id} /> is moving <Change from={from} to={members} />
               </p>
             </li>
           ))}
@@ -46,15 +46,20 @@ function Description({ event }: { readonly event: ClusterEvent }): JSX.Element {
   if (event.type === 'move')
     return (
       <p>
-        Group {event.group} moved <Change from={event.from} to={event.to} />
+        Group <GroupId id={event.group} /> moved <Change from={event.from} to={event.to} />
       </p>
     );
   return (
     <p>
-      <NodeChip node={event.leader} /> leads group {event.group} <span class="muted">· ballot {event.ballot}</span>
+      <NodeChip node={event.leader} /> leads group <GroupId id={event.group} />{' '}
+      <span class="muted">· ballot {event.ballot}</span>
       <small class="muted">{event.reason}</small>
     </p>
   );
+}
+
+function GroupId({ id }: { readonly id: number }): JSX.Element {
+  return <>{id === 0 ? '0 (metadata)' : id}</>;
 }
 
 /** Names only the members that differ. */

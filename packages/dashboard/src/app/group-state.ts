@@ -8,3 +8,12 @@ export function isServing({ state }: GroupView): boolean {
 export function isUnderReplicated({ members, inSync = members.length }: GroupView): boolean {
   return inSync < members.length;
 }
+
+/** The page counts partitions, as the health sentence does, and shows the metadata group separately. */
+export function splitGroups(groups: readonly GroupView[]): {
+  readonly metadata: GroupView | undefined;
+  readonly partitions: readonly GroupView[];
+} {
+  const [metadata, ...partitions] = groups;
+  return { metadata, partitions };
+}

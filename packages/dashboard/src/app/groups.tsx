@@ -61,7 +61,7 @@ function GroupTable({ groups, down }: Props): JSX.Element {
               .map(({ id, state, leader, members, inSync = members.length, ballot }) => (
                 <tr key={id}>
                   <th scope="row">
-                    {id} {id === 0 && <span class="muted">meta</span>}
+                    {id} {id === 0 && <span class="muted">metadata</span>}
                   </th>
                   <td>
                     {state !== 'ok' ? (

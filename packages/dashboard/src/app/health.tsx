@@ -1,9 +1,9 @@
 /** The cluster's health in one sentence, or the fact that the serving node no longer tells. */
 import type { JSX } from 'preact';
-import type { ClusterView } from '../view/cluster-view.ts';
+import type { ClusterView, GroupView } from '../view/cluster-view.ts';
 import { Badge, ToneIcon } from './badge.tsx';
 import { formatDuration, formatTime, plural } from './format.ts';
-import { isServing, isUnderReplicated } from './group-state.ts';
+import { isServing, isUnderReplicated, splitGroups } from './group-state.ts';
 
 const TONES = { healthy: 'good', degraded: 'warn', forming: 'warn', unavailable: 'bad' } as const;
 const LINKS_MAX = 4;
@@ -16,7 +16,8 @@ interface Props {
 export function Health({ view, failure }: Props): JSX.Element {
   const tone = failure === undefined ? view && TONES[view.health.level] : 'bad';
   const sentence = failure === undefined ? view?.health.sentence : `The node that serves this page ${failure}.`;
-  const underReplicated = view?.groups.filter(isUnderReplicated).length ?? 0;
+  const { metadata, partitions } = splitGroups(view?.groups ?? []);
+  const underReplicated = partitions.filter(isUnderReplicated).length;
   const nearlyFull = view?.quotas?.filter(({ isNearlyFull }) => isNearlyFull).length ?? 0;
   return (
     <section class={`card health ${tone ?? ''}`} aria-label="Health">
@@ -40,14 +41,15 @@ export function Health({ view, failure }: Props): JSX.Element {
             total={view.nodes.length}
           />
           <CountOfTotal
-            label="Groups serving"
-            count={view.groups.filter(isServing).length}
-            total={view.groups.length}
+            label="Partitions serving"
+            count={partitions.filter(isServing).length}
+            total={partitions.length}
           />
           <div class={underReplicated > 0 ? 'warn' : undefined}>
             <dt>Under-replicated</dt>
             <dd>{underReplicated}</dd>
           </div>
+          {metadata && <MetadataGroup group={metadata} />}
           <div>
             <dt>Moves</dt>
             <dd>{view.groups.filter(({ move }) => move).length}</dd>
@@ -87,6 +89,21 @@ function CountOfTotal({
       </dd>
     </div>
   );
+}
+
+function MetadataGroup({ group }: { readonly group: GroupView }): JSX.Element {
+  const state = stateOf(group);
+  return (
+    <div class={state === 'serving' ? undefined : 'warn'}>
+      <dt>Metadata group</dt>
+      <dd class="word">{state}</dd>
+    </div>
+  );
+}
+
+function stateOf(group: GroupView): 'serving' | 'under-replicated' | 'not serving' {
+  if (!isServing(group)) return 'not serving';
+  return isUnderReplicated(group) ? 'under-replicated' : 'serving';
 }
 
 function Outdated({ view }: { readonly view: ClusterView }): JSX.Element {

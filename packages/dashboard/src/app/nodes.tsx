@@ -1,8 +1,9 @@
 /** The table of nodes. */
 import type { JSX } from 'preact';
-import type { ClusterView, NodeView, Vitals } from '../view/cluster-view.ts';
+import type { ClusterView, GroupView, NodeView, Vitals } from '../view/cluster-view.ts';
 import { Badge, NodeChip } from './badge.tsx';
 import { formatBytes, formatCount, formatDuration, formatMs, plural } from './format.ts';
+import { splitGroups } from './group-state.ts';
 import type { History } from './history.ts';
 import { fsyncP99Ms } from './history.ts';
 
@@ -39,7 +40,7 @@ export function Nodes({ view, history }: { readonly view: ClusterView; readonly 
           </thead>
           <tbody>
             {nodes.map((node) => (
-              <NodeRow key={node.id} node={node} history={history} nowMs={view.takenAtMs} />
+              <NodeRow key={node.id} node={node} groups={view.groups} history={history} nowMs={view.takenAtMs} />
             ))}
           </tbody>
         </table>
@@ -50,18 +51,18 @@ export function Nodes({ view, history }: { readonly view: ClusterView; readonly 
 
 function NodeRow({
   node,
+  groups,
   history,
   nowMs,
 }: {
   readonly node: NodeView;
+  readonly groups: readonly GroupView[];
   readonly history: History;
   readonly nowMs: number;
 }): JSX.Element {
   const { id, report, silence } = node;
   const cells = report && [
-    <>
-      {node.leads} <span class="muted">of {node.holds}</span>
-    </>,
+    <Leads node={id} groups={groups} />,
     formatCount(report.lag),
     formatMs(report.vitals && fsyncP99Ms(history, id, report.vitals)),
     <DiskFree vitals={report.vitals} />,
@@ -90,6 +91,19 @@ function NodeRow({
         </td>
       )}
     </tr>
+  );
+}
+
+/** The partitions that the node leads, out of those that it holds. `NodeView.leads` includes the metadata group. */
+function Leads({ node, groups }: { readonly node: number; readonly groups: readonly GroupView[] }): JSX.Element {
+  const { metadata, partitions } = splitGroups(groups);
+  const isLed = ({ leader, state }: GroupView): boolean => leader === node && state === 'ok';
+  const held = partitions.filter(({ members }) => members.includes(node));
+  return (
+    <>
+      {partitions.filter(isLed).length} <span class="muted">of {held.length}</span>
+      {metadata && isLed(metadata) && <small class="muted"> + metadata</small>}
+    </>
   );
 }
 

@@ -43,7 +43,11 @@ export function Ring({ groups, down }: Props): JSX.Element {
     setPointedId(Math.hypot(x, y) / (width / 2) < FOLLOWERS_INNER / EDGE ? 0 : 1 + Math.floor(turns * count));
   };
   const centre = pointed
-    ? [`Group ${pointed.id}`, leadership(pointed), pointed.members.map((node) => `n${node}`).join(' ')]
+    ? [
+        pointed.id === 0 ? 'Metadata' : `Group ${pointed.id}`,
+        leadership(pointed),
+        pointed.members.map((node) => `n${node}`).join(' '),
+      ]
     : [
         plural(count, 'partition'),
         failing > 0 ? `${failing} not serving` : 'plus the metadata group,',

@@ -1,4 +1,4 @@
-/** Throughput, failures and latency of client requests, over all nodes. */
+/** Throughput, failed attempts and latency of client requests, over all nodes. */
 import type { JSX } from 'preact';
 import type { Series } from './chart.tsx';
 import { Chart } from './chart.tsx';
@@ -26,7 +26,8 @@ export function Traffic({
         series={[
           series('Writes/s', 'writesPerSecond'),
           series('Reads/s', 'readsPerSecond'),
-          series('Failed/s', 'failuresPerSecond'),
+          // A node counts every attempt, and cannot know whether the client's retry succeeded.
+          series('Failed attempts/s', 'failuresPerSecond'),
         ]}
         format={formatRate}
         theme={theme}

@@ -503,11 +503,18 @@ describePage('the dashboard', () => {
     await shows('.quotas:target', 'Nearly full');
   });
 
-  it('shows memory, uptime and failed requests', async () => {
+  it('shows memory, uptime and failed attempts', async () => {
     await shows('.nodes [data-label=Memory]', /^[\d.]+ MiB of [\d.]+ [MG]iB\|/);
     await shows('.nodes [data-label=Uptime]', /^\d+ (s|min)\|/);
-    await shows('.chart dl', /Failed\/s\d/);
+    await shows('.chart dl', /Failed attempts\/s\d/);
     await shows('.health', 'Under-replicated0');
+  });
+
+  it('counts partitions everywhere, and shows the metadata group separately', async () => {
+    await shows(HEALTH, 'all 3 partitions');
+    await shows('.health dl', /Partitions serving3 of 3.*Metadata groupserving/);
+    await shows('.nodes [data-label=Leads]', /^(\d of 3( \+ metadata)?\|?){3}$/);
+    await shows('.nodes [data-label=Leads] small', /^\+ metadata$/);
   });
 
   it('shows the age of the last backup, missed backups and the revert window', async () => {
@@ -524,7 +531,7 @@ describePage('the dashboard', () => {
     await kill(2);
     await shows('.nodes tbody tr', new RegExp(`${cluster.endpoints[2]}\\s*No answer`));
     await shows('.health:not(.good)', '2 of 3');
-    await shows('.health', 'Under-replicated4');
+    await shows('.health', 'Under-replicated3Metadata groupunder-replicated');
   });
 
   it('loads with two of three nodes dead, and says so', async () => {
@@ -532,6 +539,7 @@ describePage('the dashboard', () => {
     await page.reload();
     await shows('.health.bad', '1 of 3');
     await shows(HEALTH, /quorum|majority/);
+    await shows('.health dl', /Partitions serving0 of 3.*Metadata groupnot serving/);
     await press('Show table');
     // On a busy machine, the survivor may have handed over all of its groups before the kills.
     async function expectStateOfEachGroup(): Promise<void> {

@@ -47,7 +47,8 @@ function ClusterButtons({ state: { nodes, nodesMax, load }, act }: { state: Cont
     <div class="row">
       {load.succeeded + load.failed > 0 && (
         <span class="muted">
-          {load.succeeded.toLocaleString('en')} requests succeeded, {load.failed.toLocaleString('en')} failed
+          {load.succeeded.toLocaleString('en')} requests succeeded, {load.failed.toLocaleString('en')} failed despite
+          retries
         </span>
       )}
       <button type="button" class="primary" onClick={() => act(load.running ? 'load/stop' : 'load/start')}>

@@ -157,6 +157,9 @@ describe.runIf(isPosix)('the dashboard of kvorum local', () => {
       await page.reload();
       await click('Resume n1');
       await expect.poll(states, WAIT).toBe('running running running');
+      await page.locator('::-p-text(Start load)').click();
+      await page.waitForSelector('.control ::-p-text(failed despite retries)');
+      await act('load/stop');
     });
 
     test('works when storage is blocked', async () => {
