@@ -377,6 +377,25 @@ export function testPlayground(program: string): void {
     }
   });
 
+  it('gives the pictures more room than the controls during a lesson on a phone', LONG, async () => {
+    const { page, press, hidden, settled } = await open();
+    const heightOf = (selector: string) => page.$eval(selector, (each) => each.getBoundingClientRect().height);
+    for (const [index, { id }] of lessons.entries()) {
+      await page.select('[name=Lesson]', String(index + 1)).then(settled);
+      for (const [width, height] of [
+        [360, 740],
+        [390, 664],
+      ]) {
+        await page.setViewport({ width, height });
+        const controls = (await heightOf('.setup')) + (await heightOf('.lesson .row')) + (await heightOf('.toolbar'));
+        expect.soft(controls, `lesson ${id} at ${width} px`).toBeLessThan(await heightOf('.stage'));
+        expect.soft(await hidden('.lesson, .play, .stage'), `lesson ${id} at ${width} px`).toEqual([]);
+      }
+    }
+    await press('More');
+    expect(await hidden('.toolbar :is(button, select, input), .setup .end button')).toEqual([]);
+  });
+
   it('works without storage, and explains a forbidden worker each time', LONG, async () => {
     const server = createServer(({ url }, response) => {
       response.setHeader('content-security-policy', url === '/sandbox' ? 'sandbox allow-scripts' : "worker-src 'none'");

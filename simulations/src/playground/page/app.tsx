@@ -1,4 +1,7 @@
-/** The page. State: the session, the key that is shown, and the speed. The URL's fragment follows the session. */
+/**
+ * The page. State: the session, the key that is shown, the speed, and whether a phone shows all controls during a
+ * lesson. The URL's fragment follows the session.
+ */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Action, Key } from '../plan.ts';
@@ -18,6 +21,7 @@ export function App(): JSX.Element {
   const [session, update] = useState(() => addressed(started(undefined)));
   const [key, setKey] = useState<Key>('x');
   const [speed, setSpeed] = useState(1 / 50);
+  const [showsAllControls, setShowsAllControls] = useState(false);
   const { run, isPlaying, notice } = session;
   const shown = useFrames(session, key);
   const frames = shown?.frames ?? [];
@@ -32,6 +36,7 @@ export function App(): JSX.Element {
 
   useAddress(session, update);
 
+  const isCompact = session.lesson !== undefined && !showsAllControls;
   const act = (action: Action): void => update((now) => acted(now, action));
   return (
     <>
@@ -40,13 +45,22 @@ export function App(): JSX.Element {
       <p class="computing" role="status">
         {isComputing && <span>Computing…</span>}
       </p>
-      <main aria-busy={isBusy}>
+      <main class={isCompact ? 'compact' : undefined} aria-busy={isBusy}>
         {(notice ?? shown?.failure) !== undefined && (
           <p class="notice warn" role="alert">
             {notice ?? `The simulation has failed: ${shown?.failure}`}
           </p>
         )}
-        <LessonCard session={session} drawn={shown?.session ?? session} update={update} />
+        <LessonCard session={session} drawn={shown?.session ?? session} update={update}>
+          <button
+            type="button"
+            class="small unfold end"
+            aria-expanded={showsAllControls}
+            onClick={() => setShowsAllControls(!showsAllControls)}
+          >
+            {showsAllControls ? 'Less' : 'More'}
+          </button>
+        </LessonCard>
         <div class="card toolbar">
           <Transport
             session={session}

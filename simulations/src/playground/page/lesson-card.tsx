@@ -1,5 +1,5 @@
 /** The note of the lesson that belongs to the picture, with buttons to the other notes. */
-import type { JSX } from 'preact';
+import type { ComponentChildren, JSX } from 'preact';
 import { lessons } from '../lessons.ts';
 import { Button } from './fields.tsx';
 import type { Session } from './session.ts';
@@ -9,9 +9,11 @@ import type { SessionProps } from './setup.tsx';
 interface Props extends SessionProps {
   /** The session that the picture shows. It lags behind `session` while the simulator computes. */
   readonly drawn: Session;
+  /** Further buttons, which are shown only during a lesson. */
+  readonly children: ComponentChildren;
 }
 
-export function LessonCard({ session, drawn, update }: Props): JSX.Element {
+export function LessonCard({ session, drawn, update, children }: Props): JSX.Element {
   const { lesson, run } = drawn;
   if (lesson === undefined) {
     return (
@@ -53,6 +55,7 @@ export function LessonCard({ session, drawn, update }: Props): JSX.Element {
         <Button onPress={hasNextNote ? skipAhead : startNextLesson}>
           {hasNextNote ? 'Skip ahead' : 'Next lesson'}
         </Button>
+        {children}
       </div>
     </section>
   );

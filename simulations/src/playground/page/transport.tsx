@@ -74,7 +74,9 @@ export function Transport({
       <Button onPress={atMs < END_MS && queue('step')} title="To the next event (→)">
         Step
       </Button>
-      <Button onPress={electionMs < Infinity && (() => onMove(electionMs))}>Next election</Button>
+      <Button class="election" onPress={electionMs < Infinity && (() => onMove(electionMs))}>
+        Next election
+      </Button>
       <Choice
         label="Speed"
         value={speed}
