@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { foldersIn, REPOSITORY } from './folders.ts';
+import { foldersIn, ICON, REPOSITORY } from './folders.ts';
 import { renderSite } from './render.ts';
 
 const USAGE = `Usage: npm run site [-- --base /PATH/]
@@ -27,11 +27,12 @@ function runNode(...args: string[]): void {
   execFileSync(process.execPath, args, { cwd: REPOSITORY, stdio: 'inherit' });
 }
 
-/** Uses the options of `npm run docs`, and adds a link back to the manual. */
+/** Uses the options of `npm run docs`, and adds the icon and a link back to the manual. */
 function writeLibraryReference(base: string): void {
   const options = {
     extends: path.join(REPOSITORY, 'scripts/api/typedoc.json'),
     out: path.join(folders.assets, 'library'),
+    favicon: ICON,
     navigationLinks: { Manual: base },
   };
   const file = path.join(folders.pages, 'typedoc.json');

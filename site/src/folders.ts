@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 
 export const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
 export const SITE = path.join(REPOSITORY, 'site');
+export const ICON = path.join(REPOSITORY, 'packages/dashboard/src/app/icon.svg');
 
 export interface Folders {
   /** The Markdown that VitePress reads. */

@@ -5,12 +5,11 @@ import path from 'node:path';
 import type { Settings } from './config.ts';
 import { deadLinksOf } from './dead-links.ts';
 import type { Folders } from './folders.ts';
-import { SITE } from './folders.ts';
+import { ICON, SITE } from './folders.ts';
 import { collectFiles, writeFiles } from './pages.ts';
 import { sidebarOf } from './sidebar.ts';
 
 const VITEPRESS = path.join(SITE, 'node_modules/vitepress/bin/vitepress.js');
-const ICON = path.join(SITE, '../packages/dashboard/src/app/icon.svg');
 
 /** The library reference and the playground must be in `folders.assets` already. Throws if a link is dead. */
 export function renderSite(repository: string, folders: Folders, base: string): void {
