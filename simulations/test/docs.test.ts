@@ -79,7 +79,7 @@ describe('references to the manual outside Markdown', () => {
 
   // An unpacked source archive has no list of tracked files.
   it.runIf(exists('.git'))('lead to a page and its heading', () => {
-    const search = ['grep', '--files-with-matches', '-I', '-z', 'docs/', '--', ':!*.md'];
+    const search = ['grep', '--files-with-matches', '-I', '-z', 'docs/'];
     const referring = execFileSync('git', search, { cwd: root, encoding: 'utf8' }).split('\0').filter(Boolean);
     const broken = referring.flatMap((file) =>
       referencesIn(read(file))
