@@ -579,14 +579,34 @@ export class Run {
     return Math.min(2, this.world.options.replication);
   }
 
-  /** Once nothing moves any more, since `quietMs`, every replica of a group has the same state on disk. */
+  /** The sum of the decided indexes of all running replicas. It changes whenever a replica learns of a decision. */
+  get #decidedEntries(): number {
+    const { world } = this;
+    const replicas = world.up.flatMap((process) => world.node(process)?.report().groups ?? []);
+    return replicas.reduce((sum, { decidedIndex = 0 }) => sum + decidedIndex, 0);
+  }
+
+  /**
+   * Once nothing is written any more, every replica of a group has the same state on disk. The load ended at `quietMs`,
+   * but leaders may still finish background work. The time limit therefore restarts once, from their last entry.
+   */
   #checkReplicas(quietMs: number): void {
+    const { world } = this;
     const differing = (): number[] => differingGroups(this.#agreement.states(), this.#copies);
     // A part of a state that was lost is asked for again after some rounds, which stay long for a while after links
     // were slow.
     const transferMs = Math.max(TRANSFER_MS_MAX, (defaultTimings.snapshotRepeatRounds + 1) * this.longestRoundMs);
-    const limitMs = quietMs + EQUAL_MS_MAX + transferMs - this.world.nowMs;
-    const settled = this.world.runUntil(() => differing().length === 0, Math.max(0, limitMs), LOOK_MS);
+    let decided = this.#decidedEntries;
+    let lastEntryMs = quietMs;
+    const areEqual = (): boolean => {
+      const decidedNow = this.#decidedEntries;
+      if (decidedNow !== decided) lastEntryMs = world.nowMs;
+      decided = decidedNow;
+      return differing().length === 0;
+    };
+    const becomeEqualAfter = (startMs: number): boolean =>
+      world.runUntil(areEqual, Math.max(0, startMs + EQUAL_MS_MAX + transferMs - world.nowMs), LOOK_MS);
+    const settled = becomeEqualAfter(quietMs) || becomeEqualAfter(lastEntryMs);
     const tookMs = this.world.nowMs - quietMs;
     const complaints = settled ? [] : [`replicas differ in groups ${differing().join(', ')}`];
     this.#judge('replicas become equal', `after ${tookMs} ms`, complaints);
