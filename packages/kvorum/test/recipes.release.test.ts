@@ -269,7 +269,7 @@ describe('sessionStore', () => {
     }
   });
 
-  it('ends an idle session for good', async () => {
+  it('ends an idle session permanently', async () => {
     const sessions = sessionStore(admin, 100);
     const id = await sessions.login({ visits: 0 });
     await expect.poll(() => admin.get(storedKey(id))).toBeUndefined();

@@ -73,7 +73,7 @@ function filesOf({ caFile, tokenFile, securityDir }: SecurityFlags, { url }: Tar
   };
 }
 
-/** A token that the flags do not override stays in its variable, or else must be hidden by whoever prints the word. */
+/** A token that the flags do not override stays in its variable, or else must be hidden by the printing caller. */
 function urlWord({ tokenFile, securityDir }: SecurityFlags, url: ConnectionUrl, source: Target['source']): string {
   const token = (tokenFile ?? securityDir) === undefined ? url.token : undefined;
   if (token !== undefined && source === 'variable') return URL_IN_SHELL;

@@ -6,7 +6,7 @@
  *    not the index is built, and `reindex` adds those of older records.
  * 2. An entry expires after its record. Partitions expire keys independently, so its TTL is longer, and the entry of a
  *    leased record has none.
- * 3. An entry proves nothing. Whoever uses one reads the record and computes its position again, so a stale entry is
+ * 3. An entry proves nothing. Its user reads the record and computes its position again, so a stale entry is
  *    harmless.
  * 4. An entry is deleted, or given to another record, only by a transaction that has read its record and has found, or
  *    made, the entry stale.
