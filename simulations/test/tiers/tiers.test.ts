@@ -1,5 +1,5 @@
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { tierOfRun } from '@kvorum/test-support/tier';
+import { isCompleteRun, tierOfRun } from '@kvorum/test-support/tier';
 import CpuBudget, { REFERENCE_MS } from './cpu-budget.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
@@ -7,6 +7,11 @@ afterEach(() => void vi.unstubAllEnvs());
 it('takes the tier of a run from TIER', () => {
   expect(['quick', 'ci', 'release', ''].map(tierOfRun)).toEqual(['quick', 'ci', 'release', 'release']);
   expect(() => tierOfRun('all')).toThrow('TIER takes quick, ci or release, not "all"');
+});
+
+it('takes complete lists only if COMPLETE is 1', () => {
+  expect(['1', '0', ''].map(isCompleteRun)).toEqual([true, false, false]);
+  expect(() => isCompleteRun('yes')).toThrow('COMPLETE takes 1 or 0, not "yes"');
 });
 
 it.each([
