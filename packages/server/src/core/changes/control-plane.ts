@@ -11,15 +11,26 @@
  *
  * Invariant: at cluster version 1 it sends and proposes nothing.
  */
-import type { Address, ClusterChange, Layout, Metrics, NodeId, ReplyBody, Settings } from '@kvorum/common';
+import type {
+  Address,
+  Clock,
+  ClusterChange,
+  Dialer,
+  Layout,
+  Logger,
+  Metrics,
+  NodeId,
+  ReplyBody,
+  Settings,
+} from '@kvorum/common';
 import { EPOCH_MAX, formatAddress, METADATA_GROUP } from '@kvorum/common';
 import type { NodeStatus, OutsiderStatus } from '@kvorum/common/internal';
 import { supports } from '@kvorum/common/internal';
 import type { Spare } from '../layout/roster.ts';
 import type { Member, ThisNode } from '../membership/member.ts';
-import type { NodeOptions, NodePorts } from '../node-options.ts';
 import type { ControlMessage } from '../peer-protocol.ts';
 import { NodeCaller } from '../peers/node-caller.ts';
+import type { ReplicatedLogStorage } from '../storage/storage-ports.ts';
 import { Arrivals } from './arrivals.ts';
 import { ChangeLog } from './change-log.ts';
 import { ChangeRequests } from './change-requests.ts';
@@ -31,8 +42,17 @@ import { Planning } from './planning.ts';
 import { Spares } from './spares.ts';
 import { Witnesses } from './witnesses.ts';
 
-type ControlPorts = Pick<NodePorts, 'clock' | 'dialer' | 'logger' | 'logStorage'>;
-type ControlOptions = Pick<NodeOptions, 'address' | 'zone'>;
+interface ControlPorts {
+  readonly clock: Clock;
+  readonly dialer: Dialer;
+  readonly logger: Logger;
+  readonly logStorage: ReplicatedLogStorage;
+}
+
+interface ControlOptions {
+  readonly address: Address;
+  readonly zone?: string | undefined;
+}
 
 export interface ControlHost {
   readonly local: ThisNode;

@@ -5,21 +5,23 @@
  * State: observations only; all intent is in the layout, so any leader can take over. Invariants: at most one proposal
  * is in flight; a deposed coordinator is harmless, because each proposal is a compare-and-swap.
  */
-import type { Layout, NodeId, Settings } from '@kvorum/common';
+import type { Clock, Layout, Logger, NodeId, Settings } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { newcomersOf } from '@kvorum/common/internal';
 import type { CoordinatorView } from '../layout/coordinate.ts';
 import { coordinate } from '../layout/coordinate.ts';
 import { rollBack } from '../layout/roll-back.ts';
 import type { Member } from '../membership/member.ts';
-import type { NodePorts } from '../node-options.ts';
 import type { Arrivals } from './arrivals.ts';
 import type { Planning } from './planning.ts';
 import { proposeLayout } from './propose-layout.ts';
 import type { Spares } from './spares.ts';
 import type { Witnesses } from './witnesses.ts';
 
-type CoordinatorPorts = Pick<NodePorts, 'clock' | 'logger'>;
+interface CoordinatorPorts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
 
 interface Observations {
   readonly spares: Spares;

@@ -6,22 +6,45 @@
  * fixed; its epoch only grows; its cluster version never falls; no hosted group changes its protocol. Every proposal is
  * a compare-and-swap on the layout that it was derived from.
  */
-import type { Address, CheckInState, GroupId, GroupRequest, Layout, NodeId, NodeLayout } from '@kvorum/common';
+import type {
+  Address,
+  CheckInState,
+  GroupId,
+  GroupRequest,
+  Layout,
+  Logger,
+  NodeId,
+  NodeLayout,
+  PeerTransport,
+  Settings,
+} from '@kvorum/common';
 import { clusterVersionOf, formatAddress, isSameAddress, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { majorityOf } from '@kvorum/consensus';
-import type { HostOptions, HostPorts } from '../host-options.ts';
 import { applyChange } from '../layout/apply-change.ts';
 import { layoutChange, storedLayout } from '../layout/replicated-layout.ts';
 import { mark } from '../marks.ts';
 import type { Heartbeats } from '../peers/heartbeats.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
+import type { ProtocolTable } from '../replication/replication-protocol.ts';
 import { unknownProtocol } from '../replication/replication-protocol.ts';
 import { whyTooOld } from '../versions/cluster-version.ts';
 import { groupsOf, moveNode, replaceNode } from './formation.ts';
 import { whyNoLearner } from './lost-data.ts';
 
-type LayoutPorts = Pick<HostPorts, 'logger' | 'transport'>;
-type LayoutOptions = Pick<HostOptions, 'self' | 'instance' | 'address' | 'layout' | 'protocols' | 'settings'>;
+interface LayoutPorts {
+  readonly logger: Logger;
+  readonly transport: PeerTransport;
+}
+
+interface LayoutOptions {
+  readonly self: NodeId;
+  readonly instance: string;
+  /** The current address of this node. The layout may still hold an older one. */
+  readonly address: Address;
+  readonly layout: Layout;
+  readonly protocols: ProtocolTable;
+  readonly settings: Settings;
+}
 
 export interface LayoutHost {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
