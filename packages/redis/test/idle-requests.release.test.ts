@@ -4,7 +4,7 @@ import { groupOfKey, keysWith, mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { sampleOf } from '@kvorum/test-support/sample';
-import { DiskGuard } from '../../server/src/core/admission/disk-guard.ts';
+import { DiskGuard } from '../../server/src/core/replication/admission/disk-guard.ts';
 import type { ClusterShape } from './support/simulated-gateways.ts';
 import { SimulatedGateways } from './support/simulated-gateways.ts';
 

@@ -6,7 +6,7 @@ import type { ObservingNode } from '@kvorum/dashboard';
 import { busiestClients, ClusterObserver, dashboardPage } from '@kvorum/dashboard';
 import type { Route } from '@kvorum/http';
 import { route } from '@kvorum/http';
-import { withVisibleQuotas } from './core/access/visible-quotas.ts';
+import { withVisibleQuotas } from './core/node/access/visible-quotas.ts';
 
 export interface Viewer {
   readonly isReadOnly: boolean;

@@ -9,7 +9,7 @@ import type { NodeStatus, StatusEvent } from '@kvorum/common/internal';
 import { requestOperationOf, requestOperations } from '@kvorum/common';
 import { queryTypes } from '@kvorum/common/internal';
 import type { DiskSpace } from './adapters/process/process-metrics.ts';
-import type { NodeObserver } from './core/node-options.ts';
+import type { NodeObserver } from './core/node/node-options.ts';
 
 const EVENTS_MAX = 32;
 

@@ -11,7 +11,7 @@ import { systemClock } from './adapters/process/system-clock.ts';
 import type { Storages } from './adapters/storage/storages.ts';
 import type { MemoryBudget } from './config/memory-budget.ts';
 import { ceilingOf, leaseBytesWithin, limitsWithin, sharesOf } from './config/memory-shares.ts';
-import type { ProcessMemory } from './core/admission/member-budgets.ts';
+import type { ProcessMemory } from './core/replication/admission/member-budgets.ts';
 import { limitSegmentPool } from './core/state/history/segment-memory.ts';
 
 interface MemoryDependencies {

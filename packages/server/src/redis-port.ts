@@ -35,7 +35,7 @@ import { isValidFor } from './adapters/tls/certificate-names.ts';
 import { TlsAcceptor } from './adapters/tls/tls-acceptor.ts';
 import { callerOf, ownClientOf } from './callers.ts';
 import type { Node } from './core/index.ts';
-import type { RedisDirectory } from './core/peers/redis-directory.ts';
+import type { RedisDirectory } from './core/cluster/redis-directory.ts';
 import type { ServerFlags } from './flags.ts';
 import { packageVersion } from './flags.ts';
 import { RedisFailover } from './redis-failover.ts';

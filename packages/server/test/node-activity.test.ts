@@ -1,7 +1,7 @@
 import type { Layout } from '@kvorum/common';
 import { MetricsRegistry } from '@kvorum/common';
 import { expect, test } from 'vitest';
-import { refusal } from '../src/core/replies.ts';
+import { refusal } from '../src/core/messages/replies.ts';
 import { RequestMetrics } from '../src/core/requests/request-metrics.ts';
 import { NodeActivity } from '../src/node-activity.ts';
 

@@ -2,8 +2,8 @@
  * The exported node. It supplies the default protocols, which keeps their implementations out of the imports of
  * node.ts.
  */
-import type { NodeCoreOptions, NodeOptions, NodePorts } from './node-options.ts';
-import { NodeCore } from './node.ts';
+import type { NodeCoreOptions, NodeOptions, NodePorts } from './node/node-options.ts';
+import { NodeCore } from './node/node.ts';
 import { protocols } from './lab/protocols.ts';
 
 export class Node extends NodeCore {

@@ -1,21 +1,27 @@
 export * from './deprecated.ts';
 export type { ClientLink } from './requests/client-endpoint.ts';
-export { HostedGroups } from './hosted-groups.ts';
+export { HostedGroups } from './node/member/hosted-groups.ts';
 export { protocols } from './lab/protocols.ts';
-export { readIdentity, readStoredLayout, recordsOfMember } from './membership/identity.ts';
-export { Irreparable, recordsToRepair } from './membership/lost-data.ts';
+export { readIdentity, readStoredLayout, recordsOfMember } from './cluster/membership/identity.ts';
+export { Irreparable, recordsToRepair } from './cluster/membership/lost-data.ts';
 export { reconcile } from './layout/reconcile.ts';
 export { Node } from './default-node.ts';
-export type { NodeObserver, NodeOptions, NodePorts, SecurityOptions } from './node-options.ts';
-export type { GroupView } from './node.ts';
-export type { ControlMessage, GroupHeartbeat, PeerMessage, PeerMessageOf, SnapshotProgress } from './peer-protocol.ts';
+export type { NodeObserver, NodeOptions, NodePorts, SecurityOptions } from './node/node-options.ts';
+export type { GroupView } from './node/node.ts';
+export type {
+  ControlMessage,
+  GroupHeartbeat,
+  PeerMessage,
+  PeerMessageOf,
+  SnapshotProgress,
+} from './messages/peer-protocol.ts';
 export {
   beginReplicaMessage,
   decodePeerFrame,
   INCARNATION_MAX,
   SNAPSHOT_WINDOW,
   writePeerMessage,
-} from './peer-protocol.ts';
+} from './messages/peer-protocol.ts';
 export { checkFits } from './replication/log-protocol.ts';
 export { OtherProtocol, UnknownProtocol } from './replication/replication-protocol.ts';
 export type {
@@ -38,7 +44,7 @@ export type {
   Urgency,
   withBasicOperations,
 } from './replication/replication-protocol.ts';
-export { refusal } from './replies.ts';
+export { refusal } from './messages/replies.ts';
 export type { Batch, Elapsed, LoggedCommand } from './state/batch.ts';
 export { checkBatch, decodeBatch, encodeBatch, isBlank, loggedBytes, loggedCount } from './state/batch.ts';
 export { examineState, type TagFigures } from './state/examine-state.ts';

@@ -1,10 +1,10 @@
 /** For Kvorum's own packages. These names may change in any release. */
-export { STALE_ROUNDS } from './admission/intent-waits.ts';
-export type { Silence } from './peer-protocol.ts';
-export { SYNC_WINDOW_MS } from './peers/sync-times.ts';
+export { STALE_ROUNDS } from './replication/admission/intent-waits.ts';
+export type { Silence } from './messages/peer-protocol.ts';
+export { SYNC_WINDOW_MS } from './cluster/peers/sync-times.ts';
 export { isReadOnDemand, isTallies } from './state/side-records.ts';
 export { COLD } from './storage/cold-read.ts';
 export type { DiskSpace, Prefetch } from './storage/storage-ports.ts';
 export { lookUpSealed } from './storage/look-up.ts';
 export { decodeLog } from './storage/log-record.ts';
-export { FORGET_ROUNDS } from './transactions/finisher.ts';
+export { FORGET_ROUNDS } from './features/transactions/finisher.ts';

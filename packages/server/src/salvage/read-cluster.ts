@@ -8,7 +8,7 @@ import type { GroupId, GroupLayout, Layout } from '@kvorum/common';
 import { bytesToMapKey, METADATA_GROUP } from '@kvorum/common';
 import type { TokenSet } from '@kvorum/common/internal';
 import { linkOf } from '@kvorum/common/internal';
-import { appliedTable } from '../core/access/replicated-table.ts';
+import { appliedTable } from '../core/node/access/replicated-table.ts';
 import { storedLayout } from '../core/layout/replicated-layout.ts';
 import type { Damage } from './damage.ts';
 import type { Pace } from './pace.ts';

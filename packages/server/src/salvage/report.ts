@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { GroupId, Version } from '@kvorum/common';
 import { isHidden, nameStartOf, textTable } from '@kvorum/common/internal';
-import { counted } from '../core/counted.ts';
+import { counted } from '../core/support/counted.ts';
 import type { Unreadable } from './replayed-group.ts';
 import type { DoubtfulWrite, Share } from './transactions.ts';
 

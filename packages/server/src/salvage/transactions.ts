@@ -7,7 +7,7 @@
  * 4. A commit record beyond its participant's revision belongs to a torn transaction, whose prepare never arrived.
  */
 import type { GroupId, Version } from '@kvorum/common';
-import { applyCommitted } from '../core/snapshots/pinned-group.ts';
+import { applyCommitted } from '../core/features/snapshots/pinned-group.ts';
 import type { ReplayedGroup } from './replayed-group.ts';
 
 /** The part of a transaction in one group. */

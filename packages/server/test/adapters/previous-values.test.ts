@@ -12,7 +12,7 @@ import { isPartKey } from '../../src/core/state/history/previous-records.ts';
 import { FoundRecords, lookUpSealed } from '../../src/core/storage/look-up.ts';
 import { seal } from '../../src/core/storage/sealed-record.ts';
 import { storageKinds } from '../acceptance/storages.ts';
-import { abort, commit, intentOf, prepare } from '../core/transactions/commands.ts';
+import { abort, commit, intentOf, prepare } from '../core/features/transactions/commands.ts';
 
 const { GROUP, Replica, Rig, step, VERSION_4 } = rig;
 const BUDGET = 2 * 1024 * 1024;

@@ -6,27 +6,21 @@ import { describe, expect, it } from 'vitest';
 /** The layers of each folder, from the bottom up. A layer imports only those below it. */
 const LAYERS = {
   'server/src/core': [
+    'support',
     'storage',
     'state',
-    'versions',
     'layout',
-    'admission',
+    'messages',
     'replication',
     'requests',
-    'transactions',
-    'snapshots',
-    'quotas',
-    'watch',
-    'peers',
-    'membership',
-    'changes',
-    'access',
-    'member-parts.ts',
-    'hosted-groups.ts',
-    'lifecycle',
-    'node.ts',
+    'features',
+    'cluster',
+    'node',
     'lab',
   ],
+  'server/src/core/features': ['transactions', 'snapshots', 'quotas', 'watch'],
+  'server/src/core/cluster': ['peers', 'redis-directory.ts', 'membership', 'changes'],
+  'server/src/core/node': ['member', 'access', 'lifecycle', 'node.ts'],
   'server/src/core/state': [
     'key-value',
     'expiry',
@@ -122,6 +116,15 @@ function importsIn(root: string): Map<string, Set<string>> {
 describe("the server's core", () => {
   const root = fileURLToPath(new URL('../../src/core', import.meta.url));
   const sourceOf = (file: string): string => readFileSync(path.join(root, file), 'utf8');
+
+  it('has only its entry points outside the folders', () => {
+    const loose = readdirSync(root).filter((name) => name.endsWith('.ts'));
+    expect(loose.sort()).toEqual(['default-node.ts', 'deprecated.ts', 'index.ts', 'internal.ts']);
+  });
+
+  it('has admission below the rest of replication', () => {
+    expect(importsIn(path.join(root, 'replication')).get('admission')).toEqual(new Set(['..']));
+  });
 
   it("accesses a group's tables only in state/", () => {
     const files = readdirSync(root, { recursive: true, encoding: 'utf8' });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { NO_TIME, OVER_BUDGET } from '../../src/core/read-budget.ts';
-import { OPEN_SNAPSHOTS } from '../../src/core/snapshots/snapshot-host.ts';
+import { NO_TIME, OVER_BUDGET } from '../../src/core/messages/read-budget.ts';
+import { OPEN_SNAPSHOTS } from '../../src/core/features/snapshots/snapshot-host.ts';
 
 it('words its refusals as released peers expect them', () => {
   expect(OVER_BUDGET.message).toBe('too many bytes of read replies are in flight; retry later');

@@ -2,7 +2,7 @@ import { defaultTimings } from '@kvorum/common';
 import { timingsFor } from '@kvorum/common/internal';
 import { countingRandom, ListLogger, ManualClock } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import { Heartbeats } from '../../src/core/peers/heartbeats.ts';
+import { Heartbeats } from '../../src/core/cluster/peers/heartbeats.ts';
 
 /** The heartbeats of a node whose peer 2 answers after `roundTripMs`. */
 function rig(roundTripMs: number | undefined, timings = defaultTimings) {

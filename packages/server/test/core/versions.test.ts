@@ -4,9 +4,9 @@ import { hiddenKinds } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import { layoutOf } from '@kvorum/test-support/core/values';
 import { UnknownFormat } from '../../src/core/index.ts';
-import { NEWEST_VERSION, versionOf } from '../../src/core/versions/cluster-version.ts';
-import { gateOperation } from '../../src/core/versions/feature-gate.ts';
-import { finalize } from '../../src/core/versions/finalize.ts';
+import { NEWEST_VERSION, versionOf } from '../../src/core/layout/cluster-version.ts';
+import { gateOperation } from '../../src/core/requests/feature-gate.ts';
+import { finalize } from '../../src/core/cluster/changes/finalize.ts';
 
 const { number: newest, peerProtocol } = NEWEST_VERSION;
 

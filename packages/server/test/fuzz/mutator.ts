@@ -17,7 +17,7 @@ import {
 } from '@kvorum/common';
 import type { Noise } from '@kvorum/testing';
 import { decodeStopSign, encodeStopSign } from '../../../consensus/src/reconfiguration/stop-sign.ts';
-import { encodeTable, readTable } from '../../src/core/access/token-table.ts';
+import { encodeTable, readTable } from '../../src/core/node/access/token-table.ts';
 import { decodeBatch, encodeBatch, seal, unseal } from '../../src/core/index.ts';
 
 /** The limits of the codecs, and the sizes at which a varint grows. */

@@ -54,7 +54,7 @@ export const leaderBugs = [
     name: 'restarted-leader-forgets-moves',
     wrong: 'A node that was restarted gives a group away that was moved a moment before.',
     test: {
-      file: 'packages/server/test/core/membership/preferred-leaders.test.ts',
+      file: 'packages/server/test/core/cluster/membership/preferred-leaders.test.ts',
       title: 'after this node was started and knows of no moment before',
     },
     edits: [{ at: 'PreferredLeaders.onOpened', find: 'this.onTransferred(group, nowMs)', replace: 'return' }],
@@ -65,7 +65,7 @@ export const leaderBugs = [
     name: 'unseen-moves-do-not-count',
     wrong: 'A node gives a group away that was moved while it did not hear of it.',
     test: {
-      file: 'packages/server/test/core/membership/preferred-leaders.test.ts',
+      file: 'packages/server/test/core/cluster/membership/preferred-leaders.test.ts',
       title: 'after this node took over from one that it had not heard of',
     },
     edits: [{ at: 'PreferredLeaders.onLeaderChanged', find: ' && term.number === former.number + 1', replace: '' }],

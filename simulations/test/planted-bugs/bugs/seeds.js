@@ -14,7 +14,7 @@ export const seedBugs = [
     area: 'formation',
     wrong: 'A node that the first seed counts enters another cluster that has a place for it.',
     test: {
-      file: 'packages/server/test/core/node.test.ts',
+      file: 'packages/server/test/core/node/node.test.ts',
       title: 'stores the cluster id from the first seed, and checks in with it until that seed names another',
     },
     edits: [

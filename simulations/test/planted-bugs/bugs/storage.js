@@ -69,7 +69,7 @@ export const storageBugs = [
     wrong: 'At the end of a commit the messages that wait for the next one leave, too.',
     scenario: 'queued-commits',
     test: {
-      file: 'packages/server/test/core/node-loop.test.ts',
+      file: 'packages/server/test/core/node/member/node-loop.test.ts',
       title: 'waits for its own commit, not for the one that is under way',
     },
     edits: [

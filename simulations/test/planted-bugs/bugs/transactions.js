@@ -89,7 +89,7 @@ export const transactionBugs = [
     {
       scenario: undefined,
       test: {
-        file: 'packages/server/test/core/transactions/large.test.ts',
+        file: 'packages/server/test/core/features/transactions/large.test.ts',
         title: 'commits nothing once another leader has resolved the transaction',
       },
     },
@@ -412,7 +412,7 @@ export const transactionBugs = [
     {
       scenario: undefined,
       test: {
-        file: 'packages/server/test/core/snapshots/cluster-snapshots.ci.test.ts',
+        file: 'packages/server/test/core/features/snapshots/cluster-snapshots.ci.test.ts',
         title: 'discards the pin of a leader that was deposed without knowing it',
       },
     },

@@ -58,7 +58,7 @@ export const turnBugs = [
     area: 'storage',
     wrong: 'Of the writes of a replica in one commit only the first one is told to be on disk.',
     test: {
-      file: 'packages/server/test/core/node-loop.test.ts',
+      file: 'packages/server/test/core/node/member/node-loop.test.ts',
       title: "return only a group's last receipt of the batch, once the batch is on disk",
     },
     edits: [

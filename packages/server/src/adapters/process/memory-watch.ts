@@ -7,7 +7,7 @@
  *    overdraft.
  * 3. If none is free, the largest consumers are disconnected.
  * 4. If there are no such consumers, memory is _full_: leaders refuse the commands that would take more
- *    (core/admission/memory-guard.ts).
+ *    (core/replication/admission/memory-guard.ts).
  *
  * State: the pressure, and the last samples. Invariant: the watch has a timer only while memory is short, or is being
  * allocated near the budget.

@@ -5,7 +5,7 @@
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { UnknownFormat } from '../../core/index.ts';
-import { NEWEST_VERSION, OLDEST_VERSION } from '../../core/versions/cluster-version.ts';
+import { NEWEST_VERSION, OLDEST_VERSION } from '../../core/layout/cluster-version.ts';
 import { checkParts, DATA_PARTS, mountAdvice, namesIn } from './data-parts.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { holdsLmdbFiles, migrationAdvice } from './lmdb-directory.ts';

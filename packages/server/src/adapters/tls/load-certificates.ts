@@ -6,7 +6,7 @@ import type { KeyObject } from 'node:crypto';
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto';
 import type { SecureContext, SecureContextOptions } from 'node:tls';
 import { createSecureContext } from 'node:tls';
-import { warningTimeMs } from '../../core/access/expiry-warning.ts';
+import { warningTimeMs } from '../../core/node/access/expiry-warning.ts';
 import { describeNames, hasPeerName, isValidFor } from './certificate-names.ts';
 import { readSecurityFile, UnusableSecurityFile } from './security-file.ts';
 import { reasonOf } from './tls-errors.ts';

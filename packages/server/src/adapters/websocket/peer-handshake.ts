@@ -5,8 +5,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Address, NodeIdentity } from '@kvorum/common';
 import { formatAddress, identityHeaders, parseAddress, ProtocolRange, readIdentityHeaders } from '@kvorum/common';
-import type { ClusterVersion } from '../../core/versions/cluster-version.ts';
-import { NEWEST_VERSION, OLDEST_VERSION } from '../../core/versions/cluster-version.ts';
+import type { ClusterVersion } from '../../core/layout/cluster-version.ts';
+import { NEWEST_VERSION, OLDEST_VERSION } from '../../core/layout/cluster-version.ts';
 
 export const PEER_PATH = '/peer';
 /** The newest version of the protocol between nodes. */

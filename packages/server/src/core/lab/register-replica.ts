@@ -34,7 +34,7 @@ import type {
   Term,
 } from '@kvorum/consensus';
 import { invariant } from '@kvorum/consensus';
-import { noAnswer, refusal } from '../replies.ts';
+import { noAnswer, refusal } from '../messages/replies.ts';
 import { notAdmitted, Sessions } from '../state/sessions.ts';
 import { decodeStored } from '../storage/storage-ports.ts';
 import type { HardStateFormat } from '../replication/log-protocol.ts';

@@ -8,7 +8,7 @@ import type { ChangeGoal, ClusterChange, GroupLayout, Layout, NodeId } from '@kv
 import { EPOCH_MAX, nodeName, NODES_MAX } from '@kvorum/common';
 import type { Quota } from '@kvorum/common/internal';
 import { changedQuotas, intendedMembers, nodeNames, supports } from '@kvorum/common/internal';
-import { counted } from '../counted.ts';
+import { counted } from '../support/counted.ts';
 import type { IsDown, Planner } from './moves.ts';
 import { EVACUATE, hasQuorum, planMove, replan, replicationOf, without } from './moves.ts';
 import { recover } from './recover.ts';

@@ -12,7 +12,7 @@ import { storedApplied } from '../state/group-state.ts';
 import { isRepeat } from '../state/growing-commands.ts';
 import type { StateRecord } from '../storage/storage-ports.ts';
 import type { Applier } from './applier.ts';
-import type { ColdWrites } from '../admission/cold-writes.ts';
+import type { ColdWrites } from './admission/cold-writes.ts';
 import type { ExpiryPacer } from './ticks/expiry-pacer.ts';
 import { entriesAfter } from './log-view.ts';
 import { canLoad } from './inputs/peer-input.ts';

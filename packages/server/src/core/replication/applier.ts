@@ -11,9 +11,9 @@
 import type { Histogram } from '@kvorum/common';
 import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import { entryBytes, invariant } from '@kvorum/consensus';
-import { mark } from '../marks.ts';
-import type { ReplySink } from '../replies.ts';
-import { groupReply } from '../replies.ts';
+import { mark } from '../support/marks.ts';
+import type { ReplySink } from '../messages/replies.ts';
+import { groupReply } from '../messages/replies.ts';
 import type { Batch } from '../state/batch.ts';
 import type { GroupState } from '../state/group-state.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';

@@ -15,7 +15,7 @@ import type { LeaseId } from '@kvorum/common';
 import { homeOfLease } from '@kvorum/common';
 import { LEASE_HELD_SHARE } from '@kvorum/common/internal';
 import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';
-import type { ReplySink } from '../replies.ts';
+import type { ReplySink } from '../messages/replies.ts';
 import type { LoggedCommand } from '../state/batch.ts';
 import { decodeBatch } from '../state/batch.ts';
 import type { GroupState } from '../state/group-state.ts';

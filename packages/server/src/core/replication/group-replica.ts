@@ -8,11 +8,11 @@
 import type { GroupId, GroupLayout, GroupRequest, LogFields, NodeId, Version, Writer } from '@kvorum/common';
 import { hostsOf, isRead, NumberMap } from '@kvorum/common';
 import type { LogTypes, Term } from '@kvorum/consensus';
-import { admitRequest } from '../admission/admit-request.ts';
-import { IntentWaits } from '../admission/intent-waits.ts';
-import { Reservations } from '../admission/reservations.ts';
-import { extended } from '../extended.ts';
-import { noAnswer } from '../replies.ts';
+import { admitRequest } from './admission/admit-request.ts';
+import { IntentWaits } from './admission/intent-waits.ts';
+import { Reservations } from './admission/reservations.ts';
+import { extended } from '../support/extended.ts';
+import { noAnswer } from '../messages/replies.ts';
 import type { LogState } from './applied-view.ts';
 import { AppliedView } from './applied-view.ts';
 import { DeprecatedGroupView } from './deprecated-group-view.ts';
@@ -30,7 +30,7 @@ import type {
   ReplicaSeat,
   ReplicationProtocol,
 } from './replication-protocol.ts';
-import type { Waiter } from '../waiter.ts';
+import type { Waiter } from '../messages/waiter.ts';
 import type { TickNeed } from './ticks/ticker.ts';
 
 export type { Waiter };

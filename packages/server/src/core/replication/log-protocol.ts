@@ -6,7 +6,7 @@ import type { GroupId, GroupReply, NodeId, Reader, Writer as WriterType } from '
 import { decodeAll } from '@kvorum/common';
 import { encodeAll } from '@kvorum/common/internal';
 import type { Effects, LogCodec, LogLimits, LogTypes, RecoveredLog, ReplicatedLog } from '@kvorum/consensus';
-import { notLeader, refusal } from '../replies.ts';
+import { notLeader, refusal } from '../messages/replies.ts';
 import type { GroupState } from '../state/group-state.ts';
 import type { LogWrite, StoredLog } from '../storage/storage-ports.ts';
 import { CorruptRecord, decodeStored, UnknownFormat } from '../storage/storage-ports.ts';

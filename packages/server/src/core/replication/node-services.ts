@@ -2,7 +2,7 @@
  * What a node provides to a log replica beyond the public `ReplicaSeat`: watches, budgets, and the cluster settings
  * that entries carry.
  */
-import type { ReadBudget } from '../read-budget.ts';
+import type { ReadBudget } from '../messages/read-budget.ts';
 import type { EntryHeader } from '../state/batch.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
 import { unwatched } from '../state/change-sink.ts';

@@ -20,7 +20,7 @@ import type {
 } from '@kvorum/common';
 import { Arena, CREDIT_BYTES_MAX, DecodeError, decodeRequests, operationsIn, RETRY_AFTER_MS_MAX } from '@kvorum/common';
 import { Holdings } from '@kvorum/common/internal';
-import { refusal } from '../replies.ts';
+import { refusal } from '../messages/replies.ts';
 import type { LinkHost, Stream } from './client-link.ts';
 import { ClientLink } from './client-link.ts';
 import { BusyGroups } from './busy-groups.ts';

@@ -8,9 +8,9 @@ import type { Arena, Connection, Counter, Credential, Dialect, Reply } from '@kv
 import { CREDIT_BYTES_MAX, dialectOf, FRAME_BYTES_MAX, Writer, writeReply } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { unlistedAccount } from '@kvorum/common/internal';
-import { mark } from '../marks.ts';
-import type { ReaderId } from '../reader-id.ts';
-import { readerOfClient } from '../reader-id.ts';
+import { mark } from '../support/marks.ts';
+import type { ReaderId } from '../messages/reader-id.ts';
+import { readerOfClient } from '../messages/reader-id.ts';
 import { principalOf } from './principal.ts';
 import type { ReadPacer } from './read-pacer.ts';
 import { ReadAccount } from './read-pacer.ts';

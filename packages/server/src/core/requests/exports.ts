@@ -12,9 +12,9 @@ import type { Clock, GroupId, GroupReply, GroupRequest, PageEntry, Served, Setti
 import { ANY_PAGE, keysWith, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { isSaved, Holdings, unlistedAccount, withoutRetainedPages } from '@kvorum/common/internal';
-import type { ReaderId } from '../reader-id.ts';
-import { readerOfClient } from '../reader-id.ts';
-import { refusal } from '../replies.ts';
+import type { ReaderId } from '../messages/reader-id.ts';
+import { readerOfClient } from '../messages/reader-id.ts';
+import { refusal } from '../messages/replies.ts';
 import { storedDiscardFence } from '../state/discard-table.ts';
 import type { LogState } from '../replication/applied-view.ts';
 import type { Waiter } from '../replication/group-replica.ts';

@@ -8,10 +8,10 @@
  */
 import type { GroupId, GroupReply, GroupRequest, LocalRead, Version } from '@kvorum/common';
 import { isReadReply } from '@kvorum/common';
-import { extended } from '../extended.ts';
-import type { Instant } from '../instant.ts';
-import { elapsedMsAtMost, instantOf } from '../instant.ts';
-import { noAnswer } from '../replies.ts';
+import { extended } from '../support/extended.ts';
+import type { Instant } from '../support/instant.ts';
+import { elapsedMsAtMost, instantOf } from '../support/instant.ts';
+import { noAnswer } from '../messages/replies.ts';
 import type { Waiter } from '../replication/group-replica.ts';
 import type { RouterHost } from './router-host.ts';
 

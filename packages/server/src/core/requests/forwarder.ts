@@ -10,10 +10,10 @@
 import type { GroupId, GroupReply, GroupRequest, NodeId } from '@kvorum/common';
 import { isRead, nodeName } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
-import { extended } from '../extended.ts';
-import { mark } from '../marks.ts';
-import type { PeerMessage } from '../peer-protocol.ts';
-import { noAnswer } from '../replies.ts';
+import { extended } from '../support/extended.ts';
+import { mark } from '../support/marks.ts';
+import type { PeerMessage } from '../messages/peer-protocol.ts';
+import { noAnswer } from '../messages/replies.ts';
 import type { Waiter } from '../replication/group-replica.ts';
 import type { RouterHost } from './router-host.ts';
 

@@ -8,9 +8,9 @@
 import type { ReplyBody } from '@kvorum/common';
 import { isReadReply, RETRY_AFTER_MS_MAX } from '@kvorum/common';
 import { hasPhrase } from '@kvorum/common/internal';
-import type { ReadBudget } from '../read-budget.ts';
-import { isOverBudget, OVER_BUDGET, payloadBytes } from '../read-budget.ts';
-import type { ReaderId } from '../reader-id.ts';
+import type { ReadBudget } from '../messages/read-budget.ts';
+import { isOverBudget, OVER_BUDGET, payloadBytes } from '../messages/read-budget.ts';
+import type { ReaderId } from '../messages/reader-id.ts';
 import type { ReplyHost } from './one-reply.ts';
 import { OneReply } from './one-reply.ts';
 import type { DeferredRead, ReadPacer } from './read-pacer.ts';

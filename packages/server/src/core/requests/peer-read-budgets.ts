@@ -5,8 +5,8 @@
  * State: the bytes read for each peer in this turn.
  */
 import type { Limits, NodeId, PeerTransport } from '@kvorum/common';
-import type { ReadBudget } from '../read-budget.ts';
-import { readerOfNode } from '../reader-id.ts';
+import type { ReadBudget } from '../messages/read-budget.ts';
+import { readerOfNode } from '../messages/reader-id.ts';
 
 /** The share of `peerBacklogBytesMax` at which a link counts as congested. */
 const BACKLOG_SHARE = 1 / 4;

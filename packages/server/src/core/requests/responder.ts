@@ -2,7 +2,7 @@
  * The interface between the client endpoint and the parts that serve requests.
  */
 import type { ReplyBody, RequestBody } from '@kvorum/common';
-import type { ReadBudget } from '../read-budget.ts';
+import type { ReadBudget } from '../messages/read-budget.ts';
 import type { ClientLink } from './client-link.ts';
 
 /** Where the replies to a request go. */

@@ -2,8 +2,8 @@
  * The interface through which the router and its parts see their node.
  */
 import type { Clock, GroupId, GroupRequest, Layout, NodeId, OperationType, Settings } from '@kvorum/common';
-import type { PeerMessage } from '../peer-protocol.ts';
-import type { ReadBudget } from '../read-budget.ts';
+import type { PeerMessage } from '../messages/peer-protocol.ts';
+import type { ReadBudget } from '../messages/read-budget.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
 

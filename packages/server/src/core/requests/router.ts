@@ -8,10 +8,10 @@
 import type { GroupReply, GroupRequest, NodeId, OperationType } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
 import { isLayoutRead } from '../layout/replicated-layout.ts';
-import type { PeerMessage } from '../peer-protocol.ts';
+import type { PeerMessage } from '../messages/peer-protocol.ts';
 import type { Waiter } from '../replication/group-replica.ts';
-import { soleCommand } from '../sole-command.ts';
-import { notLeader } from '../replies.ts';
+import { soleCommand } from '../messages/sole-command.ts';
+import { notLeader } from '../messages/replies.ts';
 import { FollowerReads } from './follower-reads.ts';
 import { Forwarder } from './forwarder.ts';
 import type { RouterHost } from './router-host.ts';

@@ -37,9 +37,9 @@ import {
   unwrapped,
 } from '@kvorum/common';
 import { definitionOf, groupsOfSteps, isLongNamedKey, scopeOf, supports } from '@kvorum/common/internal';
-import { soleCommand } from '../sole-command.ts';
-import { refusal, wrongGroup } from '../replies.ts';
-import { gate, gateOperation, LONG_NAMES, RESTORE_MARKER } from '../versions/feature-gate.ts';
+import { soleCommand } from '../messages/sole-command.ts';
+import { refusal, wrongGroup } from '../messages/replies.ts';
+import { gate, gateOperation, LONG_NAMES, RESTORE_MARKER } from './feature-gate.ts';
 import type { RouterHost } from './router-host.ts';
 
 const NOT_RAISED = refusal('unavailable', 'this node does not know yet that the cluster version has been raised');

@@ -8,7 +8,7 @@
  */
 import type { CommandResult, Counter, Limits, Metrics, Problem, Settings, Timings } from '@kvorum/common';
 import { bytesToMapKey, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
-import { mark } from '../marks.ts';
+import { mark } from '../support/marks.ts';
 import type { Flush } from '../storage/record-span.ts';
 import { isErased } from './erased-reply.ts';
 import { KeptReplies } from './kept-replies.ts';

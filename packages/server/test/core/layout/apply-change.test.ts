@@ -16,7 +16,7 @@ import {
   step,
   viewOf,
   withMembers,
-} from '../changes/layouts.ts';
+} from '../cluster/changes/layouts.ts';
 
 const add = (...numbers: number[]): ResolvedChange => ({ type: 'add', spares: numbers.map((number) => spare(number)) });
 const drain = (...nodes: number[]): ResolvedChange => ({ type: 'drain', nodes });

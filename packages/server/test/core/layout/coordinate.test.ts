@@ -17,7 +17,7 @@ import {
   step,
   viewOf,
   withMembers,
-} from '../changes/layouts.ts';
+} from '../cluster/changes/layouts.ts';
 
 const startedOf = ({ groups }: Layout): number[] => groups.filter(hasStarted).map(({ id }) => id);
 const growing = changed(cluster(3), { type: 'add', spares: [spare(4)] });

@@ -4,10 +4,10 @@ import { ListLogger } from '@kvorum/testing';
 import { fixed } from '@kvorum/test-support/core/arbitraries';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ChangeLog } from '../../../src/core/changes/change-log.ts';
+import { ChangeLog } from '../../../src/core/cluster/changes/change-log.ts';
 import { hasStarted } from '../../../src/core/layout/moves.ts';
 import type { Spare } from '../../../src/core/layout/roster.ts';
-import { changed, establish, idsOf, settle, step, withMembers } from '../changes/layouts.ts';
+import { changed, establish, idsOf, settle, step, withMembers } from '../cluster/changes/layouts.ts';
 
 const spareOn = (host: string, number: number): Spare => ({ instance: `i${number}`, address: { host, port: number } });
 

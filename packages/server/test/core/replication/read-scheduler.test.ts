@@ -1,6 +1,6 @@
 import { defaultSettings } from '@kvorum/common';
 import { expect, it, vi } from 'vitest';
-import { readerOfClient } from '../../../src/core/reader-id.ts';
+import { readerOfClient } from '../../../src/core/messages/reader-id.ts';
 import { ReadScheduler } from '../../../src/core/replication/reads/read-scheduler.ts';
 import { ColdStorage } from '../cold-storage.ts';
 

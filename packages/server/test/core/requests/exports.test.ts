@@ -6,8 +6,8 @@ import { put, text } from '@kvorum/test-support/core/values';
 import { ReadScheduler } from '../../../src/core/replication/reads/read-scheduler.ts';
 import { Exports } from '../../../src/core/requests/exports.ts';
 import { ColdStorage } from '../cold-storage.ts';
-import { commit, prepare } from '../transactions/commands.ts';
-import { LoneGroups } from '../transactions/lone-groups.ts';
+import { commit, prepare } from '../features/transactions/commands.ts';
+import { LoneGroups } from '../features/transactions/lone-groups.ts';
 
 function coldExport() {
   const storage = new ColdStorage();

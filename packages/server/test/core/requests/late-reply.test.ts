@@ -2,7 +2,7 @@ import { defaultSettings } from '@kvorum/common';
 import { b, layoutOf, put, text } from '@kvorum/test-support/core/values';
 import { describe, expect, it } from 'vitest';
 import { Forwarder } from '../../../src/core/requests/forwarder.ts';
-import { nodeRequest } from '../../../src/core/sole-command.ts';
+import { nodeRequest } from '../../../src/core/messages/sole-command.ts';
 
 const LEADER = 2;
 

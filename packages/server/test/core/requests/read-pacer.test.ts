@@ -5,7 +5,7 @@ import type { ClientAccount } from '@kvorum/common/internal';
 import { unlistedAccount } from '@kvorum/common/internal';
 import { FakeConnection, ManualClock, Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
-import { OVER_BUDGET } from '../../../src/core/read-budget.ts';
+import { OVER_BUDGET } from '../../../src/core/messages/read-budget.ts';
 import type { ClientLink, Responder } from '../../../src/core/requests/client-endpoint.ts';
 import { ClientEndpoint } from '../../../src/core/requests/client-endpoint.ts';
 import { PeerReadBudgets } from '../../../src/core/requests/peer-read-budgets.ts';

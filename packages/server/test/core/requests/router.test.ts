@@ -25,14 +25,19 @@ import { hiddenKinds, NAMED_PREFIX_BYTES } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import type { ScriptedReplica } from '@kvorum/test-support/core/values';
 import { b, keyIn, layoutOf, ScriptedProtocol, scriptedReplica, text } from '@kvorum/test-support/core/values';
-import { isTableRequest, revisionRead, tableChange, tableRead } from '../../../src/core/access/replicated-table.ts';
-import { NO_TABLE } from '../../../src/core/access/token-table.ts';
+import {
+  isTableRequest,
+  revisionRead,
+  tableChange,
+  tableRead,
+} from '../../../src/core/node/access/replicated-table.ts';
+import { NO_TABLE } from '../../../src/core/node/access/token-table.ts';
 import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 import type { AppliedState } from '../../../src/core/replication/replication-protocol.ts';
 import type { PeerMessage } from '../../../src/core/index.ts';
-import { nodeRequest } from '../../../src/core/sole-command.ts';
+import { nodeRequest } from '../../../src/core/messages/sole-command.ts';
 import { Router } from '../../../src/core/requests/router.ts';
-import { distributed, once, resolve } from '../transactions/commands.ts';
+import { distributed, once, resolve } from '../features/transactions/commands.ts';
 
 const whole = layoutOf(4);
 const key = keyIn(whole, 1);

@@ -5,7 +5,7 @@
  *
  * State: the delayed messages, in order.
  */
-import { mark } from '../../marks.ts';
+import { mark } from '../../support/marks.ts';
 import type { ReplicaInput } from '../replication-protocol.ts';
 
 type Message = Extract<ReplicaInput, { type: 'message' }>;

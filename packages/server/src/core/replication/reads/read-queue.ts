@@ -23,11 +23,11 @@ import type {
 } from '@kvorum/common';
 import { GetCursor, NumberMap } from '@kvorum/common';
 import { invariant } from '@kvorum/consensus';
-import { mark } from '../../marks.ts';
-import { OVER_BUDGET, payloadBytes } from '../../read-budget.ts';
-import { readerOfNode } from '../../reader-id.ts';
-import type { ReplySink } from '../../replies.ts';
-import { refusal } from '../../replies.ts';
+import { mark } from '../../support/marks.ts';
+import { OVER_BUDGET, payloadBytes } from '../../messages/read-budget.ts';
+import { readerOfNode } from '../../messages/reader-id.ts';
+import type { ReplySink } from '../../messages/replies.ts';
+import { refusal } from '../../messages/replies.ts';
 import type { GroupState } from '../../state/group-state.ts';
 import type { LogTime, QueryTime } from '../../state/state-machine.ts';
 import { COLD, isWarm } from '../../storage/cold-read.ts';

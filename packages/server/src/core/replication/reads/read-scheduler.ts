@@ -21,8 +21,8 @@
 import type { Clock, GetBlock, GroupReply, Query, Settings } from '@kvorum/common';
 import type { Holder } from '@kvorum/common/internal';
 import { Holdings } from '@kvorum/common/internal';
-import { NO_TIME } from '../../read-budget.ts';
-import type { ReaderId } from '../../reader-id.ts';
+import { NO_TIME } from '../../messages/read-budget.ts';
+import type { ReaderId } from '../../messages/reader-id.ts';
 import { Prefetcher } from '../../storage/prefetcher.ts';
 import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
 

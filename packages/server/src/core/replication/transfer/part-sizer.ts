@@ -9,7 +9,7 @@
  * State: the size, the shortest time from a request to its part, and the number of parts since the last late one.
  */
 import type { Limits } from '@kvorum/common';
-import { SNAPSHOT_WINDOW } from '../../peer-protocol.ts';
+import { SNAPSHOT_WINDOW } from '../../messages/peer-protocol.ts';
 
 /** The delay that is tolerated however short the round trip is. */
 const TOLERATED_MS_MIN = 15;

@@ -17,9 +17,9 @@
  */
 import type { Clock, Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
 import { copyBytes, METADATA_GROUP } from '@kvorum/common';
-import { mark } from '../../marks.ts';
-import type { PeerMessageOf, SnapshotProgress } from '../../peer-protocol.ts';
-import { SNAPSHOT_WINDOW } from '../../peer-protocol.ts';
+import { mark } from '../../support/marks.ts';
+import type { PeerMessageOf, SnapshotProgress } from '../../messages/peer-protocol.ts';
+import { SNAPSHOT_WINDOW } from '../../messages/peer-protocol.ts';
 import { installedRecord } from '../../state/group-state.ts';
 import { precedesParts } from '../../state/history/previous-records.ts';
 import { isReadOnDemand } from '../../state/side-records.ts';

@@ -12,9 +12,9 @@
  */
 import type { Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
 import { crc32, fnv1a, nodeName } from '@kvorum/common';
-import { mark } from '../../marks.ts';
-import type { PeerMessage, PeerMessageOf } from '../../peer-protocol.ts';
-import { SNAPSHOT_WINDOW } from '../../peer-protocol.ts';
+import { mark } from '../../support/marks.ts';
+import type { PeerMessage, PeerMessageOf } from '../../messages/peer-protocol.ts';
+import { SNAPSHOT_WINDOW } from '../../messages/peer-protocol.ts';
 import { installedRecord, isInstalledRecord } from '../../state/group-state.ts';
 import { Prefetcher } from '../../storage/prefetcher.ts';
 import type { Scrub } from '../../storage/scrub.ts';

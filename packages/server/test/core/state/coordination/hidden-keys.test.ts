@@ -7,9 +7,9 @@ import { deleteRange, execute, fence, Rig, VERSION_4, VERSION_3 } from '@kvorum/
 import { b, casVersion, historyOf } from '@kvorum/test-support/core/values';
 import { growingCommands } from '../../../../src/core/state/growing-commands.ts';
 import type { HistoryTable } from '../../../../src/core/state/history/history-table.ts';
-import type { ChangeRing } from '../../../../src/core/watch/change-ring.ts';
-import { HistoryReader } from '../../../../src/core/watch/history-reader.ts';
-import { HubRig, report } from '../../watch/hub-rig.ts';
+import type { ChangeRing } from '../../../../src/core/features/watch/change-ring.ts';
+import { HistoryReader } from '../../../../src/core/features/watch/history-reader.ts';
+import { HubRig, report } from '../../features/watch/hub-rig.ts';
 
 const NAMED = `${hiddenKinds.named}1key`;
 const EVENT = `${hiddenKinds.event}12345678news`;

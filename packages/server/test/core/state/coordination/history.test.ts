@@ -22,8 +22,8 @@ import { runsOf } from '@kvorum/test-support/sample';
 import { decodeBatch, encodeBatch } from '../../../../src/core/state/batch.ts';
 import type { HistoryTable } from '../../../../src/core/state/history/history-table.ts';
 import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
-import { HistoryReader } from '../../../../src/core/watch/history-reader.ts';
-import { abort, commit, intentOf, prepare } from '../../transactions/commands.ts';
+import { HistoryReader } from '../../../../src/core/features/watch/history-reader.ts';
+import { abort, commit, intentOf, prepare } from '../../features/transactions/commands.ts';
 
 const HOUR_MS = 3_600_000;
 const HEADER = { wallMs: 5, shares: 1, spareBytes: undefined };

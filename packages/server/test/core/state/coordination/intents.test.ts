@@ -35,7 +35,7 @@ import {
   intentOf,
   prepare,
   resolve,
-} from '../../transactions/commands.ts';
+} from '../../features/transactions/commands.ts';
 
 const plant = (rig: Rig, ...share: Parameters<typeof prepare>): number => intentOf(rig.run(prepare(...share)));
 const isDue = ({ state }: Rig): boolean => (state.machine.dueInMs?.(state.applied) ?? Infinity) <= 0;

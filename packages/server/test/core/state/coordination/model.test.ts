@@ -27,7 +27,16 @@ import {
 import { add, b, put, remove, text } from '@kvorum/test-support/core/values';
 import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import type { Batch, LoggedCommand } from '../../../../src/core/index.ts';
-import { abort, commit, decide, forget, gist, intentOf, prepare, resolve } from '../../transactions/commands.ts';
+import {
+  abort,
+  commit,
+  decide,
+  forget,
+  gist,
+  intentOf,
+  prepare,
+  resolve,
+} from '../../features/transactions/commands.ts';
 import { Nemesis } from './nemesis.ts';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];

@@ -22,8 +22,8 @@ import {
   VERSION_4,
 } from '@kvorum/test-support/core/rig';
 import { add, b, cas, casVersion, put, remove, text } from '@kvorum/test-support/core/values';
-import { PinnedGroup } from '../../../../src/core/snapshots/pinned-group.ts';
-import { abort, commit, exists, intentOf, prepare } from '../../transactions/commands.ts';
+import { PinnedGroup } from '../../../../src/core/features/snapshots/pinned-group.ts';
+import { abort, commit, exists, intentOf, prepare } from '../../features/transactions/commands.ts';
 
 const SCAN = { type: 'scan', key: NO_KEY, end: undefined, reverse: false, detail: 'keys', keysMax: 1000 };
 

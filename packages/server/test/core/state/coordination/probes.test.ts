@@ -17,12 +17,12 @@ import {
 } from '@kvorum/test-support/core/rig';
 import { add, b, cas, casVersion, put, remove } from '@kvorum/test-support/core/values';
 import { encodeBatch } from '../../../../src/core/index.ts';
-import { IntentWaits } from '../../../../src/core/admission/intent-waits.ts';
-import { PinnedGroup } from '../../../../src/core/snapshots/pinned-group.ts';
+import { IntentWaits } from '../../../../src/core/replication/admission/intent-waits.ts';
+import { PinnedGroup } from '../../../../src/core/features/snapshots/pinned-group.ts';
 import { keyLock } from '../../../../src/core/state/intents/lock-set.ts';
 import { Prefetcher } from '../../../../src/core/storage/prefetcher.ts';
 import { ColdStorage } from '../../cold-storage.ts';
-import { abort, commit, exists, intentOf, prepare } from '../../transactions/commands.ts';
+import { abort, commit, exists, intentOf, prepare } from '../../features/transactions/commands.ts';
 
 class ColdRig extends Replica<ColdStorage> {
   constructor() {

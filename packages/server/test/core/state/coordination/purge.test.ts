@@ -5,8 +5,8 @@ import { expect, it } from 'vitest';
 import { atomic, execute, GROUP, names, putAll, Rig, step, ttl, VERSION_4 } from '@kvorum/test-support/core/rig';
 import { b, historyOf, put, remove, setHistory, text } from '@kvorum/test-support/core/values';
 import type { HistoryTable } from '../../../../src/core/state/history/history-table.ts';
-import { HistoryReader } from '../../../../src/core/watch/history-reader.ts';
-import { abort, decide, intentOf, prepare } from '../../transactions/commands.ts';
+import { HistoryReader } from '../../../../src/core/features/watch/history-reader.ts';
+import { abort, decide, intentOf, prepare } from '../../features/transactions/commands.ts';
 
 const SECRET = 'the-secret';
 

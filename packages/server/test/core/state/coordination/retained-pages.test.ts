@@ -11,7 +11,7 @@ import { expect, it } from 'vitest';
 import { fence, GROUP, Rig, VERSION_4 } from '@kvorum/test-support/core/rig';
 import { b, put } from '@kvorum/test-support/core/values';
 import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
-import { abort, intentOf, prepare } from '../../transactions/commands.ts';
+import { abort, intentOf, prepare } from '../../features/transactions/commands.ts';
 
 const PURGE: Command = { type: 'purge', key: b('a'), end: b('b') };
 const pageKey = (owner: string, page: number | '' = '') => keyOfId('attachment', idOf(owner) + page);

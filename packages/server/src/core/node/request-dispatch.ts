@@ -1,0 +1,210 @@
+/**
+ * Authorizes each decoded client request and hands it to the part that serves it.
+ *
+ * State: the status report of the current turn. Invariants: no request is served or forwarded before it is authorized;
+ * the report is built once per turn, however many requests ask for it, and again only if a scrub is added.
+ */
+import type { GroupReply, GroupRequest, Layout, PeerTransport, ReplyBody, RequestBody } from '@kvorum/common';
+import type { NodeStatus } from '@kvorum/common/internal';
+import { supports } from '@kvorum/common/internal';
+import type { AccessControl } from './access/access-control.ts';
+import { keepsPagesOwned, UNOWNED } from './access/owned-pages.ts';
+import { hasOperation } from './access/prefixes.ts';
+import { seesQuota, withVisibleQuotas } from './access/visible-quotas.ts';
+import { extended } from '../support/extended.ts';
+import type { JoinRequestHost } from './lifecycle/join-requests.ts';
+import { answerJoinRequest } from './lifecycle/join-requests.ts';
+import type { ClientDirectory } from './node-options.ts';
+import type { Waiter } from '../replication/group-replica.ts';
+import { refusal, wrongGroup } from '../messages/replies.ts';
+import type { ClientLink, Responder } from '../requests/client-endpoint.ts';
+import type { Scrub } from '../storage/scrub.ts';
+import { finalize } from '../cluster/changes/finalize.ts';
+import { refusalIfWide } from '../requests/narrow-clients.ts';
+
+export interface RequestHandlers extends JoinRequestHost {
+  readonly access: AccessControl;
+  readonly transport: PeerTransport;
+  readonly clients: ClientDirectory | undefined;
+  readonly scrub: Scrub | undefined;
+  status(): NodeStatus;
+}
+
+const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster yet');
+/** Sent as `wrong-group`, which makes clients of every release refresh their layout and retry. */
+const REMOVED = 'this node has been removed from the cluster';
+/**
+ * The most client listings per principal and turn. Each visits every connection, so one frame of them could stall the
+ * node.
+ */
+const CLIENT_LISTS_PER_TURN_MAX = 4;
+
+export class RequestDispatcher {
+  readonly #handlers: RequestHandlers;
+  /** The report, and its JSON by principal. */
+  #status: { readonly report: NodeStatus; readonly texts: Map<number, string> } | undefined;
+  /** The number of client listings in this turn, by principal. */
+  #clientLists: Map<number, number> | undefined;
+
+  constructor(handlers: RequestHandlers) {
+    this.#handlers = handlers;
+  }
+
+  dispatch(body: RequestBody, responder: Responder, link: ClientLink): void {
+    const { local, access, transport, control } = this.#handlers;
+    const refused = this.#authorize(body, link) ?? this.#checkWidth(body, link);
+    if (refused !== undefined) return responder.reply(refused);
+    const { groups } = local;
+    switch (body.type) {
+      case 'layout':
+        responder.reply({
+          type: 'layout',
+          layout: local.knownLayout && withVisibleQuotas(this.#prefixesOf(link), local.knownLayout),
+        });
+        return;
+      case 'status':
+        responder.reply({ type: 'status', json: this.#statusFor(link) });
+        return;
+      case 'scrub':
+        responder.reply(this.#startScrub(link));
+        return;
+      case 'clients':
+        responder.reply(this.#serveClients(body, link));
+        return;
+      case 'group':
+        if (groups === undefined) responder.reply(NOT_A_MEMBER);
+        else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
+        else if (body.request.type === 'read' && body.request.snapshot !== undefined) {
+          const invalid = groups.router.check(body.request);
+          if (invalid === undefined)
+            groups.snapshots.read(body.request, this.#waiterOf(body.request, responder, link), link);
+          else responder.reply(invalid);
+        } else
+          groups.router.submit(
+            this.#withSender(body.request, link, groups.layout),
+            body.forward,
+            this.#waiterOf(body.request, responder, link),
+          );
+        return;
+      case 'export':
+      case 'snapshot':
+        if (groups === undefined) responder.reply(NOT_A_MEMBER);
+        else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
+        else if (body.type === 'snapshot')
+          groups.snapshots.open(responder, link, body.resumable, this.#prefixesOf(link).length > 0);
+        else groups.exports.start(body.group, responder, link.usage);
+        return;
+      case 'watch':
+        if (groups === undefined) responder.reply(NOT_A_MEMBER);
+        else groups.watches.start(body, responder, link);
+        return;
+      case 'finalize':
+        responder.reply(groups === undefined ? NOT_A_MEMBER : finalize(groups, transport));
+        return;
+      case 'change':
+        control.onChangeRequest(body.change, body.dryRun, (answer) => responder.reply(answer));
+        return;
+      case 'access':
+        access.onAccessRequest(link, body.request, (answer) => responder.reply(answer));
+        return;
+      case 'check-in':
+        answerJoinRequest(this.#handlers, body, (answer) => responder.reply(answer));
+        return;
+      case 'credit':
+      case 'cancel':
+        // The client endpoint handles these itself.
+        return;
+    }
+  }
+
+  endTurn(): void {
+    this.#status = undefined;
+    this.#clientLists = undefined;
+  }
+
+  #prefixesOf({ credential }: ClientLink): readonly Uint8Array[] {
+    return this.#handlers.access.tokenOf(credential)?.prefixes ?? [];
+  }
+
+  #statusFor(link: ClientLink): string {
+    const { report, texts } = (this.#status ??= { report: this.#handlers.status(), texts: new Map<number, string>() });
+    const json = texts.get(link.principal) ?? JSON.stringify(withVisibleQuotas(this.#prefixesOf(link), report));
+    texts.set(link.principal, json);
+    return json;
+  }
+
+  /** Leaves the quotas that the sender may not see out of the reply. */
+  #waiterOf(request: GroupRequest, waiter: Waiter, link: ClientLink): Waiter {
+    if (!('query' in request) || request.query.type !== 'quota-use') return waiter;
+    const prefixes = this.#prefixesOf(link);
+    const reply = (answer: GroupReply): void =>
+      waiter.reply(
+        answer.type === 'quota-use'
+          ? { ...answer, uses: answer.uses.filter(({ prefix }) => seesQuota(prefixes, prefix)) }
+          : answer,
+      );
+    return waiter.budget === undefined ? { reply } : { reply, budget: waiter.budget };
+  }
+
+  /** Returns the reply to a request that its sender may not make. */
+  #authorize(body: RequestBody, link: ClientLink): ReplyBody | undefined {
+    const { access, local } = this.#handlers;
+    const prefixes = access.tokenOf(link.credential)?.prefixes;
+    if (body.type !== 'group' || prefixes === undefined || prefixes.length === 0) return access.authorize(link, body);
+    const { request } = body;
+    if ('query' in request && request.query.type === 'usage' && !hasOperation(prefixes, request.query)) {
+      const served = { node: local.identity.node, ballot: 0, revision: 0 };
+      const keyless = { ...body, request: { type: 'revision', group: request.group, atLeast: 0 } } as const;
+      return access.authorize(link, keyless) ?? { type: 'usage', rows: [], next: undefined, allowed: prefixes, served };
+    }
+    const refused = access.authorize(link, body);
+    if (refused !== undefined || request.type !== 'execute') return refused;
+    const { importsOwnersLast = false } = link.dialect;
+    const isExempt = importsOwnersLast && local.knownLayout?.quotas === undefined;
+    return isExempt || keepsPagesOwned(prefixes, request.commands, importsOwnersLast) ? undefined : UNOWNED;
+  }
+
+  #startScrub(link: ClientLink): ReplyBody {
+    const { scrub } = this.#handlers;
+    if (scrub === undefined) return refusal('unsupported', 'this node has no files to scrub');
+    scrub.request();
+    // The reply must show the requested pass.
+    const { passes, pendingPasses } = scrub.status;
+    const reported = this.#status?.report.scrub;
+    if (reported?.passes !== passes || reported.pendingPasses !== pendingPasses) this.#status = undefined;
+    return { type: 'status', json: this.#statusFor(link) };
+  }
+
+  #checkWidth(body: RequestBody, { dialect }: ClientLink): ReplyBody | undefined {
+    if (dialect.readsWideVerdicts === true || body.type !== 'group') return undefined;
+    const { groups } = this.#handlers.local;
+    return groups && refusalIfWide(body.request, groups.layout);
+  }
+
+  #serveClients({ filter, disconnect }: Extract<RequestBody, { type: 'clients' }>, link: ClientLink): ReplyBody {
+    const { clients } = this.#handlers;
+    if (clients === undefined) return refusal('unsupported', 'this node keeps no list of its clients');
+    const lists = (this.#clientLists ??= new Map<number, number>()).get(link.principal) ?? 0;
+    if (lists >= CLIENT_LISTS_PER_TURN_MAX) return refusal('busy', 'too many lists of clients were requested at once');
+    this.#clientLists.set(link.principal, lists + 1);
+    return { type: 'clients', json: JSON.stringify(clients.serve(link.credential, filter, disconnect)) };
+  }
+
+  /**
+   * Binds a request that uses a session to its sender. The log holds a principal from cluster version 2 on, and its
+   * name from 3 on.
+   */
+  #withSender(request: GroupRequest, { principal, credential }: ClientLink, layout: Layout): GroupRequest {
+    if (
+      principal === 0 ||
+      !supports(layout, 'tokens') ||
+      (request.type !== 'execute' && request.type !== 'open-session')
+    )
+      return request;
+    const author =
+      request.type === 'execute' && supports(layout, 'history')
+        ? this.#handlers.access.tokenOf(credential)?.name
+        : undefined;
+    return extended(request, author === undefined ? { principal } : { principal, author });
+  }
+}

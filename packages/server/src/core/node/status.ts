@@ -1,0 +1,112 @@
+/**
+ * The status report of a node. Stateless.
+ */
+import type { PeerTransport, SecurityStatus } from '@kvorum/common';
+import { clusterVersionOf, formatAddress, keysWith, METADATA_GROUP, NO_KEY } from '@kvorum/common';
+import type { NodeStatus, ReplicaFigures, RevertReach } from '@kvorum/common/internal';
+import { BACKUP_RECORD_GROUP, supports } from '@kvorum/common/internal';
+import type { Ballot } from '@kvorum/consensus';
+import type { LocalNode } from './lifecycle/local-node.ts';
+import type { NodeOptions } from './node-options.ts';
+import type { ClientEndpoint } from '../requests/client-endpoint.ts';
+import type { CoordinationView } from '../state/coordination-machine.ts';
+import { restoreMarkerOf } from '../state/key-value/restore-table.ts';
+import type { DiskSpace } from '../storage/storage-ports.ts';
+import { NEWEST_VERSION } from '../layout/cluster-version.ts';
+
+interface OtherParts {
+  readonly joinProblem: string | undefined;
+  readonly diskFull: boolean;
+  readonly space: DiskSpace | undefined;
+  readonly stopping: boolean;
+  readonly security: SecurityStatus;
+  readonly wallMs: number;
+}
+
+export function nodeStatus(
+  { identity, state, role, isRemoved, groups, knownLayout }: LocalNode,
+  options: Pick<NodeOptions, 'address' | 'release' | 'zone'>,
+  endpoint: Pick<ClientEndpoint, 'connections' | 'badFrames'>,
+  transport: Pick<PeerTransport, 'protocolVersionOf'>,
+  { joinProblem, diskFull, space, stopping, security, wallMs }: OtherParts,
+): NodeStatus {
+  const formation = state.type === 'new' ? state.formation : undefined;
+  const { node, clusterId, instance, incarnation } = identity;
+  return {
+    node,
+    clusterId,
+    instance,
+    address: formatAddress(options.address),
+    zone: options.zone,
+    state: role === 'new' || role === 'joining' ? 'forming' : isRemoved ? 'removed' : role,
+    joinProblem,
+    release: options.release,
+    clusterVersion: knownLayout && clusterVersionOf(knownLayout),
+    clusterVersionMax: NEWEST_VERSION.number,
+    incarnation,
+    starts: incarnation,
+    epoch: groups?.layout.epoch ?? 0,
+    present: formation?.roster.length,
+    wanted: formation?.wanted,
+    nodes: groups?.layout.nodes.map((entry) => ({
+      id: entry.id,
+      address: formatAddress(entry.address),
+      zone: entry.zone,
+      leaving: entry.leaving,
+      suspected: groups.suspects(entry.id),
+      ...groups.symptomsOf(entry.id),
+      peerProtocol: transport.protocolVersionOf?.(entry.id) || undefined,
+      clockOffsetMs: groups.clocks.offsetMsOf(entry.id),
+    })),
+    heartbeatDelayMs: groups?.heartbeatDelayMs,
+    diskStalled: groups?.isDiskStalled ?? false,
+    diskFull,
+    diskLow: space?.isLow ?? false,
+    slowDisk: groups?.slowDisk,
+    erratic: groups?.isShunned || undefined,
+    stopping,
+    reachesQuorum: groups?.fitness.reachesQuorum,
+    caughtUpSinceStart: groups?.fitness.hasCaughtUp,
+    newcomer: groups?.fitness.isNewcomer || undefined,
+    erasure: groups?.erasure,
+    quotas: groups?.layout.quotas && groups.quotas,
+    security,
+    clients: endpoint.connections,
+    badFrames: endpoint.badFrames + (groups?.badFrames ?? 0),
+    groups: [...(groups?.replicas.values() ?? [])].map((replica) => ({
+      group: replica.group,
+      protocol: replica.protocol.name,
+      members: replica.members,
+      configuration: replica.log?.configuration?.number,
+      voters: replica.log?.configuration?.members,
+      voting: replica.isVoter,
+      caughtUp: replica.members.includes(node) ? groups?.fitness.isCaughtUp(replica) : undefined,
+      keysRevision: replica.logState?.coordination?.keysRevision(replica.logState.revision, 'all'),
+      historyLimits: replica.logState?.coordination?.history.limits,
+      hiddenKeysRevision: replica.logState?.coordination?.keysRevision(replica.logState.revision, 'hidden'),
+      acceptedBallot: ballotFields(replica.log?.acceptedBallot),
+      copiedBytes: groups?.copiedBytesOf(replica.group),
+      ...(replica.describe() as ReplicaFigures),
+      restore: restoreMarkerOf(replica.applied),
+      backup:
+        replica.group === BACKUP_RECORD_GROUP && supports(knownLayout, 'backupRecord')
+          ? replica.logState?.coordination?.backups.statusAt(wallMs)
+          : undefined,
+      revert:
+        replica.group !== METADATA_GROUP && supports(knownLayout, 'undo')
+          ? revertReachOf(replica.logState?.coordination)
+          : undefined,
+    })),
+  };
+}
+
+function revertReachOf(state: CoordinationView | undefined): RevertReach | undefined {
+  if (state === undefined) return undefined;
+  const { sinceMs, bornMs, nowMs } = state.history.reachOf(keysWith(NO_KEY));
+  // The reach begins in the future while nothing is recorded, and after the leaders' clocks have stepped back.
+  return { sinceMs: sinceMs > nowMs ? null : sinceMs, bornMs };
+}
+
+function ballotFields(ballot: Ballot | undefined): number[] | undefined {
+  return ballot && [ballot.number, ballot.priority, ballot.node];
+}

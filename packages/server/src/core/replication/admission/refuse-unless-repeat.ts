@@ -1,0 +1,40 @@
+/** Refuses a write for lack of space so that `not-applied` also holds for its earlier attempts. Stateless. */
+import type { ExecuteRequest, GroupId, GroupReply } from '@kvorum/common';
+import type { GuardedReplica } from './guarded-replica.ts';
+import type { Waiter } from '../../messages/waiter.ts';
+import { refusal } from '../../messages/replies.ts';
+import { Prefetcher } from '../../storage/prefetcher.ts';
+import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
+
+interface Host {
+  readonly stateStorage: Pick<AppliedStateStorage, 'prefetch'>;
+  readonly replicas: ReadonlyMap<GroupId, GuardedReplica>;
+}
+
+/**
+ * Has a quorum confirm the leader, and then submits a write that the group has seen before, or refuses it. The result
+ * of an idempotency key may be cold; the leader is then confirmed again once it is loaded.
+ */
+export function refuseUnlessRepeat(
+  host: Host,
+  replica: GuardedReplica,
+  request: ExecuteRequest,
+  refused: GroupReply,
+  waiter: Waiter,
+): void {
+  const { logState } = replica;
+  if (logState === undefined) return waiter.reply(refused);
+  const reply = (confirmation: GroupReply): void => {
+    if (confirmation.type === 'refused') return waiter.reply(confirmation);
+    const found = prefetcher.read(() => ({ isRepeat: logState.isRepeat(request) }));
+    if (found?.isRepeat === true) replica.submit(request, waiter);
+    else if (found !== undefined) waiter.reply(refused);
+  };
+  const { group } = request;
+  const confirm = (): void => replica.submit({ type: 'revision', group, atLeast: 0 }, { reply });
+  const prefetcher = new Prefetcher(host.stateStorage, () => {
+    if (host.replicas.get(group) === replica) confirm();
+    else waiter.reply(refusal('unavailable', `group ${group} is no longer served by this node`));
+  });
+  confirm();
+}
