@@ -30,7 +30,7 @@ import { WriteAheadLog } from '../packages/server/dist/adapters/storage/write-ah
 import { ClientEndpoint } from '../packages/server/dist/core/requests/client-endpoint.js';
 import { RequestMetrics } from '../packages/server/dist/core/requests/request-metrics.js';
 import { Router } from '../packages/server/dist/core/requests/router.js';
-import { CoordinationMachine } from '../packages/server/dist/core/state/coordination-machine.js';
+import { KeyValueMachine } from '../packages/server/dist/core/state/key-value-machine.js';
 import { GroupState } from '../packages/server/dist/core/state/group-state.js';
 import { RecordCache } from '../packages/server/dist/core/state/key-value/record-cache.js';
 import { World } from '../simulations/dist/world/world.js';
@@ -234,7 +234,7 @@ function applied(then) {
   const storage = new MemoryStateStorage();
   storage.commits.immediate = true;
   const metrics = new MetricsRegistry();
-  const machine = new CoordinationMachine(GROUP, storage, { cache: new RecordCache(2 ** 24), metrics });
+  const machine = new KeyValueMachine(GROUP, storage, { cache: new RecordCache(2 ** 24), metrics });
   const state = new GroupState(GROUP, storage, machine, { settings: defaultSettings, metrics });
   // The header turns the history on.
   const elapsed = { elapsedMs: 0, outageMs: 0, header: { wallMs: 0, shares: 1, clusterVersion: 5 } };

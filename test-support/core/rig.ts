@@ -13,7 +13,7 @@ import { MemoryStateStorage } from '@kvorum/testing';
 import type { AppliedStateStorage, LoggedCommand } from '../../packages/server/src/core/index.ts';
 import { encodeBatch } from '../../packages/server/src/core/index.ts';
 import type { EntryHeader } from '../../packages/server/src/core/state/batch.ts';
-import { CoordinationMachine } from '../../packages/server/src/core/state/coordination-machine.ts';
+import { KeyValueMachine } from '../../packages/server/src/core/state/key-value-machine.ts';
 import type { AppliedReply } from '../../packages/server/src/core/state/group-state.ts';
 import { GroupState } from '../../packages/server/src/core/state/group-state.ts';
 import { RecordCache } from '../../packages/server/src/core/state/key-value/record-cache.ts';
@@ -144,7 +144,7 @@ export class Replica<Storage extends AppliedStateStorage> {
       reset: (revision, reason) => note(revision, `reset ${reason}`),
     };
     const { storage, metrics } = this;
-    const machine = new CoordinationMachine(GROUP, storage, { cache: new RecordCache(4096), metrics, changes });
+    const machine = new KeyValueMachine(GROUP, storage, { cache: new RecordCache(4096), metrics, changes });
     return new GroupState(GROUP, storage, machine, { settings: defaultSettings, metrics, changes });
   }
 

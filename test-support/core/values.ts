@@ -24,7 +24,7 @@ import type {
 } from '../../packages/server/src/core/index.ts';
 import type { ReplicaHost } from '../../packages/server/src/core/replication/group-replica.ts';
 import { GroupReplica } from '../../packages/server/src/core/replication/group-replica.ts';
-import { CoordinationMachine } from '../../packages/server/src/core/state/coordination-machine.ts';
+import { KeyValueMachine } from '../../packages/server/src/core/state/key-value-machine.ts';
 import { RecordCache } from '../../packages/server/src/core/state/key-value/record-cache.ts';
 
 export const b = encodeUtf8;
@@ -149,7 +149,7 @@ export function historyOf(start: string, end?: string, more: Partial<HistoryQuer
 }
 
 export const createMachine: StateMachineFactory = (group, storage, changes) =>
-  new CoordinationMachine(group, storage, { cache: new RecordCache(4096), metrics: new MetricsRegistry(), changes });
+  new KeyValueMachine(group, storage, { cache: new RecordCache(4096), metrics: new MetricsRegistry(), changes });
 
 /** What a replica of node 1 starts from when nothing is on disk. */
 export const seatOf = (group: GroupId, part: Partial<ReplicaSeat> = {}): ReplicaSeat => ({

@@ -58,7 +58,7 @@ import { limitsWithin, MEMORY_BYTES_DEFAULT } from './config/memory-shares.ts';
 import { SCRUB_INTERVAL_MS_DEFAULT } from './config/values.ts';
 import { checkMayRunOpen } from './core/node/access/access-control.ts';
 import { seesQuota, withVisibleQuotas } from './core/node/access/visible-quotas.ts';
-import { counted } from './core/support/counted.ts';
+import { pluralize } from './core/support/pluralize.ts';
 import { CorruptRecord, Node, protocols } from './core/index.ts';
 import { warnUnlessLinearizable } from './core/lab/consistency-warning.ts';
 import { embedding } from './embedding.ts';
@@ -482,7 +482,7 @@ function pageSources(processMetrics: ProcessMetrics, collect: () => void): PageS
 function warnOfIgnoredFlags(flags: ServerFlags, { formed }: Node): void {
   // A seed name needs no warning, because every node behind it keeps the flags that the cluster was formed with.
   if (!flags.formationGiven || formed === undefined || flags.seedName !== undefined) return;
-  const size = `${counted(formed.nodes, 'node')} and ${counted(formed.partitions, 'partition')}`;
+  const size = `${pluralize(formed.nodes, 'node')} and ${pluralize(formed.partitions, 'partition')}`;
   logger.warn(
     `the cluster already exists, with ${size}; --cluster-size, --replication and ` +
       '--partitions count only when a cluster is formed. "kvorum cluster" changes its nodes and its replication factor',

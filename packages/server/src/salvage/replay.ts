@@ -1,6 +1,6 @@
 /** Applies a replica's log to its stored state, in memory. Stateless. */
 import { defaultSettings, MetricsRegistry } from '@kvorum/common';
-import { CoordinationMachine } from '../core/state/coordination-machine.ts';
+import { KeyValueMachine } from '../core/state/key-value-machine.ts';
 import { GroupState } from '../core/state/group-state.ts';
 import { RecordCache } from '../core/state/key-value/record-cache.ts';
 import { isCorruption } from './damage.ts';
@@ -8,13 +8,13 @@ import type { Replica } from './replicas.ts';
 
 export interface Replayed {
   readonly state: GroupState;
-  readonly machine: CoordinationMachine;
+  readonly machine: KeyValueMachine;
 }
 
 /** Returns the state after the replica's whole log. Nothing flushes it. Throws CorruptRecord or UnknownFormat. */
 export function replay({ group, storage, tail }: Replica, beforeEntry?: (place: number) => void): Replayed {
   const metrics = new MetricsRegistry();
-  const machine = new CoordinationMachine(group, storage, { cache: new RecordCache(0), metrics });
+  const machine = new KeyValueMachine(group, storage, { cache: new RecordCache(0), metrics });
   const state = new GroupState(group, storage, machine, { settings: defaultSettings, metrics });
   for (const [place, entry] of tail.entries()) {
     beforeEntry?.(place);

@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { GroupId, Version } from '@kvorum/common';
 import { isHidden, nameStartOf, textTable } from '@kvorum/common/internal';
-import { counted } from '../core/support/counted.ts';
+import { pluralize } from '../core/support/pluralize.ts';
 import type { Unreadable } from './replayed-group.ts';
 import type { DoubtfulWrite, Share } from './transactions.ts';
 
@@ -75,7 +75,7 @@ export function gapsOf(salvaged: Salvaged): string[] {
     gaps.push(`TORN: these large Redis collections lack their members: ${listed(tornCollections.map(keyName))}.`);
   if (inDoubt.length > 0)
     gaps.push(
-      `IN DOUBT: left out ${counted(inDoubt.length, 'write')} of transactions that may have committed; review ${inDoubtFileOf(salvaged.file)}.`,
+      `IN DOUBT: left out ${pluralize(inDoubt.length, 'write')} of transactions that may have committed; review ${inDoubtFileOf(salvaged.file)}.`,
     );
   if (lostGroups.length > 0 || (unproven.length > 0 && groups.length > 1))
     gaps.push("MAY BE TORN: transactions across partitions, without a trace. Check your application's invariants.");
@@ -85,7 +85,7 @@ export function gapsOf(salvaged: Salvaged): string[] {
 function unreadableLines({ group, keys, ranges, logEntries, isPositionLost }: Unreadable): string[] {
   const outdated = 'Its keys may have older values, and deleted ones may be back.';
   const lines: string[] = [];
-  if (keys.length > 0) lines.push(`${counted(keys.length, 'key')} of group ${group}: ${listed(keys.map(keyName))}.`);
+  if (keys.length > 0) lines.push(`${pluralize(keys.length, 'key')} of group ${group}: ${listed(keys.map(keyName))}.`);
   if (ranges.length > 0) {
     const spans = ranges.map(
       ({ start, end }) =>
@@ -113,7 +113,7 @@ export function reportLines(salvaged: Salvaged): string[] {
   return [
     ...textTable([['GROUP', 'KEYS', 'REVISION', 'COMPLETE', 'FROM'], ...rows]),
     '',
-    `Saved ${counted(userKeys, 'key')}${tokens === 'saved' ? ' and the tokens' : ''} of cluster ${clusterId} in ${file}.`,
+    `Saved ${pluralize(userKeys, 'key')}${tokens === 'saved' ? ' and the tokens' : ''} of cluster ${clusterId} in ${file}.`,
     ...damage.map((finding) => `DAMAGE: ${finding}`),
     ...unused.map((directory) => `${directory} has no usable replica.`),
     ...(gaps.length > 0 ? gaps : ['No acknowledged write is missing, unless a directory is an old copy.']),

@@ -33,7 +33,7 @@ const LAYERS = {
     'overdue.ts',
     'tables.ts',
     'commands',
-    'coordination-machine.ts',
+    'key-value-machine.ts',
   ],
   'cli/src': [
     'text',

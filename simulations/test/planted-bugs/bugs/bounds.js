@@ -122,7 +122,7 @@ export const boundBugs = [
     'snapshot-catch-up',
     'no snapshot was needed',
     'protocol',
-    { at: 'GroupNews.tell', find: 'requests a snapshot of ${groups}', replace: 'goes on with ${groups}' },
+    { at: 'GroupEventLog.tell', find: 'requests a snapshot of ${groups}', replace: 'goes on with ${groups}' },
   ),
   late(
     'hub-is-not-cut-off',

@@ -45,7 +45,7 @@ export const coordinationBugs = [
     wrong: 'A command meets the overdue keys and leases that it names.',
     scenario: 'mass-expiry',
     bound: 'expired data',
-    edits: [{ at: 'CoordinationMachine.expireNamed', find: '!this.#tables.overdue.mayExist', replace: 'true' }],
+    edits: [{ at: 'KeyValueMachine.expireNamed', find: '!this.#tables.overdue.mayExist', replace: 'true' }],
   },
   {
     ...common,

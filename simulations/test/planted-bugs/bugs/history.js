@@ -40,7 +40,7 @@ export const historyBugs = [
     bound: 'author "admin"',
     edits: [
       {
-        at: 'CoordinationMachine.apply',
+        at: 'KeyValueMachine.apply',
         find: 'history.author = context.author;',
         replace: 'history.author = context.author || history.author;',
       },

@@ -266,7 +266,7 @@ export const storageBugs = [
     scenario: 'steady-load',
     edits: [
       {
-        at: 'CoordinationMachine.apply',
+        at: 'KeyValueMachine.apply',
         find: "if (cursor.type === 'put'",
         replace: "version = (this.#tables.keys.get(cursor.decode().key)?.version ?? 0) + 1; if (cursor.type === 'put'",
       },

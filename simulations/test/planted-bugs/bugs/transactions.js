@@ -231,7 +231,7 @@ export const transactionBugs = [
   mutant(
     'put-passes-intent',
     'The fast path of a plain put does not look at the locks.',
-    'CoordinationMachine.apply',
+    'KeyValueMachine.apply',
     'intents.size === 0 ||',
     'true ||',
   ),

@@ -8,7 +8,7 @@ import type { ChangeGoal, ClusterChange, GroupLayout, Layout, NodeId } from '@kv
 import { EPOCH_MAX, nodeName, NODES_MAX } from '@kvorum/common';
 import type { Quota } from '@kvorum/common/internal';
 import { changedQuotas, intendedMembers, nodeNames, supports } from '@kvorum/common/internal';
-import { counted } from '../support/counted.ts';
+import { pluralize } from '../support/pluralize.ts';
 import type { IsDown, Planner } from './moves.ts';
 import { EVACUATE, hasQuorum, planMove, replan, replicationOf, without } from './moves.ts';
 import { recover } from './recover.ts';
@@ -119,7 +119,7 @@ function drain(
   if (remaining < replication) {
     const lower = remaining > 0 ? ', or lower the factor with "kvorum cluster set replication"' : '';
     return refuse(
-      `draining ${nodeNames(nodes)} would leave ${counted(remaining, 'node')}, fewer than the replication factor ${replication}; ${ADD_FIRST}${lower}`,
+      `draining ${nodeNames(nodes)} would leave ${pluralize(remaining, 'node')}, fewer than the replication factor ${replication}; ${ADD_FIRST}${lower}`,
     );
   }
   const planned = replan(marked, rebalancing(layout), isUnfit, plan);
@@ -156,7 +156,7 @@ function setReplication(layout: Layout, factor: number, isDown: IsDown, plan?: P
   const live = targetNodes(layout, isDown).size;
   if (factor > live) {
     return refuse(
-      `replication factor ${factor} needs ${counted(factor, 'node')}, but the cluster has ${live} live; ${ADD_FIRST}`,
+      `replication factor ${factor} needs ${pluralize(factor, 'node')}, but the cluster has ${live} live; ${ADD_FIRST}`,
     );
   }
   return begin(layout, replan(layout, { rebalance: true, replication: factor }, isDown, plan), isDown);

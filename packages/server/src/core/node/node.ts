@@ -35,7 +35,7 @@ import type { Refused } from '../messages/replies.ts';
 import { RequestDispatcher } from './request-dispatch.ts';
 import type { ClientLink } from '../requests/client-endpoint.ts';
 import { ClientEndpoint } from '../requests/client-endpoint.ts';
-import { CoordinationMachine } from '../state/coordination-machine.ts';
+import { KeyValueMachine } from '../state/key-value-machine.ts';
 import { RecordCache } from '../state/key-value/record-cache.ts';
 import { nodeStatus } from './status.ts';
 import { versionOf } from '../layout/cluster-version.ts';
@@ -484,7 +484,7 @@ export class NodeCore {
       learning: this.#recovery.learning,
       createMachine:
         createMachine ??
-        ((group, storage, changes) => new CoordinationMachine(group, storage, { cache, metrics, changes })),
+        ((group, storage, changes) => new KeyValueMachine(group, storage, { cache, metrics, changes })),
       onLayout: (newer, done, former) => {
         this.#useVersionOf(newer);
         this.#claim.check(newer, self, () => this.#joiner.reclaimAddress());

@@ -9,7 +9,7 @@ import type { Ballot } from '@kvorum/consensus';
 import type { LocalNode } from './lifecycle/local-node.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { ClientEndpoint } from '../requests/client-endpoint.ts';
-import type { CoordinationView } from '../state/coordination-machine.ts';
+import type { CoordinationView } from '../state/key-value-machine.ts';
 import { restoreMarkerOf } from '../state/key-value/restore-table.ts';
 import type { DiskSpace } from '../storage/storage-ports.ts';
 import { NEWEST_VERSION } from '../layout/cluster-version.ts';

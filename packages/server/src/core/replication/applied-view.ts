@@ -6,7 +6,7 @@ import type { Answer, ExecuteRequest, LogFields, PageEntry, Query, Version } fro
 import { decodeAll } from '@kvorum/common';
 import { encodeAll, tryDecode } from '@kvorum/common/internal';
 import type { LogCodec, LogTypes, ReplicatedLog } from '@kvorum/consensus';
-import type { CoordinationView } from '../state/coordination-machine.ts';
+import type { CoordinationView } from '../state/key-value-machine.ts';
 import type { GroupState } from '../state/group-state.ts';
 import { storedApplied } from '../state/group-state.ts';
 import { isRepeat } from '../state/growing-commands.ts';

@@ -15,7 +15,7 @@ import type { Batch, LoggedCommand } from './batch.ts';
 import { decodeBatch } from './batch.ts';
 import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
-import { CoordinationMachine } from './coordination-machine.ts';
+import { KeyValueMachine } from './key-value-machine.ts';
 import { EntryContext } from './entry-context.ts';
 import { ReadProbe } from './read-probe.ts';
 import { notAdmitted, Sessions } from './sessions.ts';
@@ -99,7 +99,7 @@ export class GroupState {
   readonly group: GroupId;
   readonly machine: StateMachine;
   /** The same machine if it is the built-in one. Any other has no probes, history or transactions across groups. */
-  readonly coordination: CoordinationMachine | undefined;
+  readonly coordination: KeyValueMachine | undefined;
   /** The sum of `workBytes` over all entries that this object has applied. */
   totalWorkBytes = 0;
   /** The size of the entries that were applied since the last flush began. @internal */
@@ -123,7 +123,7 @@ export class GroupState {
   constructor(group: GroupId, storage: AppliedStateStorage, machine: StateMachine, options: StateOptions) {
     this.group = group;
     this.machine = machine;
-    this.coordination = machine instanceof CoordinationMachine ? machine : undefined;
+    this.coordination = machine instanceof KeyValueMachine ? machine : undefined;
     this.#place = { group, storage };
     this.#probe = new ReadProbe(storage);
     this.#options = options;

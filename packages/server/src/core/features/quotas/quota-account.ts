@@ -26,7 +26,7 @@
 import type { GroupId } from '@kvorum/common';
 import type { GroupUse, Quota, QuotaStatus, Use } from '@kvorum/common/internal';
 import { addUse, noUse, QUOTA_REFUSAL, showSize } from '@kvorum/common/internal';
-import { counted } from '../../support/counted.ts';
+import { pluralize } from '../../support/pluralize.ts';
 import type { Refused } from '../../messages/replies.ts';
 import { refusal } from '../../messages/replies.ts';
 
@@ -223,7 +223,7 @@ export class QuotaAccount {
    * it, and they split a batch, so that its other writes succeed.
    */
   #refusal(measure: keyof Use, added: number): Refused {
-    const show = measure === 'bytes' ? showSize : (keys: number) => counted(keys, 'key');
+    const show = measure === 'bytes' ? showSize : (keys: number) => pluralize(keys, 'key');
     const use = `${JSON.stringify(this.prefix)} holds ${show(this.#found.stored[measure])}`;
     const limit = `its limit of ${show(this.#limitOf(measure))} has no room for ${show(added)} more`;
     const remedy = 'delete keys, or raise the limit with "kvorum cluster set quota"';

@@ -10,7 +10,7 @@
  */
 import type { GroupReply, Served } from '@kvorum/common';
 import { refusal } from '../../messages/replies.ts';
-import type { CoordinationView } from '../../state/coordination-machine.ts';
+import type { CoordinationView } from '../../state/key-value-machine.ts';
 import { answerWithLifetimes } from '../../state/key-value/answer-with-lifetimes.ts';
 import type { PinnedTables } from '../../state/tables.ts';
 import { overlap } from '../../storage/cold-read.ts';

@@ -8,7 +8,7 @@
 import type { Arena, FloorReason, GroupId, Version, WatchEnd, WatchProgress, WatchTarget } from '@kvorum/common';
 import { isCaughtUp } from '@kvorum/common/internal';
 import type { Instant } from '../../support/instant.ts';
-import type { CoordinationView } from '../../state/coordination-machine.ts';
+import type { CoordinationView } from '../../state/key-value-machine.ts';
 import type { HistoryTable } from '../../state/history/history-table.ts';
 import type { Confirmations } from './confirmations.ts';
 import type { Batch, Feed, FeedReader } from './feed.ts';

@@ -13,7 +13,7 @@ import type { GroupId, Version, WatchEnd, WatchTarget } from '@kvorum/common';
 import { WATCH_PROGRESS_MS } from '@kvorum/common';
 import type { Instant } from '../../support/instant.ts';
 import type { AppliedState } from '../../replication/replication-protocol.ts';
-import type { CoordinationView } from '../../state/coordination-machine.ts';
+import type { CoordinationView } from '../../state/key-value-machine.ts';
 import type { HistoryTable } from '../../state/history/history-table.ts';
 import { rangeLock } from '../../state/intents/lock-set.ts';
 import type { ChangeRing } from './change-ring.ts';

@@ -8,7 +8,7 @@
  */
 import type { Address, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
 import { formatAddress, isSameAddress, nodeName } from '@kvorum/common';
-import { counted } from '../../support/counted.ts';
+import { pluralize } from '../../support/pluralize.ts';
 import type { CheckIn } from '../../cluster/membership/formation.ts';
 import { moveNode } from '../../cluster/membership/formation.ts';
 import { spareLayoutRecord } from '../../cluster/membership/identity.ts';
@@ -284,7 +284,7 @@ export class Joiner {
 
   /** `predecessor` is the member that the layout lists at this node's address. */
   #warnOfSpare(layout: Layout, predecessor: NodeId | undefined, member: Address): void {
-    let message = `cluster ${layout.clusterId} is complete with its ${counted(layout.nodes.length, 'node')}; this node waits as a spare`;
+    let message = `cluster ${layout.clusterId} is complete with its ${pluralize(layout.nodes.length, 'node')}; this node waits as a spare`;
     if (predecessor !== undefined) {
       const name = nodeName(predecessor);
       message += `; ${name} had this address, but its data directory is gone`;

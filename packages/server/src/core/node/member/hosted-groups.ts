@@ -6,8 +6,8 @@ import type { Address, CheckInState, GroupId, GroupLayout, Layout, NodeId, NodeL
 import { clusterVersionOf, METADATA_GROUP, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
 import type { ErasureStatus, NodeStatus, PeerStatus, QuotaStatus } from '@kvorum/common/internal';
 import { supports } from '@kvorum/common/internal';
-import { counted } from '../../support/counted.ts';
-import { GroupNews } from './group-news.ts';
+import { pluralize } from '../../support/pluralize.ts';
+import { GroupEventLog } from './group-event-log.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import { reconcile } from '../../layout/reconcile.ts';
 import { removalOf } from '../../layout/roster.ts';
@@ -51,7 +51,7 @@ export class HostedGroups implements Member {
   readonly #ports: HostPorts;
   readonly #options: HostOptions;
   readonly #loop: NodeLoop;
-  readonly #eventLog: GroupNews;
+  readonly #eventLog: GroupEventLog;
   readonly #keyHolds = { bytes: 0 };
   readonly #quietRounds = new QuietRounds();
   readonly #parts: MemberParts;
@@ -73,7 +73,7 @@ export class HostedGroups implements Member {
     this.#loop = loop;
     this.#lastRoundMs = clock.monotonicMs();
     this.fitness = new NodeFitness(clock, settings.timings, this, options.layout);
-    this.#eventLog = new GroupNews(logger, this);
+    this.#eventLog = new GroupEventLog(logger, this);
     this.#parts = wireParts({
       ports,
       options: this.#options,
@@ -218,7 +218,7 @@ export class HostedGroups implements Member {
   start(): void {
     const { clusterId, nodes, groups, nodeIds } = this.layout;
     this.#connect(this.layout);
-    const size = `${counted(nodes.length, 'node')}, ${counted(groups.length - 1, 'partition')}`;
+    const size = `${pluralize(nodes.length, 'node')}, ${pluralize(groups.length - 1, 'partition')}`;
     const outside = removalOf(this.layout, this.#options.instance) === 'dead' ? 'waits as a spare' : 'can be stopped';
     const role = this.isNamed
       ? `this is ${nodeName(this.self)}`

@@ -6,7 +6,7 @@ import type { Counter, Gauge, GroupId, Histogram, Layout, Limits, Metrics, NodeI
 import { nodeName } from '@kvorum/common';
 import type { QuotaStatus } from '@kvorum/common/internal';
 import { GroupMeasures } from './group-measures.ts';
-import type { ElectionCause } from './group-news.ts';
+import type { ElectionCause } from './group-event-log.ts';
 import type { ClockWatch } from '../../cluster/peers/clock-watch.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { ElsewhereReason } from '../../requests/router.ts';

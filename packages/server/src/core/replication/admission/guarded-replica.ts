@@ -1,5 +1,5 @@
 import type { ExecuteRequest, GroupId, GroupRequest, NodeId, Version } from '@kvorum/common';
-import type { CoordinationView } from '../../state/coordination-machine.ts';
+import type { CoordinationView } from '../../state/key-value-machine.ts';
 import type { Waiter } from '../../messages/waiter.ts';
 
 /** What the guards need of a replica's `LogState`, which describes the fields. */

@@ -20,7 +20,7 @@ import { mark } from '../../support/marks.ts';
 import { refusal } from '../../messages/replies.ts';
 import type { Blocked } from '../../state/commands/conflicts.ts';
 import { CONFLICT } from '../../state/commands/conflicts.ts';
-import type { CoordinationView } from '../../state/coordination-machine.ts';
+import type { CoordinationView } from '../../state/key-value-machine.ts';
 import type { Locks, NamedLocks } from '../../state/intents/lock-set.ts';
 import { LockUnion } from '../../state/intents/lock-set.ts';
 import type { StageSeat } from './stage-seat.ts';

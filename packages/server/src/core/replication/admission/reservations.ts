@@ -28,7 +28,7 @@ import { RESERVATION_MS } from '@kvorum/common/internal';
 import { mark } from '../../support/marks.ts';
 import { refusal } from '../../messages/replies.ts';
 import { CONFLICT } from '../../state/commands/conflicts.ts';
-import type { CoordinationView } from '../../state/coordination-machine.ts';
+import type { CoordinationView } from '../../state/key-value-machine.ts';
 import type { Locks, NamedLocks } from '../../state/intents/lock-set.ts';
 import { keyLock, LockUnion } from '../../state/intents/lock-set.ts';
 import { KeyHolds } from './key-holds.ts';

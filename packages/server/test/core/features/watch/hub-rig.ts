@@ -8,7 +8,7 @@ import type { ClientLink } from '../../../../src/core/requests/client-endpoint.t
 import { ClientEndpoint } from '../../../../src/core/requests/client-endpoint.ts';
 import { RequestMetrics } from '../../../../src/core/requests/request-metrics.ts';
 import type { ChangeSink, PreparedChange } from '../../../../src/core/state/change-sink.ts';
-import type { CoordinationView } from '../../../../src/core/state/coordination-machine.ts';
+import type { CoordinationView } from '../../../../src/core/state/key-value-machine.ts';
 import { keyLock, LockSet } from '../../../../src/core/state/intents/lock-set.ts';
 import { WatchHub } from '../../../../src/core/features/watch/watch-hub.ts';
 import { WireClient } from './wire-client.ts';

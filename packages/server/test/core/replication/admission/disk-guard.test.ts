@@ -9,7 +9,7 @@ import type { GroupReplica, Waiter } from '../../../../src/core/replication/grou
 import { tickInMs } from '../../../../src/core/replication/ticks/ticker.ts';
 import { DiskGuard } from '../../../../src/core/replication/admission/disk-guard.ts';
 import { encodeBatch } from '../../../../src/core/state/batch.ts';
-import { CoordinationMachine } from '../../../../src/core/state/coordination-machine.ts';
+import { KeyValueMachine } from '../../../../src/core/state/key-value-machine.ts';
 import { GroupState } from '../../../../src/core/state/group-state.ts';
 import { growingCommands, isRepeat } from '../../../../src/core/state/growing-commands.ts';
 import { RecordCache } from '../../../../src/core/state/key-value/record-cache.ts';
@@ -227,7 +227,7 @@ it.each<[string, Command, number]>([
   ['its idempotency key', { type: 'idempotent', key, idempotency, command: put }, 2],
 ])('recognises a retried write by %s, while it is in the log and once it is applied', (_, command, retrySession) => {
   const [storage, metrics] = [new MemoryStateStorage(), new MetricsRegistry()];
-  const machine = new CoordinationMachine(1, storage, { cache: new RecordCache(1000), metrics });
+  const machine = new KeyValueMachine(1, storage, { cache: new RecordCache(1000), metrics });
   const state = new GroupState(1, storage, machine, { settings: defaultSettings, metrics });
   const time = { elapsedMs: 0, outageMs: 0 };
   state.apply(0, encodeBatch({ ...time, commands: [{ type: 'open-session' }] }, 0));

@@ -1,4 +1,4 @@
 /** A count with its noun, for messages: "1 node", "3 nodes". */
-export function counted(count: number, noun: string): string {
+export function pluralize(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

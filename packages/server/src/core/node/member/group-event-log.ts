@@ -32,16 +32,16 @@ interface Line {
  */
 export type ElectionCause = 'no-leader' | 'silent' | 'unable' | 'asked';
 
-export interface GroupNewsHost {
+export interface GroupEventLogHost {
   readonly self: NodeId;
   /** Whether the disk is full or unresponsive. */
   readonly isDiskStalled: boolean;
   suspects(node: NodeId): boolean;
 }
 
-export class GroupNews {
+export class GroupEventLog {
   readonly #logger: Logger;
-  readonly #host: GroupNewsHost;
+  readonly #host: GroupEventLogHost;
   /** The lines of this turn, keyed by their text without groups and ballots. */
   readonly #lines = new Map<string, Line>();
   /** The last known leader of each group. */
@@ -53,7 +53,7 @@ export class GroupNews {
   /** How long the disk had been stalled at the last heartbeat round; undefined while it responds. */
   #hungMs: number | undefined;
 
-  constructor(logger: Logger, host: GroupNewsHost) {
+  constructor(logger: Logger, host: GroupEventLogHost) {
     this.#logger = logger;
     this.#host = host;
   }
@@ -203,9 +203,9 @@ export class GroupNews {
     this.#lines.clear();
   }
 
-  #add(news: Pick<Line, 'kind' | 'level' | 'wording'>, group: GroupId, term: string): void {
-    const name = news.wording('', '', '');
-    const line = this.#lines.get(name) ?? { ...news, groups: [], terms: [] };
+  #add(event: Pick<Line, 'kind' | 'level' | 'wording'>, group: GroupId, term: string): void {
+    const name = event.wording('', '', '');
+    const line = this.#lines.get(name) ?? { ...event, groups: [], terms: [] };
     line.groups.push(group);
     line.terms.push(term);
     this.#lines.set(name, line);

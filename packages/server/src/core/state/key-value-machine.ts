@@ -151,7 +151,7 @@ function keyOf({ bytes, keyStart, keyEnd }: CommandCursor): Uint8Array {
 
 /** What the rest of a node may read of the tables. A result is valid only within one turn. */
 export type CoordinationView = Pick<
-  CoordinationMachine,
+  KeyValueMachine,
   | 'intents'
   | 'decisions'
   | 'history'
@@ -171,7 +171,7 @@ export type CoordinationView = Pick<
   | 'pin'
 >;
 
-export class CoordinationMachine implements StateMachine {
+export class KeyValueMachine implements StateMachine {
   readonly #load: () => LoadedTables;
   #tables: LoadedTables;
   /** The cached sum over the tables. Every change clears it. */
