@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setPriority } from 'node:os';
+import { createInterface } from 'node:readline';
 import { stripVTControlCharacters } from 'node:util';
 
 export interface Step {
@@ -22,8 +23,8 @@ export interface Result {
   readonly output: string;
 }
 
-/** Runs a step to its end. `onOutput` gets the output as it arrives. */
-export async function runStep(step: Step, onOutput?: (text: string) => void): Promise<Result> {
+/** Runs a step to its end. `onLine` gets each line of the output as it arrives. */
+export async function runStep(step: Step, onLine?: (line: string) => void): Promise<Result> {
   const startedMs = performance.now();
   const [script, ...args] = step.script;
   // With the first two, a test fails if a program is missing, instead of being skipped.
@@ -31,13 +32,13 @@ export async function runStep(step: Step, onOutput?: (text: string) => void): Pr
   const child = spawn('npm', ['run', '--silent', script, '--', ...args], { stdio: ['ignore', 'pipe', 'pipe'], env });
   if (step.priority !== undefined && child.pid !== undefined) setPriority(child.pid, step.priority);
   let output = '';
-  const add = (text: string): void => {
-    output += text;
-    onOutput?.(text);
+  const add = (line: string): void => {
+    output += `${line}\n`;
+    onLine?.(line);
   };
-  for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', add);
+  for (const input of [child.stdout, child.stderr]) createInterface({ input }).on('line', add);
   const [status]: unknown[] = await once(child, 'close').catch((error: unknown) => {
-    add(`Could not start npm run ${script}: ${String(error)}\n`);
+    add(`Could not start npm run ${script}: ${String(error)}`);
     return [];
   });
   const seconds = Math.round((performance.now() - startedMs) / 1000);

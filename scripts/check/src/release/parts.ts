@@ -1,0 +1,131 @@
+/**
+ * The parts of the release check. A part consists of _checks_, each of which passes or fails on its own: a test file,
+ * named by its path, or an npm script, named like its part.
+ *
+ * Invariant: every test file belongs to exactly one part, the first whose pattern matches it.
+ */
+import type { Package } from '../programs.ts';
+import type { Step } from '../step.ts';
+import { MANUAL_TESTS } from './inputs.ts';
+
+/**
+ * The parts of a lane run one after another. The lane `main` has the parts that wait for servers and timers. The lane
+ * `background` only computes, and runs beside it at a lower priority. The lane `alone` runs after both.
+ */
+export type Lane = 'main' | 'background' | 'alone';
+
+export interface Part {
+  readonly name: string;
+  readonly summary: string;
+  readonly lane: Lane;
+  readonly needs: readonly Package[];
+  /** The npm script of a part without test files. */
+  readonly script?: Step['script'];
+  readonly checks: readonly string[];
+}
+
+type Definition = Omit<Part, 'checks'> & { readonly pattern?: RegExp };
+
+const DEFINITIONS: readonly Definition[] = [
+  {
+    name: 'manual',
+    summary: 'the manual, its site and the examples',
+    lane: 'main',
+    pattern: MANUAL_TESTS,
+    needs: ['chromium', 'curl', 'python3'],
+  },
+  {
+    name: 'upgrade',
+    summary: 'clusters and clients of every release',
+    lane: 'main',
+    pattern: /\/test\/upgrade\//,
+    needs: [],
+  },
+  {
+    name: 'install',
+    summary: 'every way of installing',
+    lane: 'main',
+    pattern: /\/test\/install\//,
+    needs: ['chromium'],
+  },
+  {
+    name: 'redis',
+    summary: 'the Redis port on real servers, with its libraries',
+    lane: 'main',
+    pattern: /^packages\/redis\/test\/process\//,
+    needs: ['openssl', 'redis-server', 'redis-tools', 'python3-redis', 'python3-celery', 'ruby-sidekiq'],
+  },
+  {
+    name: 'servers',
+    summary: 'real servers: faults, disks, proxies and security',
+    lane: 'main',
+    pattern: /^packages\/server\/test\/process\//,
+    needs: ['strace', 'curl', 'openssl', 'gcc', 'libc6-dev', 'prometheus', 'nginx', 'haproxy'],
+  },
+  {
+    name: 'programs',
+    summary: 'the other programs as processes, and the web pages',
+    lane: 'main',
+    pattern: /\/test\/process\/|^simulations\/test\/(?:playground|report)\//,
+    needs: ['chromium', 'busybox', 'curl', 'python3', 'etcd-server', 'etcd-client', 'age', 'seaweedfs'],
+  },
+  {
+    name: 'bad-machine',
+    summary: 'each fault of one machine, against what users do',
+    lane: 'alone',
+    pattern: /\/bad-machine\.release\./,
+    needs: ['gcc', 'libc6-dev', 'haproxy', 'iproute2', 'nftables'],
+  },
+  {
+    name: 'exclusive',
+    summary: 'failovers with deadlines, local clusters and the released data',
+    lane: 'alone',
+    pattern: /\/test\/exclusive\//,
+    needs: ['chromium', 'openssl', 'redis-server', 'redis-tools', 'python3-redis', 'haproxy'],
+  },
+  {
+    name: 'simulator',
+    summary: 'the scenarios, the crash points and the lab',
+    lane: 'background',
+    pattern: /^simulations\//,
+    needs: [],
+  },
+  {
+    name: 'packages',
+    summary: 'the other tests, with all seeds',
+    lane: 'main',
+    pattern: /./,
+    needs: ['chromium', 'busybox', 'prometheus'],
+  },
+  {
+    name: 'compatibility',
+    summary: "the last release's tests of public interfaces, against this build",
+    lane: 'main',
+    script: ['check:compatibility'],
+    needs: ['openssl', 'redis-server', 'etcd-server', 'etcd-client'],
+  },
+  {
+    name: 'coverage',
+    summary: 'seeds until every rare branch was reached',
+    lane: 'background',
+    script: ['simulate:coverage'],
+    needs: [],
+  },
+  {
+    name: 'mutants',
+    summary: 'the mutants that need no long search',
+    lane: 'background',
+    script: ['mutants'],
+    needs: [],
+  },
+];
+
+/** `files` are paths from the root, with forward slashes. */
+export function partsOf(files: readonly string[]): Part[] {
+  const testFiles = files.filter((file) => file.endsWith('.test.ts'));
+  const ownerOf = (file: string) => DEFINITIONS.find(({ pattern }) => pattern?.test(file));
+  return DEFINITIONS.map((part) => ({
+    ...part,
+    checks: part.script === undefined ? testFiles.filter((file) => ownerOf(file) === part) : [part.name],
+  }));
+}
