@@ -177,7 +177,6 @@ export type {
   ScrubStatus,
   QuotaStatus,
   ReplicaFigures,
-  RestoreStatus,
   StatusEvent,
   TransactionAttempts,
   Unchecked,
@@ -197,7 +196,9 @@ export type { GroupUse, QuotaUseAnswer, QuotaUseQuery } from './key-value/quota-
 export type { UsageAnswer, UsageQuery, UsageRow, Use } from './key-value/usage.ts';
 export { addUse, noUse, SEPARATOR_BYTES_MAX, SEPARATORS_MAX } from './key-value/usage.ts';
 export type { Quota } from './layout/layout.ts';
-export { changedQuotas, filledShareOf, QUOTA_WARNING_SHARE, readQuotas, writeQuotas } from './layout/quotas.ts';
+export { readQuotas, writeQuotas } from './layout/quotas.ts';
+export { changedQuotas, filledShareOf, QUOTA_WARNING_SHARE } from './key-value/quota-rules.ts';
+export type { RestoreStatus } from './key-value/restore-marker.ts';
 export { LEASE_PARTS_PER_REPLY_MAX, NARROW, widthLimitsOf } from './key-value/width.ts';
 export { type FeatureName, SINCE, supports } from './features.ts';
 export { describeDamage, describeRebuild, isRebuildRecent, scrubStatusOf } from './scrub-status.ts';

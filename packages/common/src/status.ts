@@ -7,6 +7,7 @@ import type { SecurityStatus } from './access/tokens.ts';
 import type { GroupId, NodeId } from './ids.ts';
 import { METADATA_GROUP } from './ids.ts';
 import type { NodeLayout, Quota } from './layout/layout.ts';
+import type { RestoreStatus } from './key-value/restore-marker.ts';
 import type { HistoryLimits } from './key-value/retained-pages.ts';
 import type { Use } from './key-value/usage.ts';
 
@@ -248,22 +249,6 @@ export type ReplicaFigures = {
   /** True if the replica may have lost durable state and does not vote until it has caught up; absent otherwise. */
   readonly learner?: boolean;
 };
-
-/** A restore that is running or was interrupted. */
-export interface RestoreStatus {
-  /** The SHA-256 of the backup, in hex. */
-  readonly digest: string;
-  /** The cluster that the backup was taken from. */
-  readonly clusterId: string;
-  /** When the backup was taken, in milliseconds since the Unix epoch. */
-  readonly madeMs: number;
-  /** The number of keys in the whole backup. */
-  readonly keys: number;
-  /** The number of keys written so far. */
-  readonly restored: number;
-  /** False if too many keys have been deleted since the restore began. */
-  readonly resumable: boolean;
-}
 
 /** The attempts of transactions across partitions that a node has coordinated since its start, by outcome. */
 export interface TransactionAttempts {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { changedQuotas } from '../src/layout/quotas.ts';
+import { changedQuotas } from '../src/key-value/quota-rules.ts';
 
 it('refuses a 257th quota, but lets the 256 change', () => {
   const quotas = Array.from({ length: 256 }, (_, at) => ({ prefix: `${at}/`, keysMax: 1 }));

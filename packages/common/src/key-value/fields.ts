@@ -1,10 +1,9 @@
 /**
- * Encodings of the fields that several operations and results share. Stateless; the decoders throw only DecodeError.
+ * Encodings of the fields that several messages and records share. Stateless; the decoders throw only DecodeError.
  */
 import type { Reader, Writer } from '../codec.ts';
 import { DecodeError, OtherFormat } from '../codec.ts';
 import { FRAME_BYTES_MAX } from '../limits.ts';
-import type { Versioned } from './records.ts';
 
 /**
  * The decoder's bound on a key or value. It is loose, so that an oversized one gets an error that names the limit,
@@ -41,15 +40,6 @@ export function writeExtendedBool(writer: Writer, value: boolean, isExtended: bo
 export function readExtendedBool(reader: Reader): [value: boolean, isExtended: boolean] {
   const code = reader.uint(3);
   return [code % 2 === 1, code >= 2];
-}
-
-export function writeFound(writer: Writer, found: Versioned | undefined): void {
-  writer.bool(found !== undefined);
-  if (found !== undefined) writer.uint(found.version).bytes(found.value);
-}
-
-export function readFound(reader: Reader): Versioned | undefined {
-  return reader.bool() ? { version: reader.uint(), value: reader.bytes(anyBytes) } : undefined;
 }
 
 export function byTag<K extends string>(

@@ -1,7 +1,7 @@
 /** The query for the value of one key. */
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { keyValueProblem } from './definitions.ts';
-import { readFound, writeFound } from './fields.ts';
+import { readFound, writeFound } from './records.ts';
 import type { Versioned } from './records.ts';
 
 export interface GetQuery {

@@ -14,18 +14,17 @@ import { countProblem, integerProblem, keylessProblem, rangeProblem, rangeScope,
 import {
   anyBytes,
   readExtendedBool,
-  readFound,
   readKind,
   readOptionalBytes,
   readOptionalUint,
   writeExtendedBool,
-  writeFound,
   writeOptionalBytes,
   writeOptionalUint,
 } from './fields.ts';
 import type { ChangeDetails, HistoryReach } from './history-details.ts';
 import { readDetails, readReach, writeDetails, writeReach } from './history-details.ts';
 import type { Version, Versioned } from './records.ts';
+import { readFound, writeFound } from './records.ts';
 import { PAGE_KEYS_MAX } from './scan.ts';
 
 /** The longest name of an access token. @internal */

@@ -1,7 +1,8 @@
 /** The query for a key's value, version and remaining time together. */
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { keyValueProblem } from './definitions.ts';
-import { readFound, readOptionalUint, writeFound, writeOptionalUint } from './fields.ts';
+import { readOptionalUint, writeOptionalUint } from './fields.ts';
+import { readFound, writeFound } from './records.ts';
 import type { Versioned } from './records.ts';
 
 /** @internal */

@@ -1,4 +1,6 @@
 /** The keys and values of a group, as commands and queries see them. */
+import type { Reader, Writer } from '../codec.ts';
+import { anyBytes } from './fields.ts';
 
 /**
  * A key's version: the revision of its last write. It grows with each write, so a key that is deleted and written again
@@ -10,6 +12,15 @@ export type Version = number;
 export interface Versioned {
   readonly version: Version;
   readonly value: Uint8Array;
+}
+
+export function writeFound(writer: Writer, found: Versioned | undefined): void {
+  writer.bool(found !== undefined);
+  if (found !== undefined) writer.uint(found.version).bytes(found.value);
+}
+
+export function readFound(reader: Reader): Versioned | undefined {
+  return reader.bool() ? { version: reader.uint(), value: reader.bytes(anyBytes) } : undefined;
 }
 
 /** The interface through which a command reads and writes a group's records. */

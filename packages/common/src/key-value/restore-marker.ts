@@ -11,9 +11,24 @@
  */
 import type { Reader } from '../codec.ts';
 import { decodeAll, tryDecode, Writer } from '../codec.ts';
-import type { RestoreStatus } from '../status.ts';
 import type { Command } from './commands.ts';
 import type { Query } from './queries.ts';
+
+/** A restore that is running or was interrupted. */
+export interface RestoreStatus {
+  /** The SHA-256 of the backup, in hex. */
+  readonly digest: string;
+  /** The cluster that the backup was taken from. */
+  readonly clusterId: string;
+  /** When the backup was taken, in milliseconds since the Unix epoch. */
+  readonly madeMs: number;
+  /** The number of keys in the whole backup. */
+  readonly keys: number;
+  /** The number of keys written so far. */
+  readonly restored: number;
+  /** False if too many keys have been deleted since the restore began. */
+  readonly resumable: boolean;
+}
 
 /** The marker of an unfinished restore. `restored` and `resumable` describe one group. @internal */
 export type RestoreMarker = RestoreStatus;
