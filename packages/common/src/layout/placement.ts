@@ -2,16 +2,11 @@
  * Computes the first layout: a consistent-hash ring proposes the members of each group, and the planner evens them out
  * and spreads them over zones and hosts. The same nodes give the same layout, in whatever order they are named.
  */
-import ConsistentHash from 'consistent-hash';
-import { encodeUtf8 } from '../codec.ts';
 import type { GroupId, NodeId } from '../ids.ts';
 import { METADATA_GROUP } from '../ids.ts';
-import { murmur3 } from './key-hash.ts';
 import type { Layout, NodeLayout } from './layout.ts';
 import { planPlacement } from './planner.ts';
-
-const RING_RANGE = 1_000_003;
-const POINTS_PER_NODE = 320;
+import { Ring } from './ring.ts';
 
 export interface PlacementOptions {
   /** The number of data groups; at least 1. */
@@ -63,14 +58,10 @@ export function computeLayout(clusterId: string, nodes: readonly NodeLayout[], o
     );
   }
   const sorted = [...nodes].sort((a, b) => a.id - b.id);
-  const ring = buildRing(sorted.map((node) => node.id));
+  const ring = new Ring(sorted.map((node) => node.id));
   const members: NodeId[][] = [];
-  for (let group: GroupId = METADATA_GROUP; group <= options.partitions; group += 1) {
-    const name = murmur3(encodeUtf8(`group/${group}`))
-      .toString(16)
-      .padStart(8, '0');
-    members.push(ring.get(name, options.replication).map(Number));
-  }
+  for (let group: GroupId = METADATA_GROUP; group <= options.partitions; group += 1)
+    members.push(ring.membersOf(group, options.replication));
   const protocolOf = (group: GroupId): string =>
     group === METADATA_GROUP ? METADATA_PROTOCOL : (options.protocol ?? METADATA_PROTOCOL);
   const planned = planPlacement(sorted, rotateLeaders(members), { rebalance: true });
@@ -93,24 +84,4 @@ function rotateLeaders(groups: readonly (readonly NodeId[])[]): NodeId[][] {
     if (ordered[0] !== undefined) led.set(ordered[0], ledBy(ordered[0]) + 1);
     return ordered;
   });
-}
-
-/**
- * Builds the ring with deterministic points: the package's default points come from Math.random, and its 'uniform' ones
- * depend on the insertion order. Colliding points would shadow each other, so a collision takes the next free point.
- */
-function buildRing(nodes: readonly NodeId[]): ConsistentHash {
-  const ring = new ConsistentHash({ range: RING_RANGE });
-  const taken = new Set<number>();
-  for (const node of nodes) {
-    const points: number[] = [];
-    for (let i = 0; i < POINTS_PER_NODE; i += 1) {
-      let point = murmur3(encodeUtf8(`node/${node}#${i}`)) % RING_RANGE;
-      while (taken.has(point)) point = (point + 1) % RING_RANGE;
-      taken.add(point);
-      points.push(point);
-    }
-    ring.add(String(node), POINTS_PER_NODE, points);
-  }
-  return ring;
 }
