@@ -44,7 +44,7 @@ const versionComparisons = [
   "[left.left.expression.property.name='clusterVersion']",
 ].map((left) => ({
   selector: `BinaryExpression${left}[right.type='Literal']`,
-  message: 'Add the feature to common/src/features.ts, and call supports().',
+  message: 'Add the feature to common/src/settings/features.ts, and call supports().',
 }));
 
 const isMessage = (node) =>
@@ -55,7 +55,10 @@ const messageReads = [
   `CallExpression${isMessage('arguments.0')}[callee.property.name=/^(test|exec)$/]`,
   `BinaryExpression${isMessage('left')}[operator=/^[!=]==$/]` +
     ":matches([right.value=/ /], [right.name=/^[A-Z]/], [right.object.name=/^[A-Z]/], [right.type='CallExpression'])",
-].map((selector) => ({ selector, message: "Use the error's reason, or add the text to common/src/error-texts.ts." }));
+].map((selector) => ({
+  selector,
+  message: "Use the error's reason, or add the text to common/src/errors/error-texts.ts.",
+}));
 
 /** Files that read the messages of Node.js, a library, a Redis server or an adapter under test. */
 const foreignMessageReaders = [
@@ -166,7 +169,7 @@ export default tseslint.config(
     rules: forbidImports('@kvorum/*', '!@kvorum/common', '!@kvorum/client'),
   },
   {
-    files: ['packages/cli/src/{transfer/redis,partial-restore}/*.ts'],
+    files: ['packages/cli/src/{scratch,transfer/redis,partial-restore}/*.ts'],
     rules: forbidImports('@kvorum/*', '!@kvorum/common', '!@kvorum/client', '!@kvorum/redis'),
   },
   {

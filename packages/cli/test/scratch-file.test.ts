@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ScratchFile } from '../src/input/scratch-file.ts';
-import { openSpoolFile } from '../src/input/spool.ts';
+import { ScratchFile } from '../src/scratch/scratch-file.ts';
+import { openSpoolFile } from '../src/scratch/spool.ts';
 
 test('any range reads back as it was appended, while the disk holds no plain text', async () => {
   const sample = await openSpoolFile();

@@ -19,10 +19,16 @@
  * - `StateStorage.commit` and `writeMessage` use the current formats: `RecordSpan` and `sequencePaxosCodec`.
  * - The program `client` of `@kvorum/client` → that of `@kvorum/cli`, or `kvorum client`.
  */
-import type { Reader, Writer } from './codec.ts';
-import { defaultLimits, FRAME_BYTES_MAX, NODES_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from './limits.ts';
+import type { Reader, Writer } from './encoding/codec.ts';
+import {
+  defaultLimits,
+  FRAME_BYTES_MAX,
+  NODES_MAX,
+  PARTITIONS_MAX,
+  REQUESTS_PER_FRAME_MAX,
+} from './settings/limits.ts';
 import { declareMarks } from './marks.ts';
-import { defaultTimings } from './timings.ts';
+import { defaultTimings } from './settings/timings.ts';
 
 /**
  * The default limits, with the members that release 0.0 also listed. The client library exports them under this name.

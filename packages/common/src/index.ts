@@ -10,8 +10,8 @@ export {
   tokenProblem,
   TOKENS_MAX,
 } from './access/tokens.ts';
-export { Arena, ARENA_BYTES_MAX } from './arena.ts';
-export { crc32, useNativeCrc32 } from './checksum.ts';
+export { Arena, ARENA_BYTES_MAX } from './encoding/arena.ts';
+export { crc32, useNativeCrc32 } from './encoding/checksum.ts';
 export type {
   CheckInState,
   CommandOutcome,
@@ -58,7 +58,7 @@ export {
   writeGroupRequest,
 } from './client-protocol/request-codec.ts';
 export { decodeIdentityReply, encodeIdentityRequest } from './client-protocol/status-frame.ts';
-export { closestName } from './closest-name.ts';
+export { closestName } from './text/closest-name.ts';
 export {
   bytesToMapKey,
   copyBytes,
@@ -71,14 +71,14 @@ export {
   OtherFormat,
   Reader,
   Writer,
-} from './codec.ts';
+} from './encoding/codec.ts';
 export * from './deprecated.ts';
-export { readDuration, showDuration } from './duration.ts';
-export type { ErrorReason } from './error-texts.ts';
-export type { ErrorCode, KvorumErrorOptions, Outcome } from './errors.ts';
-export { errorCodes, KvorumError } from './errors.ts';
-export { fnv1a } from './fnv1a.ts';
-export { HostResolver } from './host-resolver.ts';
+export { readDuration, showDuration } from './text/duration.ts';
+export type { ErrorReason } from './errors/error-texts.ts';
+export type { ErrorCode, KvorumErrorOptions, Outcome } from './errors/errors.ts';
+export { errorCodes, KvorumError } from './errors/errors.ts';
+export { fnv1a } from './encoding/fnv1a.ts';
+export { HostResolver } from './transport/host-resolver.ts';
 export type { Address, GroupId, NodeId } from './ids.ts';
 export { formatAddress, isHost, isSameAddress, isWildcard, METADATA_GROUP, nodeName, parseAddress } from './ids.ts';
 export * from './key-value/index.ts';
@@ -88,7 +88,7 @@ export { clusterVersionOf, EPOCH_MAX, hostsOf } from './layout/layout.ts';
 export { groupOfHash, groupOfKey, keyHash, routingTag } from './layout/partitions.ts';
 export { readAddress, readLayout, writeAddress, writeLayout } from './layout/layout-codec.ts';
 export { isZone, readZone } from './layout/zone.ts';
-export type { Limits } from './limits.ts';
+export type { Limits } from './settings/limits.ts';
 export {
   COMMAND_BYTES_PER_REQUEST_MAX,
   COMMANDS_PER_REQUEST_MAX,
@@ -120,7 +120,7 @@ export {
   TRANSACTION_PARTITIONS_MAX,
   TRANSACTION_READ_BYTES_MAX,
   ZONE_BYTES_MAX,
-} from './limits.ts';
+} from './settings/limits.ts';
 export { declareMarks, marked, marksPassed, takeMarks } from './marks.ts';
 export type {
   Counter,
@@ -136,7 +136,7 @@ export { metricFamilies, requestOperationOf, requestOperations, requestOutcomes 
 export { exposedBounds, LogLinearHistogram } from './metrics/log-linear-histogram.ts';
 export type { FamilyView, SeriesView } from './metrics/metrics-registry.ts';
 export { MetricsRegistry, SERIES_MAX } from './metrics/metrics-registry.ts';
-export { NumberMap } from './number-map.ts';
+export { NumberMap } from './structures/number-map.ts';
 export type { PlacementOptions, ProtocolName } from './layout/placement.ts';
 export { computeLayout, hasLeader, METADATA_PROTOCOL, plainLevel, protocolNames } from './layout/placement.ts';
 export { planPlacement } from './layout/planner.ts';
@@ -155,11 +155,11 @@ export type {
   PeerTransport,
   Random,
 } from './ports.ts';
-export type { Settings } from './settings.ts';
-export { checkSettings, defaultSettings, InvalidSettings, settingsWith } from './settings.ts';
-export { SmoothedTime } from './smoothed-time.ts';
-export type { Timings } from './timings.ts';
-export { defaultTimings } from './timings.ts';
+export type { Settings } from './settings/settings.ts';
+export { checkSettings, defaultSettings, InvalidSettings, settingsWith } from './settings/settings.ts';
+export { SmoothedTime } from './structures/smoothed-time.ts';
+export type { Timings } from './settings/timings.ts';
+export { defaultTimings } from './settings/timings.ts';
 export type { Change } from './watch/changes.ts';
 export { changeKinds, decodeChanges, encodeChanges } from './watch/changes.ts';
 export type {
@@ -173,7 +173,7 @@ export type {
   WatchTarget,
 } from './watch/watch-protocol.ts';
 export { floorReasons, WATCH_PROGRESS_MS } from './watch/watch-protocol.ts';
-export { FrameMeter } from './frame-meter.ts';
-export { frameShortMessage, messageStartIn, SHORT_MESSAGE_BYTES_MAX } from './short-message.ts';
-export type { ChunkStream, MessageEmitter } from './whole-messages.ts';
-export { shortcutWholeMessages } from './whole-messages.ts';
+export { FrameMeter } from './transport/frame-meter.ts';
+export { frameShortMessage, messageStartIn, SHORT_MESSAGE_BYTES_MAX } from './transport/short-message.ts';
+export type { ChunkStream, MessageEmitter } from './transport/whole-messages.ts';
+export { shortcutWholeMessages } from './transport/whole-messages.ts';

@@ -14,13 +14,7 @@ export type { Failed } from './key-value/failure.ts';
 export { breachText } from './key-value/failure.ts';
 export { needsAliases, withoutAlias } from './client-protocol/key-aliases.ts';
 export { featureAfterProtocol11 } from './client-protocol/protocol-11.ts';
-export type {
-  ClientAccount,
-  ClientFilter,
-  ClientGroup,
-  ClientList,
-  SharedResource,
-} from './client-protocol/clients.ts';
+export type { ClientAccount, ClientFilter, ClientGroup, ClientList, SharedResource } from './access/clients.ts';
 export {
   busiestFirst,
   CLIENT_NAME_HEADER,
@@ -28,12 +22,12 @@ export {
   ownClientNames,
   toClientName,
   unlistedAccount,
-} from './client-protocol/clients.ts';
-export type { Holder } from './holdings.ts';
-export { Holdings } from './holdings.ts';
-export { editDistance } from './closest-name.ts';
-export { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from './clock-offset.ts';
-export type { Symptom } from './errors.ts';
+} from './access/clients.ts';
+export type { Holder } from './structures/holdings.ts';
+export { Holdings } from './structures/holdings.ts';
+export { editDistance } from './text/closest-name.ts';
+export { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from './status/clock-offset.ts';
+export type { Symptom } from './errors/errors.ts';
 export { readHandshakeRefusal, REFUSAL_HEADER } from './client-protocol/handshake-refusal.ts';
 export {
   DISK_REFUSAL,
@@ -43,9 +37,9 @@ export {
   reasonOf,
   reasonRules,
   withoutCursorAdvice,
-} from './error-texts.ts';
+} from './errors/error-texts.ts';
 export { LEASE_HELD_SHARE } from './key-value/leases.ts';
-export { isSpaceRefusal } from './errors.ts';
+export { isSpaceRefusal } from './errors/errors.ts';
 export { nodeNames } from './ids.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';
 export type { Feature } from './key-value/definitions.ts';
@@ -69,11 +63,11 @@ export {
   SAVED_HIDDEN_KEYS,
   UNLINKED_NOTES,
   visibleParts,
-} from './key-value/hidden-keys.ts';
+} from './keys/hidden-keys.ts';
 export { isLongNamedKey, keyValueProblem, limitsFor } from './key-value/definitions.ts';
-export type { KeyScope } from './key-value/hidden-keys.ts';
+export type { KeyScope } from './keys/hidden-keys.ts';
 export { hasRedisFormat3, REDIS_FORMAT_3 } from './key-value/redis-formats.ts';
-export type { HistoryLimits, KeyVersion, RetentionRecord } from './key-value/retained-pages.ts';
+export type { HistoryLimits, KeyVersion, RetentionRecord } from './keys/retained-pages.ts';
 export {
   decodeRetention,
   encodeRetention,
@@ -81,7 +75,7 @@ export {
   RETENTION_RECORDS,
   retentionKeyOf,
   withoutRetainedPages,
-} from './key-value/retained-pages.ts';
+} from './keys/retained-pages.ts';
 export type {
   HistoryAnswer,
   HistoryHoldCommand,
@@ -112,9 +106,9 @@ export { PARTS_HOME } from './key-value/parts.ts';
 export type { PurgeCommand } from './key-value/purge.ts';
 export type { RecordBackupCommand } from './key-value/record-backup.ts';
 export { BACKUP_RECORD_GROUP } from './key-value/record-backup.ts';
-export type { BackupStatus, RevertReach } from './status.ts';
+export type { BackupStatus, RevertReach } from './status/status.ts';
 export { definitionOfAnswer, isAnswer } from './key-value/queries.ts';
-export { keyAfter } from './key-value/records.ts';
+export { keyAfter } from './keys/records.ts';
 export { isSlackCheck, SLACK_ID_START } from './key-value/slack-check.ts';
 export type { Steps } from './key-value/transactions.ts';
 export { extendedOverheadOf, groupsOfSteps } from './key-value/transactions.ts';
@@ -160,12 +154,12 @@ export {
   INTENTS_PER_GROUP_MAX,
   RESERVATION_MS,
   LOCK_LABEL_BYTES_MAX,
-} from './limits.ts';
-export { CLIENT_RECORD_POLL_MS, PartialRecords } from './partial-records.ts';
-export { atReceiptRate, DELAY_NOTICE, readAsClient, RECEIPT_INTERVAL_MS, sendReceipt } from './receipts.ts';
-export { encodeAll, tryDecode } from './codec.ts';
-export type { Encoding } from './saved-text.ts';
-export { encodingOf, malformedAt, replaceMalformed, SavedTextDecoder, UnsupportedEncoding } from './saved-text.ts';
+} from './settings/limits.ts';
+export { CLIENT_RECORD_POLL_MS, PartialRecords } from './transport/partial-records.ts';
+export { atReceiptRate, DELAY_NOTICE, readAsClient, RECEIPT_INTERVAL_MS, sendReceipt } from './transport/receipts.ts';
+export { encodeAll, tryDecode } from './encoding/codec.ts';
+export type { Encoding } from './text/saved-text.ts';
+export { encodingOf, malformedAt, replaceMalformed, SavedTextDecoder, UnsupportedEncoding } from './text/saved-text.ts';
 export type {
   GroupStatus,
   LatencyCounts,
@@ -181,17 +175,17 @@ export type {
   TransactionAttempts,
   Unchecked,
   Vitals,
-} from './status.ts';
-export { fieldsOf, refusesGrowth, statusFieldsOf } from './status.ts';
-export type { Alignment } from './text-table.ts';
-export { textTable } from './text-table.ts';
-export { roundTripMsMax, timingsFor } from './timings.ts';
+} from './status/status.ts';
+export { fieldsOf, refusesGrowth, statusFieldsOf } from './status/status.ts';
+export type { Alignment } from './text/text-table.ts';
+export { textTable } from './text/text-table.ts';
+export { roundTripMsMax, timingsFor } from './settings/timings.ts';
 export { readLargeCommits, writeLargeCommits } from './watch/watch-codec.ts';
 export type { LargeCommit } from './watch/watch-protocol.ts';
 export { floorReasons, isCaughtUp, LARGE_COMMITS_MAX } from './watch/watch-protocol.ts';
-export type { SystemError } from './system-error.ts';
-export { nameSystemError } from './system-error.ts';
-export { readSize, showSize } from './size.ts';
+export type { SystemError } from './errors/system-error.ts';
+export { nameSystemError } from './errors/system-error.ts';
+export { readSize, showSize } from './text/size.ts';
 export type { GroupUse, QuotaUseAnswer, QuotaUseQuery } from './key-value/quota-use.ts';
 export type { UsageAnswer, UsageQuery, UsageRow, Use } from './key-value/usage.ts';
 export { addUse, noUse, SEPARATOR_BYTES_MAX, SEPARATORS_MAX } from './key-value/usage.ts';
@@ -200,7 +194,7 @@ export { readQuotas, writeQuotas } from './layout/quotas.ts';
 export { changedQuotas, filledShareOf, QUOTA_WARNING_SHARE } from './key-value/quota-rules.ts';
 export type { RestoreStatus } from './key-value/restore-marker.ts';
 export { LEASE_PARTS_PER_REPLY_MAX, NARROW, widthLimitsOf } from './key-value/width.ts';
-export { type FeatureName, SINCE, supports } from './features.ts';
-export { describeDamage, describeRebuild, isRebuildRecent, scrubStatusOf } from './scrub-status.ts';
-export { clientAdvice, inTermsOfFlags, inTermsOfOptions } from './client-advice.ts';
-export { hideTokens } from './hide-tokens.ts';
+export { type FeatureName, SINCE, supports } from './settings/features.ts';
+export { describeDamage, describeRebuild, isRebuildRecent, scrubStatusOf } from './status/scrub-status.ts';
+export { clientAdvice, inTermsOfFlags, inTermsOfOptions } from './errors/client-advice.ts';
+export { hideTokens } from './errors/hide-tokens.ts';

@@ -3,8 +3,8 @@
  * ones implement the same interfaces and pass the same acceptance suites.
  */
 import type { Credential } from './access/tokens.ts';
-import type { ClientAccount } from './client-protocol/clients.ts';
-import type { ErrorCode } from './errors.ts';
+import type { ClientAccount } from './access/clients.ts';
+import type { ErrorCode } from './errors/errors.ts';
 import type { Address, NodeId } from './ids.ts';
 
 /** Cancels a timer; does nothing when it has fired or was cancelled. */

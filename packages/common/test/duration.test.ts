@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { readDuration, showDuration } from '../src/duration.ts';
+import { readDuration, showDuration } from '../src/text/duration.ts';
 
 const UNIT_MS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
 const options = { seed: 1, numRuns: 300 };

@@ -1,8 +1,8 @@
 /** The texts here are those of released servers and clients. Add to them, but never change one. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { DISK_REFUSAL, hasPhrase, QUOTA_REFUSAL, readPhrase, reasonRules } from '../src/error-texts.ts';
-import { KvorumError } from '../src/errors.ts';
+import { DISK_REFUSAL, hasPhrase, QUOTA_REFUSAL, readPhrase, reasonRules } from '../src/errors/error-texts.ts';
+import { KvorumError } from '../src/errors/errors.ts';
 import { failureText } from '../src/key-value/failure.ts';
 
 const released = {

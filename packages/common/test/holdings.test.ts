@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { Holdings } from '../src/holdings.ts';
+import { Holdings } from '../src/structures/holdings.ts';
 
 /** Claims units of a resource of size `limit` in turn, and returns what each holder has in the end. */
 function contend(limit: number, claims: readonly string[], shares = new Holdings<number>()): Record<string, number> {

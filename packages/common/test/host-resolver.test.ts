@@ -1,7 +1,7 @@
 import { ManualClock } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { HostResolver } from '../src/host-resolver.ts';
+import { HostResolver } from '../src/transport/host-resolver.ts';
 
 function rig() {
   const clock = new ManualClock();

@@ -1,6 +1,6 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { crc32, useNativeCrc32 } from '../src/checksum.ts';
+import { crc32, useNativeCrc32 } from '../src/encoding/checksum.ts';
 
 it('gives long records to the native implementation, with the same result', () => {
   const bytes = Uint8Array.from({ length: 1000 }, (_, place) => place * 31);

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { fixed, groupRequest } from '@kvorum/test-support/core/arbitraries';
 import { computeLayout, decodeCommands, decodeReplies, dialectOf, encodeReplies, ProtocolRange } from '../src/index.ts';
 import { unwrapped } from '../src/key-value/operations.ts';
-import { KEY_TTL_MS_MIN } from '../src/limits.ts';
+import { KEY_TTL_MS_MIN } from '../src/settings/limits.ts';
 
 const ranges = fc
   .tuple(fc.integer({ min: 1, max: 12 }), fc.nat(5))

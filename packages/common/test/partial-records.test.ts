@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { ManualClock } from '@kvorum/testing';
 import { expect, it, vi } from 'vitest';
-import { PartialRecords } from '../src/partial-records.ts';
+import { PartialRecords } from '../src/transport/partial-records.ts';
 
 function streamOver(tcp: { bytesRead: number } | undefined) {
   return Object.assign(new EventEmitter(), { bytesRead: 0, _handle: { _parent: tcp } });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { readSize } from '../src/size.ts';
+import { readSize } from '../src/text/size.ts';
 
 it('a unit is decimal if B directly follows its letter, and otherwise binary, in either case', () => {
   const suffixes = fc.constantFrom('', 'i', 'iB', 'B');

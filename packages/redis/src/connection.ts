@@ -26,7 +26,7 @@ import { Outbox } from './outbox.ts';
 import { ReplyError } from './resp/reply.ts';
 import type { Received } from './resp/request-parser.ts';
 import { bytesOf, RequestParser } from './resp/request-parser.ts';
-import { SMALL_BACKLOG_BYTES } from './services/message-hub.ts';
+import { SMALL_BACKLOG_BYTES } from './services/pubsub/message-hub.ts';
 import type { RunningJob } from './services/orphaned-jobs.ts';
 import { joinableCommands } from './session/joinable-commands.ts';
 import type { Session, Task } from './session/session.ts';

@@ -22,7 +22,7 @@ import { Store } from './execution/transaction/store.ts';
 import { largeLimits, ordinaryLimits, PLAIN_BYTES_MIN, REQUEST_BYTES_MAX } from './limits.ts';
 import { RedisMetrics } from './redis-metrics.ts';
 import type { RunningJob } from './services/orphaned-jobs.ts';
-import type { GatewayNode } from './services/own-cluster.ts';
+import type { GatewayNode } from './services/cluster/own-cluster.ts';
 import { Services } from './services/services.ts';
 
 /** @internal */

@@ -6,7 +6,7 @@ import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { frame } from '@kvorum/test-support/redis/resp-client';
 import { skippableTime } from '@kvorum/test-support/skippable-time';
 import { BlockedClients } from '../src/services/blocked-clients.ts';
-import { MessageHub } from '../src/services/message-hub.ts';
+import { MessageHub } from '../src/services/pubsub/message-hub.ts';
 const skipping = skippableTime();
 
 /** Lets the ticks see a time beyond the limit, until the returned function is called. */

@@ -6,9 +6,9 @@ import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { RespClient } from '@kvorum/test-support/redis/resp-client';
 import { KeyCounts } from '../src/services/key-counts.ts';
-import { MemberReports } from '../src/services/member-reports.ts';
-import { OwnCluster } from '../src/services/own-cluster.ts';
-import { Revisions } from '../src/services/revisions.ts';
+import { MemberReports } from '../src/services/cluster/member-reports.ts';
+import { OwnCluster } from '../src/services/cluster/own-cluster.ts';
+import { Revisions } from '../src/services/cluster/revisions.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const { client } = cluster;

@@ -5,9 +5,9 @@ import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { KeyCounts } from '../src/services/key-counts.ts';
-import { MemberReports } from '../src/services/member-reports.ts';
-import { OwnCluster } from '../src/services/own-cluster.ts';
-import { Revisions } from '../src/services/revisions.ts';
+import { MemberReports } from '../src/services/cluster/member-reports.ts';
+import { OwnCluster } from '../src/services/cluster/own-cluster.ts';
+import { Revisions } from '../src/services/cluster/revisions.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 1 });
 const gateway = await serveRedis(cluster);

@@ -3,7 +3,7 @@ import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { frame } from '@kvorum/test-support/redis/resp-client';
-import { SubscriberCounts } from '../src/services/subscriber-counts.ts';
+import { SubscriberCounts } from '../src/services/pubsub/subscriber-counts.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 1 });
 const gateway = await serveRedis(cluster);

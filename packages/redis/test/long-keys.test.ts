@@ -4,7 +4,7 @@ import { hiddenKinds } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, beforeEach, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
-import { Sweeper } from '../src/services/sweeper.ts';
+import { Sweeper } from '../src/services/page-collection/sweeper.ts';
 import { fullPassOf } from './support/collect.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 2 });

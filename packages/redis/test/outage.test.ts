@@ -8,7 +8,7 @@ import { skippableTime } from '@kvorum/test-support/skippable-time';
 import { ClientContext } from '../../client/src/api/context.ts';
 import { Store } from '../src/execution/transaction/store.ts';
 import { ORPHAN_MS_MAX, OrphanedJobs } from '../src/services/orphaned-jobs.ts';
-import { OwnCluster } from '../src/services/own-cluster.ts';
+import { OwnCluster } from '../src/services/cluster/own-cluster.ts';
 import { OutageWait } from '../src/session/outage-wait.ts';
 
 const skipping = skippableTime();

@@ -4,7 +4,7 @@ import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { Word } from '@kvorum/test-support/redis/resp-client';
 import { Store } from '../src/execution/transaction/store.ts';
-import { Sweeper } from '../src/services/sweeper.ts';
+import { Sweeper } from '../src/services/page-collection/sweeper.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const { client } = cluster;

@@ -7,11 +7,11 @@ import { hiddenKinds } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
-import { OwnCluster } from '../src/services/own-cluster.ts';
-import { OwnerlessPages } from '../src/services/ownerless-pages.ts';
-import { PageCollector } from '../src/services/page-collector.ts';
-import { RetainedPages } from '../src/services/retained-pages.ts';
-import { Sweeper } from '../src/services/sweeper.ts';
+import { OwnCluster } from '../src/services/cluster/own-cluster.ts';
+import { OwnerlessPages } from '../src/services/page-collection/ownerless-pages.ts';
+import { PageCollector } from '../src/services/page-collection/page-collector.ts';
+import { RetainedPages } from '../src/services/page-collection/retained-pages.ts';
+import { Sweeper } from '../src/services/page-collection/sweeper.ts';
 import { fullPassOf } from './support/collect.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 2 });

@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { frame } from '@kvorum/test-support/redis/resp-client';
 import { Store } from '../src/execution/transaction/store.ts';
-import { SubscriberCounts } from '../src/services/subscriber-counts.ts';
+import { SubscriberCounts } from '../src/services/pubsub/subscriber-counts.ts';
 import { DeferredCommands } from '../src/session/deferred-commands.ts';
 import { Shared } from '../src/shared.ts';
 

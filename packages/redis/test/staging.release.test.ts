@@ -9,8 +9,8 @@ import { idOfChunk } from '../src/data/chunks.ts';
 import { Runners } from '../src/execution/threads/runners.ts';
 import { Staging } from '../src/execution/transaction/staging.ts';
 import { fromBytes } from '../src/resp/reply.ts';
-import { PageCollector } from '../src/services/page-collector.ts';
-import { Sweeper } from '../src/services/sweeper.ts';
+import { PageCollector } from '../src/services/page-collection/page-collector.ts';
+import { Sweeper } from '../src/services/page-collection/sweeper.ts';
 import { fullPassOf } from './support/collect.ts';
 import { brief, briefBulk, MIB, storedChunks, textOf } from './support/long-values.ts';
 

@@ -7,9 +7,9 @@ import { hiddenKinds, keyOfId, linkOf } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
-import { OwnerlessPages } from '../src/services/ownerless-pages.ts';
-import { PageCollector } from '../src/services/page-collector.ts';
-import { Sweeper } from '../src/services/sweeper.ts';
+import { OwnerlessPages } from '../src/services/page-collection/ownerless-pages.ts';
+import { PageCollector } from '../src/services/page-collection/page-collector.ts';
+import { Sweeper } from '../src/services/page-collection/sweeper.ts';
 import { fullPassOf } from './support/collect.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });

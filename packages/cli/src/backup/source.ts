@@ -5,7 +5,7 @@ import type { FlagSpec } from '../arguments/command-spec.ts';
 import type { CommandContext } from '../command.ts';
 import { fileNameOf } from '../input/file-name.ts';
 import { readOnce, readRepeatedly } from '../input/input-file.ts';
-import { withSpool } from '../input/spool.ts';
+import { withSpool } from '../scratch/spool.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
 import { readIdentities } from './age/keys.ts';

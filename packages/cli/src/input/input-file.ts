@@ -6,7 +6,7 @@ import { open, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { addAbortSignal } from 'node:stream';
 import { isSpecialFile, readSpecialFile } from './special-file.ts';
-import { chunksOf, withSpool } from './spool.ts';
+import { chunksOf, withSpool } from '../scratch/spool.ts';
 import { isTerminal } from '../text/style.ts';
 import { UsageError } from '../text/words.ts';
 

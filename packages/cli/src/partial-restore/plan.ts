@@ -4,7 +4,7 @@
  * State: the writes in a temporary file, sorted by action and key. Deletes come first, since they free quota.
  */
 import type { Version } from '@kvorum/common';
-import { FileSorter } from '../transfer/redis/file-sorter.ts';
+import { FileSorter } from '../scratch/file-sorter.ts';
 import type { SavedValue } from './saved-part.ts';
 
 const WRITE_ORDER = ['delete', 'overwrite', 'create'] as const;

@@ -10,7 +10,7 @@ import type { FileHandle } from 'node:fs/promises';
 import type { Bytes } from '@kvorum/client';
 import { defaultLimits } from '@kvorum/common';
 import { hasRedisFormat3, isHidden, isOfKind, limitsFor, withoutAlias } from '@kvorum/common/internal';
-import { failToSpool, openSpoolFile } from '../input/spool.ts';
+import { failToSpool, openSpoolFile } from '../scratch/spool.ts';
 import type { Entry } from './entry.ts';
 import { BadInput, quote } from './entry.ts';
 import { withPrefixedOwner } from './redis/key-prefix.ts';

@@ -2,7 +2,7 @@
 import type { Content } from '@kvorum/redis/internal';
 import { expect, it, vi } from 'vitest';
 import type { Connection } from '../../src/transfer/redis/connection.ts';
-import { FileSorter } from '../../src/transfer/redis/file-sorter.ts';
+import { FileSorter } from '../../src/scratch/file-sorter.ts';
 import { Source } from '../../src/transfer/redis/source.ts';
 
 it.each(['db0:subexpiry=1', 'db0:keys_with_volatile_items=1', ''])(

@@ -26,7 +26,7 @@ import { exportRetries } from './backup/export-group.ts';
 import { finalizeUpgrade } from './cluster/finalize.ts';
 import type { CallOptions } from './key-value.ts';
 import { requireFeature } from './current-layout.ts';
-import { freeDeletedIfEmpty } from './history/free-deleted.ts';
+import { freeDeletedIfEmpty } from './pages/free-deleted.ts';
 import { historyAdministration } from './history/administer-history.ts';
 import { IncompleteRestore } from './backup/missing-pages.ts';
 import type { NodeStatus } from './cluster/node-status.ts';

@@ -18,7 +18,7 @@ import { DEFAULT_SETTINGS, differingFields, eventFlagsIn } from '../core/backup-
 import { resultIn, unexpected } from './calls/results.ts';
 import type { ClientContext } from './context.ts';
 import { currentLayout } from './current-layout.ts';
-import { PageStore } from './history/page-store.ts';
+import { PageStore } from './pages/page-store.ts';
 import type { CallOptions } from './key-value.ts';
 import { FIRST_GROUP } from './backup/restore-markers.ts';
 

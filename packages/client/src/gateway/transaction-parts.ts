@@ -30,7 +30,7 @@ import { currentLayout } from '../api/current-layout.ts';
 import type { Lease } from '../api/leases/leases.ts';
 import type { NetworkClient } from '../api/network-client.ts';
 import { sourceOf } from '../api/reads/range-reads.ts';
-import { PageStore } from '../api/history/page-store.ts';
+import { PageStore } from '../api/pages/page-store.ts';
 import { filterOf } from '../api/history/read-history.ts';
 import { resultIn, unexpected } from '../api/calls/results.ts';
 import type { Scanned } from '../api/reads/scan.ts';

@@ -4,8 +4,8 @@
  * Invariants: each request is safe to retry; a request's index in `accessKinds` is its tag on the wire, so new ones are
  * appended.
  */
-import type { Reader, Writer } from '../codec.ts';
-import { readKind } from '../key-value/fields.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { readKind } from '../encoding/fields.ts';
 import type { TokenGrant, TokenSet } from './token-set.ts';
 import {
   readGrant,

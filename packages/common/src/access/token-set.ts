@@ -3,9 +3,9 @@
  *
  * Invariant: a set holds hashes, never tokens. Its encoding is part of token table format 1 and backup format 3.
  */
-import type { Reader, Writer } from '../codec.ts';
-import { DecodeError } from '../codec.ts';
-import { readKind } from '../key-value/fields.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { DecodeError } from '../encoding/codec.ts';
+import { readKind } from '../encoding/fields.ts';
 import type { TokenInfo } from './tokens.ts';
 import { isTokenHash, isTokenName, roles, TOKEN_PREFIXES_MAX, TOKEN_TABLE_BYTES_MAX, TOKENS_MAX } from './tokens.ts';
 

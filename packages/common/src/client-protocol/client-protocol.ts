@@ -40,18 +40,18 @@ import type {
   TokenSetReply,
   TokenTableReply,
 } from '../access/access-protocol.ts';
-import type { ErrorCode } from '../errors.ts';
+import type { ErrorCode } from '../errors/errors.ts';
 import type { Address, GroupId, NodeId } from '../ids.ts';
 import type { CommandBlock } from '../key-value/command-block.ts';
 import type { CommandResult } from '../key-value/commands.ts';
 import type { Problem } from '../key-value/definitions.ts';
 import type { Answer, Query } from '../key-value/queries.ts';
 import { isAnswer } from '../key-value/queries.ts';
-import type { Version, Versioned } from '../key-value/records.ts';
+import type { Version, Versioned } from '../keys/records.ts';
 import type { GetBlock } from '../key-value/get-block.ts';
 import type { Layout } from '../layout/layout.ts';
 import type { WatchReply, WatchRequest } from '../watch/watch-protocol.ts';
-import type { ClientFilter } from './clients.ts';
+import type { ClientFilter } from '../access/clients.ts';
 import type { ClusterChange } from './cluster-change.ts';
 
 /** Path and WebSocket subprotocol of the newest version; negotiation.ts has the supported range. */

@@ -3,11 +3,11 @@
  *
  * Invariant: a change's index in `changeKinds` is its tag on the wire, so new changes are appended.
  */
-import type { Reader, Writer } from '../codec.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
 import type { Address, GroupId, NodeId } from '../ids.ts';
-import { readKind } from '../key-value/fields.ts';
+import { readKind } from '../encoding/fields.ts';
 import { readAddress, writeAddress } from '../layout/layout-codec.ts';
-import { NODES_MAX, PARTITIONS_MAX } from '../limits.ts';
+import { NODES_MAX, PARTITIONS_MAX } from '../settings/limits.ts';
 import type { Quota } from '../layout/layout.ts';
 import { readQuotas, writeQuotas } from '../layout/quotas.ts';
 

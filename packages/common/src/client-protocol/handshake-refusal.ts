@@ -1,7 +1,7 @@
 /**
  * Reads the HTTP answer with which a server or a proxy refuses a WebSocket handshake. Stateless.
  */
-import { hasPhrase } from '../error-texts.ts';
+import { hasPhrase } from '../errors/error-texts.ts';
 
 /**
  * The header that carries the error code of a refusal. The status is ambiguous, because proxies use the same ones as a

@@ -4,8 +4,8 @@
  *
  * Invariant: a state's index in `joinStateKinds` is its tag on the wire, so new states are appended.
  */
-import type { Reader, Writer } from '../codec.ts';
-import { readKind } from '../key-value/fields.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { readKind } from '../encoding/fields.ts';
 import { readAddress, readLayout, writeAddress, writeLayout } from '../layout/layout-codec.ts';
 import { readZone } from '../layout/zone.ts';
 import type { CheckInState, ReplyBody, RequestBody } from './client-protocol.ts';

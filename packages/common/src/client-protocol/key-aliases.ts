@@ -10,12 +10,12 @@
  * Stateless. Invariants: an owner record names its key as the scan showed it, or the client would omit the attachments;
  * backups get the stored keys, because their ranges end beyond the named keys.
  */
-import { equalBytes, mapKeyToBytes } from '../codec.ts';
+import { equalBytes, mapKeyToBytes } from '../encoding/codec.ts';
 import { isLongNamedKey, rangeEndBytesMax } from '../key-value/definitions.ts';
-import { attachmentIdOf, hiddenKinds, isHidden, isOfKind, NAMED_PREFIX_BYTES } from '../key-value/hidden-keys.ts';
-import { keysWith } from '../key-value/records.ts';
+import { attachmentIdOf, hiddenKinds, isHidden, isOfKind, NAMED_PREFIX_BYTES } from '../keys/hidden-keys.ts';
+import { keysWith } from '../keys/records.ts';
 import type { Page, ScanQuery } from '../key-value/scan.ts';
-import { defaultLimits } from '../limits.ts';
+import { defaultLimits } from '../settings/limits.ts';
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 
 const NAMED = mapKeyToBytes(hiddenKinds.named);

@@ -13,17 +13,17 @@ import {
   writeTokenTableReply,
 } from '../access/access-protocol.ts';
 import { readTokenSet, writeTokenSet } from '../access/token-set.ts';
-import { DecodeError, Reader, Writer } from '../codec.ts';
-import { errorCodes } from '../errors.ts';
+import { DecodeError, Reader, Writer } from '../encoding/codec.ts';
+import { errorCodes } from '../errors/errors.ts';
 import type { CommandResult } from '../key-value/commands.ts';
 import { readCommandResult, writeCommandResult } from '../key-value/commands.ts';
 import { hasExpiringKeys, readExpiringPage, writeExpiringPage } from '../key-value/export-page.ts';
-import { readKind } from '../key-value/fields.ts';
-import { readFound, writeFound } from '../key-value/records.ts';
+import { readKind } from '../encoding/fields.ts';
+import { readFound, writeFound } from '../keys/records.ts';
 import { definitionOfAnswer } from '../key-value/queries.ts';
 import { readPage, writePage } from '../key-value/scan.ts';
 import { readLayout, writeLayout } from '../layout/layout-codec.ts';
-import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX } from '../limits.ts';
+import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX } from '../settings/limits.ts';
 import { readWatchReply, writeWatchReply } from '../watch/watch-codec.ts';
 import type { CommandOutcome, GroupReply, Reply, ReplyBody, Served } from './client-protocol.ts';
 import { RETRY_AFTER_MS_MAX } from './client-protocol.ts';

@@ -5,16 +5,16 @@
  * input. A kind's index in its table is its tag on the wire, so new kinds are appended.
  */
 import { readAccessRequest, writeAccessRequest } from '../access/access-protocol.ts';
-import type { Arena } from '../arena.ts';
-import { DecodeError, Reader, Writer } from '../codec.ts';
+import type { Arena } from '../encoding/arena.ts';
+import { DecodeError, Reader, Writer } from '../encoding/codec.ts';
 import { readCommandBlock, writeCommandBlock } from '../key-value/command-block.ts';
-import { readKind } from '../key-value/fields.ts';
+import { readKind } from '../encoding/fields.ts';
 import { readQueries, writeQueries } from '../key-value/get-block.ts';
-import { OPERATIONS_PER_FRAME_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from '../limits.ts';
+import { OPERATIONS_PER_FRAME_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from '../settings/limits.ts';
 import { readWatchRequest, writeWatchRequest } from '../watch/watch-codec.ts';
 import type { ExecuteRequest, GroupRequest, Request, RequestBody } from './client-protocol.ts';
 import { AGE_MS_MAX, CREDIT_BYTES_MAX, operationsIn } from './client-protocol.ts';
-import { readClientFilter, writeClientFilter } from './clients.ts';
+import { readClientFilter, writeClientFilter } from '../access/clients.ts';
 import { readChange, writeChange } from './cluster-change.ts';
 import { isExtendedJoin, readExtendedJoinRequest, readJoinRequest, writeJoinRequest } from './join-protocol.ts';
 

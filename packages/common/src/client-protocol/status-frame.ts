@@ -2,9 +2,9 @@
  * Asks a node for its identity in a way that every release supports: with a `status` request as the first frame of a
  * connection.
  */
-import { tryDecode } from '../codec.ts';
+import { tryDecode } from '../encoding/codec.ts';
 import type { NodeIdentity } from '../ports.ts';
-import { statusFieldsOf } from '../status.ts';
+import { statusFieldsOf } from '../status/status.ts';
 import { decodeReplies } from './reply-codec.ts';
 import { encodeRequests } from './request-codec.ts';
 

@@ -2,12 +2,12 @@
  * The commands on one key. They need nothing but {@link Records}, so their effects are defined here, for logs and
  * registers alike.
  */
-import { decodeUtf8, encodeUtf8, equalBytes, tryDecode } from '../codec.ts';
+import { decodeUtf8, encodeUtf8, equalBytes, tryDecode } from '../encoding/codec.ts';
 import type { CommandDefinition, ResultDefinitions } from './definitions.ts';
 import { keyValueProblem } from './definitions.ts';
 import type { Failed } from './failure.ts';
-import { anyBytes, readOptionalBytes, writeOptionalBytes } from './fields.ts';
-import type { Records, Version, Versioned } from './records.ts';
+import { anyBytes, readOptionalBytes, writeOptionalBytes } from '../encoding/fields.ts';
+import type { Records, Version, Versioned } from '../keys/records.ts';
 
 /** The fields of each command, besides its type and key. */
 interface CommandFields {

@@ -3,9 +3,9 @@
  * node and the followers validate them in place, and frames, log entries and the disk carry the same bytes. A put is
  * also applied without decoding it.
  */
-import type { Arena } from '../arena.ts';
-import { DecodeError, Reader, Writer } from '../codec.ts';
-import { COMMANDS_PER_REQUEST_MAX } from '../limits.ts';
+import type { Arena } from '../encoding/arena.ts';
+import { DecodeError, Reader, Writer } from '../encoding/codec.ts';
+import { COMMANDS_PER_REQUEST_MAX } from '../settings/limits.ts';
 import type { Command } from './commands.ts';
 import { commandBytes, CommandSpan, readCommand, writeCommand } from './commands.ts';
 

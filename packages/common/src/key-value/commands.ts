@@ -4,8 +4,8 @@
  *
  * This package executes the basic commands. All others need the state machine of a protocol with a log.
  */
-import type { Reader, Writer } from '../codec.ts';
-import { KvorumError } from '../errors.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { KvorumError } from '../errors/errors.ts';
 import type { BasicCommand, BasicDefinition, BasicResult } from './basic-commands.ts';
 import { basicCommands, basicResults, put } from './basic-commands.ts';
 import type {
@@ -22,7 +22,7 @@ import type { Failed } from './failure.ts';
 import { failedResult } from './failure.ts';
 import type { FenceCommand, Fenced } from './fence.ts';
 import { fenceCommand, fencedResult } from './fence.ts';
-import { anyBytes, byTag, readKind, readTag, typeOfTag } from './fields.ts';
+import { anyBytes, byTag, readKind, readTag, typeOfTag } from '../encoding/fields.ts';
 import type { HistoryHoldCommand, HistoryPolicyResult, HistorySetCommand } from './history.ts';
 import { historyHoldCommand, historyPolicyResult, historySetCommand } from './history.ts';
 import type { IdempotentCommand } from './idempotency.ts';
@@ -37,7 +37,7 @@ import type { PurgeCommand } from './purge.ts';
 import { purgeCommand } from './purge.ts';
 import type { RecordBackupCommand } from './record-backup.ts';
 import { recordBackupCommand } from './record-backup.ts';
-import type { Records, Version } from './records.ts';
+import type { Records, Version } from '../keys/records.ts';
 import type { ReserveCommand, Reserved } from './reserve.ts';
 import { reserveCommand, reservedResult } from './reserve.ts';
 import type { AtomicCommand, Committed, Rejected } from './transactions.ts';

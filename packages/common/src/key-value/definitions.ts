@@ -3,13 +3,13 @@
  * query except how a state machine executes it. Clients, authorization, validation, the disk guard and metrics read it
  * instead of naming types.
  */
-import type { Reader, Writer } from '../codec.ts';
-import type { ErrorCode } from '../errors.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import type { ErrorCode } from '../errors/errors.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
-import type { Limits } from '../limits.ts';
-import { isOfKind, NAMED_PREFIX_BYTES } from './hidden-keys.ts';
-import type { KeyRange } from './records.ts';
+import type { Limits } from '../settings/limits.ts';
+import { isOfKind, NAMED_PREFIX_BYTES } from '../keys/hidden-keys.ts';
+import type { KeyRange } from '../keys/records.ts';
 
 /** Why an operation is refused before it is executed. */
 export interface Problem {

@@ -1,7 +1,7 @@
 /** The command that deletes one batch of a group's keys in a range, at one revision. */
 import type { CommandDefinition, ResultDefinition } from './definitions.ts';
 import { rangeProblem, rangeScope } from './definitions.ts';
-import { readOptionalBytes, writeOptionalBytes } from './fields.ts';
+import { readOptionalBytes, writeOptionalBytes } from '../encoding/fields.ts';
 
 /** @internal */
 export interface DeleteRangeCommand {

@@ -2,14 +2,14 @@
  * When a key expires: the option of a write that sets it, and the query that reads it. A key has a TTL or a lease,
  * never both.
  */
-import type { Reader, Writer } from '../codec.ts';
-import { KEY_TTL_MS_MAX } from '../limits.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { KEY_TTL_MS_MAX } from '../settings/limits.ts';
 import type { AnswerDefinition, Definition, Problem } from './definitions.ts';
 import { integerProblem, keyValueProblem } from './definitions.ts';
-import { readKind, readOptionalUint, writeOptionalUint } from './fields.ts';
+import { readKind, readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
 import type { LeaseId } from './lease-id.ts';
 import { leaseIdProblem } from './lease-id.ts';
-import type { Version } from './records.ts';
+import type { Version } from '../keys/records.ts';
 
 /** @internal */
 export type Expiry =

@@ -2,9 +2,9 @@
  * The encoding of an export's page that has expiring keys. Any other page has the encoding of a scan, which clients of
  * every release can read.
  */
-import type { Reader, Writer } from '../codec.ts';
-import { readOptionalUint, writeOptionalUint } from './fields.ts';
-import type { PageEntry } from './records.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
+import type { PageEntry } from '../keys/records.ts';
 import type { Page } from './scan.ts';
 import { readPage, writePage } from './scan.ts';
 

@@ -1,15 +1,15 @@
 /** The `failed` result, which any command can have. A code's index is its tag, so new codes are appended. */
-import type { ErrorCode } from '../errors.ts';
+import type { ErrorCode } from '../errors/errors.ts';
 import {
   LEASE_KEYS_MAX,
   LEASED_BYTES_PER_GROUP_MAX,
   LEASES_PER_GROUP_MAX,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_READ_BYTES_MAX,
-} from '../limits.ts';
+} from '../settings/limits.ts';
 import { NARROW } from './width.ts';
 import type { ResultDefinition } from './definitions.ts';
-import { anyBytes, readKind } from './fields.ts';
+import { anyBytes, readKind } from '../encoding/fields.ts';
 
 /** The command was executed but changed nothing, because of the data that it found. */
 export interface Failed {

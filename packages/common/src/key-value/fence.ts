@@ -2,10 +2,10 @@
  * The command that fences a group at a restore or a recovery. The revision jumps, so that no version or
  * fencing token repeats; every lease ends; and watches are reset.
  */
-import { FENCE_REVISION_MAX } from '../limits.ts';
+import { FENCE_REVISION_MAX } from '../settings/limits.ts';
 import type { CommandDefinition, ResultDefinition } from './definitions.ts';
 import { integerProblem, keylessProblem } from './definitions.ts';
-import type { Version } from './records.ts';
+import type { Version } from '../keys/records.ts';
 
 /** @internal */
 export interface FenceCommand {

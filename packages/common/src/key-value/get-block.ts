@@ -2,9 +2,9 @@
  * A batch of one client's gets for one group, in encoded form. The gets share one request, one freshness check and one
  * reply.
  */
-import type { Arena } from '../arena.ts';
-import { Reader, Writer } from '../codec.ts';
-import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX } from '../limits.ts';
+import type { Arena } from '../encoding/arena.ts';
+import { Reader, Writer } from '../encoding/codec.ts';
+import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX } from '../settings/limits.ts';
 import type { Query } from './queries.ts';
 import { readQuery, writeQuery } from './queries.ts';
 

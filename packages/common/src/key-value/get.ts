@@ -1,8 +1,8 @@
 /** The query for the value of one key. */
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { keyValueProblem } from './definitions.ts';
-import { readFound, writeFound } from './records.ts';
-import type { Versioned } from './records.ts';
+import { readFound, writeFound } from '../keys/records.ts';
+import type { Versioned } from '../keys/records.ts';
 
 export interface GetQuery {
   readonly type: 'get';

@@ -1,8 +1,8 @@
 /** The fields that a page of the history has from cluster version 4 on, with which a client can revert its changes. */
-import type { Reader, Writer } from '../codec.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
 import type { GroupId } from '../ids.ts';
-import { anyBytes, readExtendedBool, writeExtendedBool } from './fields.ts';
-import type { Version } from './records.ts';
+import { anyBytes, readExtendedBool, writeExtendedBool } from '../encoding/fields.ts';
+import type { Version } from '../keys/records.ts';
 import { PAGE_KEYS_MAX } from './scan.ts';
 
 /** A time or revision above that of every change. @internal */

@@ -1,5 +1,5 @@
 /** The query for a page of a group's past changes, and the commands that change how many of them the group keeps. */
-import type { Reader, Writer } from '../codec.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
 import {
   HISTORY_AGE_MS_DEFAULT,
   HISTORY_AGE_MS_MAX,
@@ -8,7 +8,7 @@ import {
   HISTORY_BYTES_MAX,
   HISTORY_PREFIX_BYTES_MAX,
   HISTORY_PREFIXES_MAX,
-} from '../limits.ts';
+} from '../settings/limits.ts';
 import type { AnswerDefinition, CommandDefinition, Definition, Problem, ResultDefinition } from './definitions.ts';
 import { countProblem, integerProblem, keylessProblem, rangeProblem, rangeScope, tooLarge } from './definitions.ts';
 import {
@@ -20,11 +20,11 @@ import {
   writeExtendedBool,
   writeOptionalBytes,
   writeOptionalUint,
-} from './fields.ts';
+} from '../encoding/fields.ts';
 import type { ChangeDetails, HistoryReach } from './history-details.ts';
 import { readDetails, readReach, writeDetails, writeReach } from './history-details.ts';
-import type { Version, Versioned } from './records.ts';
-import { readFound, writeFound } from './records.ts';
+import type { Version, Versioned } from '../keys/records.ts';
+import { readFound, writeFound } from '../keys/records.ts';
 import { PAGE_KEYS_MAX } from './scan.ts';
 
 /** The longest name of an access token. @internal */

@@ -14,12 +14,12 @@
  *
  * Invariants: the wrapper has the key of the wrapped command, which is encoded once; wrappers do not nest.
  */
-import { DecodeError } from '../codec.ts';
+import { DecodeError } from '../encoding/codec.ts';
 import type { BasicCommand } from './basic-commands.ts';
 import { basicCommands } from './basic-commands.ts';
 import type { CommandDefinition, CommandDefinitions } from './definitions.ts';
 import { badRequest, scopeIn } from './definitions.ts';
-import { byTag } from './fields.ts';
+import { byTag } from '../encoding/fields.ts';
 import type { LeaseCommand } from './leases.ts';
 import { leaseCommands } from './leases.ts';
 import type { LockCommand } from './locks.ts';

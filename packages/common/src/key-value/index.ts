@@ -25,8 +25,8 @@ export type { FailureCode } from './failure.ts';
 export { failureText } from './failure.ts';
 export type { FenceCommand } from './fence.ts';
 export { FENCE_REVISION_JUMP } from './fence.ts';
-export { readKind } from './fields.ts';
-export { readFound, writeFound } from './records.ts';
+export { readKind } from '../encoding/fields.ts';
+export { readFound, writeFound } from '../keys/records.ts';
 export type { GetBlock } from './get-block.ts';
 export { encodeGets, getBytes, GetCursor, readQueries, writeQueries } from './get-block.ts';
 export type { Idempotency, IdempotentCommand, WrappedCommand } from './idempotency.ts';
@@ -39,8 +39,8 @@ export type { OperationType } from './operations.ts';
 export { allOperationTypes, isQuery, operationProblem, operationTypes, routingKey, unwrapped } from './operations.ts';
 export type { Answer, BasicAnswer, Query } from './queries.ts';
 export { answerQuery, readQuery, writeQuery } from './queries.ts';
-export type { KeyRange, OrderedRecords, PageEntry, Records, Version, Versioned } from './records.ts';
-export { keysWith } from './records.ts';
+export type { KeyRange, OrderedRecords, PageEntry, Records, Version, Versioned } from '../keys/records.ts';
+export { keysWith } from '../keys/records.ts';
 export type { RestoreMarker } from './restore-marker.ts';
 export {
   changesRestoreMarker,

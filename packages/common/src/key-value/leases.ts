@@ -3,15 +3,15 @@
  * the others. A part belongs to the principal that created it. Every command has the empty key, and the sender chooses
  * the group.
  */
-import type { Reader, Writer } from '../codec.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
 import type { GroupId } from '../ids.ts';
-import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, LEASES_PER_COMMAND_MAX, PARTITIONS_MAX } from '../limits.ts';
+import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, LEASES_PER_COMMAND_MAX, PARTITIONS_MAX } from '../settings/limits.ts';
 import type { CommandDefinitions, Problem, ResultDefinitions, Target } from './definitions.ts';
 import { badRequest, countProblem, integerProblem, keylessProblem } from './definitions.ts';
-import { readOptionalUint, writeOptionalUint } from './fields.ts';
+import { readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
 import type { LeaseId } from './lease-id.ts';
 import { formatLeaseId, homeOfLease, leaseIdProblem } from './lease-id.ts';
-import type { Version } from './records.ts';
+import type { Version } from '../keys/records.ts';
 
 /** @internal */
 export type LeaseCommand = { readonly key: Uint8Array } & (

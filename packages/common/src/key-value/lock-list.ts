@@ -1,12 +1,18 @@
 /** The query for a page of a group's locks in the order of their names, and the encoding of its answer. */
-import type { Reader, Writer } from '../codec.ts';
-import { LOCK_LABEL_BYTES_MAX, LOCK_PERMITS_MAX } from '../limits.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { LOCK_LABEL_BYTES_MAX, LOCK_PERMITS_MAX } from '../settings/limits.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { integerProblem, rangeProblem, rangeScope } from './definitions.ts';
-import { anyBytes, readOptionalBytes, readOptionalUint, writeOptionalBytes, writeOptionalUint } from './fields.ts';
+import {
+  anyBytes,
+  readOptionalBytes,
+  readOptionalUint,
+  writeOptionalBytes,
+  writeOptionalUint,
+} from '../encoding/fields.ts';
 import type { LeaseId } from './lease-id.ts';
 import { lockAdministration } from './leases.ts';
-import type { Version } from './records.ts';
+import type { Version } from '../keys/records.ts';
 import { PAGE_KEYS_MAX } from './scan.ts';
 
 /** Asks for the locks whose names are in [key, end). `key` may be empty. @internal */

@@ -3,8 +3,8 @@
  * first `permits` hold it. A claim is a lease, and leaves the queue when that lease ends. Lock names are routed and
  * authorised like keys.
  */
-import { encodeUtf8 } from '../codec.ts';
-import { LOCK_LABEL_BYTES_MAX, LOCK_PERMITS_MAX, LOCK_VALUE_BYTES_MAX } from '../limits.ts';
+import { encodeUtf8 } from '../encoding/codec.ts';
+import { LOCK_LABEL_BYTES_MAX, LOCK_PERMITS_MAX, LOCK_VALUE_BYTES_MAX } from '../settings/limits.ts';
 import type {
   AnswerDefinition,
   CommandDefinition,
@@ -14,11 +14,11 @@ import type {
   ResultDefinitions,
 } from './definitions.ts';
 import { badRequest, integerProblem, tooLarge } from './definitions.ts';
-import { anyBytes, readKind } from './fields.ts';
+import { anyBytes, readKind } from '../encoding/fields.ts';
 import type { LeaseId } from './lease-id.ts';
 import { leaseIdProblem } from './lease-id.ts';
 import { homeProblem, leaseTtlProblem } from './leases.ts';
-import type { Version } from './records.ts';
+import type { Version } from '../keys/records.ts';
 
 /** Grants the lease and appends it to the queue of the lock named `key`. @internal */
 export interface LockCommand {

@@ -3,10 +3,10 @@
  * large-coordination.ts has the rules.
  */
 import type { GroupId } from '../ids.ts';
-import { TRANSACTION_PARTS_MAX } from '../limits.ts';
+import { TRANSACTION_PARTS_MAX } from '../settings/limits.ts';
 import type { CommandDefinitions, Problem, Target } from './definitions.ts';
 import { badRequest, keylessProblem, keyValueProblem } from './definitions.ts';
-import type { Version } from './records.ts';
+import type { Version } from '../keys/records.ts';
 import type { Steps } from './transactions.ts';
 import { groupsOfSteps, readSteps, skipSteps, stepsDefinition } from './transactions.ts';
 import type { IntentId } from './two-phase.ts';

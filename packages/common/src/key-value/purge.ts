@@ -1,7 +1,7 @@
 /** The command that purges the past values of a range of keys. `history-set` purges those of all keys. */
 import type { CommandDefinition } from './definitions.ts';
 import { rangeProblem } from './definitions.ts';
-import { readOptionalBytes, writeOptionalBytes } from './fields.ts';
+import { readOptionalBytes, writeOptionalBytes } from '../encoding/fields.ts';
 
 /**
  * Purges the past values of the keys in [key, end). Every group must execute it, because a group stores replies with

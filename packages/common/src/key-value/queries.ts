@@ -2,12 +2,12 @@
  * The tables of queries, which only read, and of their answers. This package answers get and scan; the others need a
  * protocol with a log.
  */
-import type { Reader, Writer } from '../codec.ts';
-import { KvorumError } from '../errors.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { KvorumError } from '../errors/errors.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import type { TtlAnswer, TtlQuery } from './expiry.ts';
 import { ttlAnswer, ttlQuery } from './expiry.ts';
-import { anyBytes, byTag, readTag } from './fields.ts';
+import { anyBytes, byTag, readTag } from '../encoding/fields.ts';
 import type { GetQuery, ValueAnswer } from './get.ts';
 import { getQuery, valueAnswer } from './get.ts';
 import type { HistoryAnswer, HistoryQuery } from './history.ts';
@@ -18,7 +18,7 @@ import type { LockStateAnswer, LockStateQuery } from './locks.ts';
 import { lockStateAnswer, lockStateQuery } from './locks.ts';
 import type { RecordAnswer, RecordQuery } from './record-query.ts';
 import { recordAnswer, recordQuery } from './record-query.ts';
-import type { OrderedRecords } from './records.ts';
+import type { OrderedRecords } from '../keys/records.ts';
 import type { RemovalsAnswer, RemovalsQuery } from './removals.ts';
 import { removalsAnswer, removalsQuery } from './removals.ts';
 import type { Page, ScanQuery } from './scan.ts';

@@ -1,7 +1,7 @@
 /** How a change edits the quotas, and how full a quota is. Stateless. */
-import { encodeUtf8 } from '../codec.ts';
+import { encodeUtf8 } from '../encoding/codec.ts';
 import type { Quota } from '../layout/layout.ts';
-import { QUOTA_PREFIX_BYTES_MAX, QUOTAS_MAX } from '../limits.ts';
+import { QUOTA_PREFIX_BYTES_MAX, QUOTAS_MAX } from '../settings/limits.ts';
 import type { Problem } from './definitions.ts';
 import { badRequest, countProblem, tooLarge } from './definitions.ts';
 import type { Use } from './usage.ts';

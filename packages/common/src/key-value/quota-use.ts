@@ -1,9 +1,9 @@
 /** The query for what one group holds under each quota. Leaders send it in their surveys (quota-account.ts). */
-import { SINCE } from '../features.ts';
-import { QUOTA_PREFIX_BYTES_MAX, QUOTAS_MAX } from '../limits.ts';
+import { SINCE } from '../settings/features.ts';
+import { QUOTA_PREFIX_BYTES_MAX, QUOTAS_MAX } from '../settings/limits.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { keylessProblem } from './definitions.ts';
-import { readOptionalUint, writeOptionalUint } from './fields.ts';
+import { readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
 import type { Use } from './usage.ts';
 
 /** @internal */

@@ -1,5 +1,5 @@
 /** The command that tells a cluster about its backups, so that it can report their absence. */
-import { SINCE } from '../features.ts';
+import { SINCE } from '../settings/features.ts';
 import type { GroupId } from '../ids.ts';
 import type { CommandDefinition } from './definitions.ts';
 import { badRequest, integerProblem, keylessProblem } from './definitions.ts';

@@ -1,9 +1,9 @@
 /** The query for a key's value, version and remaining time together. */
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { keyValueProblem } from './definitions.ts';
-import { readOptionalUint, writeOptionalUint } from './fields.ts';
-import { readFound, writeFound } from './records.ts';
-import type { Versioned } from './records.ts';
+import { readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
+import { readFound, writeFound } from '../keys/records.ts';
+import type { Versioned } from '../keys/records.ts';
 
 /** @internal */
 export interface RecordQuery {

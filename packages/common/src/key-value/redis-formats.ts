@@ -2,10 +2,10 @@
  * Recognizes the Redis data that needs the feature `redisFormat3`, so that a restore or an import can refuse it before
  * its first write. docs/reference/disk-format.md lists the modules that specify the forms. Stateless.
  */
-import { bytesToMapKey } from '../codec.ts';
-import { defaultLimits } from '../limits.ts';
+import { bytesToMapKey } from '../encoding/codec.ts';
+import { defaultLimits } from '../settings/limits.ts';
 import { isLongNamedKey } from './definitions.ts';
-import { ATTACHMENT_ID_BYTES, attachmentIdOf, hiddenKinds, isOfKind } from './hidden-keys.ts';
+import { ATTACHMENT_ID_BYTES, attachmentIdOf, hiddenKinds, isOfKind } from '../keys/hidden-keys.ts';
 
 /** Names that data in a refusal. @internal */
 export const REDIS_FORMAT_3 = 'Redis data with consumer groups, stream counters, long values or long keys';

@@ -1,7 +1,7 @@
 /** The query with which a snapshot read proves that a key, which it found absent twice, did not exist in between. */
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { keyValueProblem } from './definitions.ts';
-import type { Version } from './records.ts';
+import type { Version } from '../keys/records.ts';
 
 /** Asks about the whole group of `key`. @internal */
 export interface RemovalsQuery {

@@ -2,11 +2,11 @@
  * The command with which a transaction reserves keys at their leader. The leader answers it without the log, and the
  * request names the reservation. The server's admission/reservations.ts has the rules.
  */
-import type { Reader, Writer } from '../codec.ts';
-import { TRANSACTION_CHECKS_MAX, TRANSACTION_OPERATIONS_MAX } from '../limits.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { TRANSACTION_CHECKS_MAX, TRANSACTION_OPERATIONS_MAX } from '../settings/limits.ts';
 import type { CommandDefinition, ResultDefinition } from './definitions.ts';
 import { countProblem, keyValueProblem } from './definitions.ts';
-import { anyBytes, readKind } from './fields.ts';
+import { anyBytes, readKind } from '../encoding/fields.ts';
 
 /**
  * Takes, awaits or renews the reservation of its request. Without `reads` and `writes`, it ends the reservation.

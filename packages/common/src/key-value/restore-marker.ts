@@ -9,8 +9,8 @@
  *    gone, such commands mismatch. For a key with a TTL, an `atomic` with one such version check and one put of the
  *    same key does the same.
  */
-import type { Reader } from '../codec.ts';
-import { decodeAll, tryDecode, Writer } from '../codec.ts';
+import type { Reader } from '../encoding/codec.ts';
+import { decodeAll, tryDecode, Writer } from '../encoding/codec.ts';
 import type { Command } from './commands.ts';
 import type { Query } from './queries.ts';
 

@@ -1,10 +1,10 @@
 /** The query for a page of a group's keys in order, and the encoding of pages. */
-import type { Reader, Writer } from '../codec.ts';
-import { SINCE } from '../features.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { SINCE } from '../settings/features.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { rangeProblem, rangeScope } from './definitions.ts';
-import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from './fields.ts';
-import type { OrderedRecords, PageEntry } from './records.ts';
+import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from '../encoding/fields.ts';
+import type { OrderedRecords, PageEntry } from '../keys/records.ts';
 
 /** Asks for a page of the group's keys in [key, end), in descending order if `reverse`. `key` may be empty. */
 export interface ScanQuery {

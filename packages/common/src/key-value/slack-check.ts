@@ -6,7 +6,7 @@
  * It expects an attachment to be absent that nobody writes. So it always holds, any token may send it, and a node of
  * release 0.6 takes it for an ordinary check.
  */
-import { attachmentIdOf } from './hidden-keys.ts';
+import { attachmentIdOf } from '../keys/hidden-keys.ts';
 import type { TransactionCheck } from './transactions.ts';
 
 /** The start of the attachment id in a slack check, after its brace. No random id has a `!`. @internal */

@@ -3,8 +3,8 @@
  * cluster version 3 a transaction may name only such keys, so that one that works in one cluster with several
  * partitions works in every other.
  */
-import { supports } from '../features.ts';
-import { DecodeError, decodeUtf8, equalBytes } from '../codec.ts';
+import { supports } from '../settings/features.ts';
+import { DecodeError, decodeUtf8, equalBytes } from '../encoding/codec.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
 import { dataGroups, groupOfKey, routingTag } from '../layout/partitions.ts';

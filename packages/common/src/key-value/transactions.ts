@@ -2,8 +2,8 @@
  * The `atomic` command: checks and operations on the keys of one group, executed all or nothing at one revision. The
  * checks come first. The operations follow in order, and each sees the effects of the earlier ones.
  */
-import { SINCE } from '../features.ts';
-import type { Reader, Writer } from '../codec.ts';
+import { SINCE } from '../settings/features.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
 import { groupOfKey } from '../layout/partitions.ts';
@@ -14,7 +14,7 @@ import {
   TRANSACTION_BYTES_MAX,
   TRANSACTION_CHECKS_MAX,
   TRANSACTION_OPERATIONS_MAX,
-} from '../limits.ts';
+} from '../settings/limits.ts';
 import type { BasicResult } from './basic-commands.ts';
 import { basicResults } from './basic-commands.ts';
 import type {
@@ -28,11 +28,11 @@ import type {
 import { badRequest, countProblem, integerProblem, keyValueProblem, tooLarge } from './definitions.ts';
 import type { Expiry } from './expiry.ts';
 import { expiryProblem, readExpiry, writeExpiry } from './expiry.ts';
-import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from './fields.ts';
+import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from '../encoding/fields.ts';
 import type { ValueAnswer } from './get.ts';
 import { valueAnswer } from './get.ts';
-import { isHidden } from './hidden-keys.ts';
-import type { Version } from './records.ts';
+import { isHidden } from '../keys/hidden-keys.ts';
+import type { Version } from '../keys/records.ts';
 
 /** @internal */
 export type TransactionCheck =

@@ -2,8 +2,8 @@
  * The commands of a transaction across groups: the one that a client sends, and those of the two-phase commit that its
  * coordinator runs. docs/internals/transactions.md describes the protocol.
  */
-import type { Reader, Writer } from '../codec.ts';
-import { DecodeError } from '../codec.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { DecodeError } from '../encoding/codec.ts';
 import type { GroupId } from '../ids.ts';
 import { METADATA_GROUP } from '../ids.ts';
 import {
@@ -11,13 +11,13 @@ import {
   EXTENDED_TRANSACTION_STEPS_MAX,
   PARTITIONS_MAX,
   TRANSACTION_PARTITIONS_MAX,
-} from '../limits.ts';
+} from '../settings/limits.ts';
 import type { CommandDefinitions, ResultDefinition, ResultDefinitions } from './definitions.ts';
 import { badRequest, countProblem, keylessProblem } from './definitions.ts';
 import type { Failed } from './failure.ts';
 import { failedResult } from './failure.ts';
-import { anyBytes, readKind, readOptionalUint, writeOptionalUint } from './fields.ts';
-import type { Version } from './records.ts';
+import { anyBytes, readKind, readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
+import type { Version } from '../keys/records.ts';
 import type { Committed, Rejected, Steps } from './transactions.ts';
 import {
   groupsOfSteps,

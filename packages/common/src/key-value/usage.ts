@@ -1,9 +1,9 @@
 /** The query that sums the keys of a range by the next segment of their names, one page at a time. */
-import { SINCE } from '../features.ts';
-import type { Reader, Writer } from '../codec.ts';
+import { SINCE } from '../settings/features.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { rangeProblem, rangeScope } from './definitions.ts';
-import { anyBytes, readOptionalBytes, writeOptionalBytes } from './fields.ts';
+import { anyBytes, readOptionalBytes, writeOptionalBytes } from '../encoding/fields.ts';
 
 /** A number of keys, and the size of their names and values. @internal */
 export interface Use {

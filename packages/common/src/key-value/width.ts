@@ -1,11 +1,11 @@
 /** How many partitions a transaction or a lease may span, by cluster version. Stateless. */
-import { supports } from '../features.ts';
+import { supports } from '../settings/features.ts';
 import {
   LEASE_PARTS_MAX,
   LEASES_PER_COMMAND_MAX,
   TRANSACTION_PARTITIONS_MAX,
   TRANSACTION_PARTS_MAX,
-} from '../limits.ts';
+} from '../settings/limits.ts';
 
 interface WidthLimits {
   readonly partitionsMax: number;

@@ -3,11 +3,11 @@
  *
  * Invariant: a layout is written in the lowest format that holds it, so the binaries of cluster version 1 read theirs.
  */
-import type { Reader, Writer } from '../codec.ts';
-import { DecodeError, OtherFormat } from '../codec.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { DecodeError, OtherFormat } from '../encoding/codec.ts';
 import type { Address, GroupId, NodeId } from '../ids.ts';
 import { isHost } from '../ids.ts';
-import { NODES_MAX, PARTITIONS_MAX } from '../limits.ts';
+import { NODES_MAX, PARTITIONS_MAX } from '../settings/limits.ts';
 import {
   hasExtension,
   NAME_BYTES_MAX,

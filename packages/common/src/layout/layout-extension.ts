@@ -13,9 +13,9 @@
  * - The goal of the change in progress: whether to rebalance, and the replication factor.
  * - Why the last change failed.
  */
-import type { Reader, Writer } from '../codec.ts';
-import { readKind } from '../key-value/fields.ts';
-import { NODES_MAX, ZONE_BYTES_MAX } from '../limits.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { readKind } from '../encoding/fields.ts';
+import { NODES_MAX, ZONE_BYTES_MAX } from '../settings/limits.ts';
 import type { GroupLayout, Layout, NodeLayout, RemovedNode } from './layout.ts';
 import { EPOCH_MAX } from './layout.ts';
 

@@ -1,6 +1,6 @@
 /** How keys are divided among the data groups: each group holds an equal range of the 32-bit hashes. */
 import type { GroupId } from '../ids.ts';
-import { isHidden } from '../key-value/hidden-keys.ts';
+import { isHidden } from '../keys/hidden-keys.ts';
 import { murmur3 } from './key-hash.ts';
 import type { Layout } from './layout.ts';
 

@@ -1,7 +1,7 @@
 /** The encoding of quotas in the layout and in backups. Stateless. */
-import type { Reader, Writer } from '../codec.ts';
-import { anyBytes, readOptionalUint, writeOptionalUint } from '../key-value/fields.ts';
-import { QUOTAS_MAX } from '../limits.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { anyBytes, readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
+import { QUOTAS_MAX } from '../settings/limits.ts';
 import type { Quota } from './layout.ts';
 
 /** @internal */

@@ -6,7 +6,7 @@
  * Math.random, so the ring computes its own.
  */
 import ConsistentHash from 'consistent-hash';
-import { encodeUtf8 } from '../codec.ts';
+import { encodeUtf8 } from '../encoding/codec.ts';
 import type { GroupId, NodeId } from '../ids.ts';
 import { murmur3 } from './key-hash.ts';
 

@@ -1,9 +1,9 @@
 /**
  * Zone labels. They appear in logs and tables, so they are restricted to printable characters.
  */
-import type { Reader } from '../codec.ts';
-import { DecodeError } from '../codec.ts';
-import { ZONE_BYTES_MAX } from '../limits.ts';
+import type { Reader } from '../encoding/codec.ts';
+import { DecodeError } from '../encoding/codec.ts';
+import { ZONE_BYTES_MAX } from '../settings/limits.ts';
 
 /** @internal */
 export function isZone(text: string): boolean {

@@ -4,10 +4,10 @@
  * Invariants: an encoded change does not depend on its neighbours, so a server encodes a list once for all its
  * watchers; a kind's index in `changeKinds` is its tag on the wire.
  */
-import { DecodeError, Reader, Writer } from '../codec.ts';
-import type { Version } from '../key-value/records.ts';
-import { readKind } from '../key-value/fields.ts';
-import { FRAME_BYTES_MAX } from '../limits.ts';
+import { DecodeError, Reader, Writer } from '../encoding/codec.ts';
+import type { Version } from '../keys/records.ts';
+import { readKind } from '../encoding/fields.ts';
+import { FRAME_BYTES_MAX } from '../settings/limits.ts';
 
 /**
  * The changes of one transaction, range deletion or lease share a revision. `key` is the lock's name for a claim.

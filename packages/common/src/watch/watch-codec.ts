@@ -4,10 +4,10 @@
  * Invariants: the decoders throw only DecodeError, whatever the input. A kind's index in its table is its tag on the
  * wire.
  */
-import type { Reader, Writer } from '../codec.ts';
-import { DecodeError } from '../codec.ts';
-import { readKind, readOptionalUint, writeOptionalUint } from '../key-value/fields.ts';
-import { FRAME_BYTES_MAX, PARTITIONS_MAX } from '../limits.ts';
+import type { Reader, Writer } from '../encoding/codec.ts';
+import { DecodeError } from '../encoding/codec.ts';
+import { readKind, readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
+import { FRAME_BYTES_MAX, PARTITIONS_MAX } from '../settings/limits.ts';
 import { checkChanges } from './changes.ts';
 import type { LargeCommit, WatchEnd, WatchPart, WatchReply, WatchRequest, WatchTarget } from './watch-protocol.ts';
 import { floorReasons, LARGE_COMMITS_MAX } from './watch-protocol.ts';

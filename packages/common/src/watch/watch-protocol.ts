@@ -14,7 +14,7 @@
  * A `refused` reply ends the stream for all groups, at its start or later (a revoked token).
  */
 import type { GroupId } from '../ids.ts';
-import type { KeyRange, Version } from '../key-value/records.ts';
+import type { KeyRange, Version } from '../keys/records.ts';
 
 /** The interval of progress reports. @internal */
 export const WATCH_PROGRESS_MS = 500;

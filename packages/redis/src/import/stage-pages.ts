@@ -20,7 +20,7 @@ import { encodeLink } from '../data/value.ts';
 import { newIdBeside } from '../data/writes.ts';
 import { NAME_BYTES_MAX } from '../limits.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
-import { ignoreOutage } from '../services/own-cluster.ts';
+import { ignoreOutage } from '../services/cluster/own-cluster.ts';
 import { checkSize } from './content.ts';
 import type { Outcome, Target } from './target.ts';
 

@@ -5,7 +5,7 @@ import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN } from '@kvorum/common';
 import { awaitsLongNames, DATABASES, isValidName, keyOf, NEEDS_LONG_NAMES } from '../data/names.ts';
 import { largeCollectionIn } from '../data/writes.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
-import { ignoreOutage } from '../services/own-cluster.ts';
+import { ignoreOutage } from '../services/cluster/own-cluster.ts';
 import { buildPages } from './build-pages.ts';
 import type { Content, Sorter } from './content.ts';
 import { LeftOut } from './content.ts';

@@ -21,7 +21,7 @@ import type { Wait } from '../commands/command.ts';
 import type { GroupRead } from '../data/draft.ts';
 import { BATCH_KEYS_MAX, CUT_OFF_MS_MAX } from '../limits.ts';
 import { ReplyError, toBytes } from '../resp/reply.ts';
-import type { OwnCluster } from './own-cluster.ts';
+import type { OwnCluster } from './cluster/own-cluster.ts';
 
 interface Line {
   readonly key: string;

@@ -12,8 +12,8 @@ import { LRUCache } from 'lru-cache';
 import { ownKeys } from '../data/names.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
 import { bytesOf } from '../resp/request-parser.ts';
-import type { OwnCluster } from './own-cluster.ts';
-import { ignoreOutage } from './own-cluster.ts';
+import type { OwnCluster } from './cluster/own-cluster.ts';
+import { ignoreOutage } from './cluster/own-cluster.ts';
 
 /** The least lifetime of a cursor. It is stored for twice as long. */
 const CURSOR_MS = 60 * 60 * 1000;

@@ -8,8 +8,8 @@ import { transactionPartsOf } from '@kvorum/client/internal';
 import { KEPT_PREFIXES_MS } from '@kvorum/common/internal';
 import { encodeItems } from '../data/items.ts';
 import { fromBytes } from '../resp/reply.ts';
-import type { OwnCluster } from './own-cluster.ts';
-import { ignoreOutage } from './own-cluster.ts';
+import type { OwnCluster } from './cluster/own-cluster.ts';
+import { ignoreOutage } from './cluster/own-cluster.ts';
 
 const TIMEOUT_MS = 2000;
 

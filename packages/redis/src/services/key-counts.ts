@@ -10,9 +10,9 @@ import { keysWith } from '@kvorum/common';
 import { hiddenKinds, supports } from '@kvorum/common/internal';
 import { databasePrefix, DATABASES } from '../data/names.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
-import type { OwnCluster } from './own-cluster.ts';
-import { ignoreOutage } from './own-cluster.ts';
-import type { Revisions } from './revisions.ts';
+import type { OwnCluster } from './cluster/own-cluster.ts';
+import { ignoreOutage } from './cluster/own-cluster.ts';
+import type { Revisions } from './cluster/revisions.ts';
 
 const PAUSE_MS_MIN = 5000;
 /** The pause between counts for each key, so that counting takes little of the cluster's time. */

@@ -10,7 +10,7 @@ import { hiddenKinds } from '@kvorum/common/internal';
 import type { Step } from '../commands/request.ts';
 import { isRequest } from '../commands/request.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
-import type { OwnCluster } from './own-cluster.ts';
+import type { OwnCluster } from './cluster/own-cluster.ts';
 
 export interface RunningJob {
   readonly steps: readonly Step[];

@@ -19,8 +19,8 @@ import { shaOf } from '../commands/scripts.ts';
 import { ownKeys } from '../data/names.ts';
 import { RETRY_MS_MAX } from '../limits.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
-import type { OwnCluster } from './own-cluster.ts';
-import { ignoreOutage } from './own-cluster.ts';
+import type { OwnCluster } from './cluster/own-cluster.ts';
+import { ignoreOutage } from './cluster/own-cluster.ts';
 
 /**
  * How a script became known. Programs rely on a `loaded` script, also inside a MULTI, where a NOSCRIPT cannot be

@@ -9,11 +9,11 @@ import type { Address } from '@kvorum/common';
 import { formatAddress, isSameAddress, nodeName } from '@kvorum/common';
 import { Glob } from '../data/glob.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
-import type { MemberReports } from './member-reports.ts';
-import type { Subscriber } from './message-hub.ts';
-import type { KnownPort, OwnCluster } from './own-cluster.ts';
-import type { SubscriptionKind } from './sentinel-channels.ts';
-import { sentinelSubscriptions } from './sentinel-channels.ts';
+import type { MemberReports } from './cluster/member-reports.ts';
+import type { Subscriber } from './pubsub/message-hub.ts';
+import type { KnownPort, OwnCluster } from './cluster/own-cluster.ts';
+import type { SubscriptionKind } from './pubsub/sentinel-channels.ts';
+import { sentinelSubscriptions } from './pubsub/sentinel-channels.ts';
 
 export type Primary = Pick<KnownPort, 'address' | 'isUp'>;
 export type Replica = Pick<KnownPort, 'address' | 'silentForMs'>;

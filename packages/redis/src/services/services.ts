@@ -1,25 +1,25 @@
 /** What the gateways of a cluster share through hidden keys, and the background work for it. */
 import type { Settings } from '@kvorum/common';
 import { BlockedClients } from './blocked-clients.ts';
-import { CollectorChoice } from './collector-choice.ts';
+import { CollectorChoice } from './page-collection/collector-choice.ts';
 import { Cursors } from './cursors.ts';
-import { ExpiryEvents } from './expiry-events.ts';
+import { ExpiryEvents } from './pubsub/expiry-events.ts';
 import { KeptPrefixes } from './kept-prefixes.ts';
 import { KeyCounts } from './key-counts.ts';
-import { MemberReports } from './member-reports.ts';
-import { MessageHub } from './message-hub.ts';
+import { MemberReports } from './cluster/member-reports.ts';
+import { MessageHub } from './pubsub/message-hub.ts';
 import { OrphanedJobs } from './orphaned-jobs.ts';
-import type { GatewayNode } from './own-cluster.ts';
-import { ignoreOutage, OwnCluster } from './own-cluster.ts';
-import { OwnerlessPages } from './ownerless-pages.ts';
-import { PageCollector } from './page-collector.ts';
-import { RetainedPages } from './retained-pages.ts';
-import { Revisions } from './revisions.ts';
+import type { GatewayNode } from './cluster/own-cluster.ts';
+import { ignoreOutage, OwnCluster } from './cluster/own-cluster.ts';
+import { OwnerlessPages } from './page-collection/ownerless-pages.ts';
+import { PageCollector } from './page-collection/page-collector.ts';
+import { RetainedPages } from './page-collection/retained-pages.ts';
+import { Revisions } from './cluster/revisions.ts';
 import { Scripts } from './scripts.ts';
 import { Sentinel } from './sentinel.ts';
-import { SubscriberCounts } from './subscriber-counts.ts';
-import { Sweeper } from './sweeper.ts';
-import { UnlinkedPages } from './unlinked-pages.ts';
+import { SubscriberCounts } from './pubsub/subscriber-counts.ts';
+import { Sweeper } from './page-collection/sweeper.ts';
+import { UnlinkedPages } from './page-collection/unlinked-pages.ts';
 
 /** The cursors' share of `redisCacheBytes`. The scripts have the rest. */
 const CURSOR_SHARE = 1 / 5;

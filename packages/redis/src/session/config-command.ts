@@ -6,7 +6,7 @@ import { DATABASES } from '../data/names.ts';
 import { inPairs } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { echoed, fail, map, OK, syntaxError } from '../resp/reply.ts';
-import { readEventFlags, writeEventFlags } from '../services/event-setting.ts';
+import { readEventFlags, writeEventFlags } from '../services/pubsub/event-setting.ts';
 import { withSubcommands } from './session-command.ts';
 import type { SessionContext } from './session-context.ts';
 

@@ -5,7 +5,7 @@
 import { ReplyError } from '../resp/reply.ts';
 import type { Received, Words } from '../resp/request-parser.ts';
 import { bytesOf } from '../resp/request-parser.ts';
-import { sentinelSubscriptions } from '../services/sentinel-channels.ts';
+import { sentinelSubscriptions } from '../services/pubsub/sentinel-channels.ts';
 
 const JOINABLE = /^[ps]?(?:un)?subscribe$/i;
 const JOINED_BYTES_MAX = 64 * 1024;

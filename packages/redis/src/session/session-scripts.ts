@@ -9,7 +9,7 @@ import { isRequest, scriptIn } from '../commands/request.ts';
 import type { Script } from '../commands/scripts.ts';
 import { isEvalSha } from '../commands/scripts.ts';
 import type { Words } from '../resp/request-parser.ts';
-import { ignoreOutage } from '../services/own-cluster.ts';
+import { ignoreOutage } from '../services/cluster/own-cluster.ts';
 import type { Scripts } from '../services/scripts.ts';
 
 const NOT_COMPILED = '-ERR Error compiling script';

@@ -9,12 +9,12 @@ import { checkPattern, Glob } from '../data/glob.ts';
 import { checkChannel } from '../data/names.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
-import { canGetEvents } from '../services/keyspace-channels.ts';
-import type { Subscriber } from '../services/message-hub.ts';
-import type { SubscriptionKind } from '../services/sentinel-channels.ts';
-import { isSentinelSubscription } from '../services/sentinel-channels.ts';
+import { canGetEvents } from '../services/pubsub/keyspace-channels.ts';
+import type { Subscriber } from '../services/pubsub/message-hub.ts';
+import type { SubscriptionKind } from '../services/pubsub/sentinel-channels.ts';
+import { isSentinelSubscription } from '../services/pubsub/sentinel-channels.ts';
 import type { Services } from '../services/services.ts';
-import type { Claimant } from '../services/subscriber-counts.ts';
+import type { Claimant } from '../services/pubsub/subscriber-counts.ts';
 
 /** The connection, as its session pushes to it. */
 export type Outlet = Omit<Subscriber, 'protocol' | 'isSentinelClient' | 'mayRead'> & Pick<Claimant, 'account'>;

@@ -8,7 +8,7 @@ import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
 import type { Word } from '@kvorum/test-support/redis/resp-client';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { toBytes } from '../../src/resp/reply.ts';
-import { Sweeper } from '../../src/services/sweeper.ts';
+import { Sweeper } from '../../src/services/page-collection/sweeper.ts';
 import { fullPassOf } from '../support/collect.ts';
 import { startImportSource } from '../support/import-source.ts';
 import { hasRedisServer } from '../support/redis-server.ts';

@@ -1,11 +1,11 @@
 /** Runs the collector of pages when a test decides. */
 import type { Client } from '@kvorum/client';
-import { CollectorChoice } from '../../src/services/collector-choice.ts';
-import { MemberReports } from '../../src/services/member-reports.ts';
-import { OwnCluster } from '../../src/services/own-cluster.ts';
-import type { CandidateSource } from '../../src/services/page-collector.ts';
-import { PageCollector } from '../../src/services/page-collector.ts';
-import { Revisions } from '../../src/services/revisions.ts';
+import { CollectorChoice } from '../../src/services/page-collection/collector-choice.ts';
+import { MemberReports } from '../../src/services/cluster/member-reports.ts';
+import { OwnCluster } from '../../src/services/cluster/own-cluster.ts';
+import type { CandidateSource } from '../../src/services/page-collection/page-collector.ts';
+import { PageCollector } from '../../src/services/page-collection/page-collector.ts';
+import { Revisions } from '../../src/services/cluster/revisions.ts';
 
 /** Returns a function that runs one full pass, and returns the number of collections in use. */
 export function fullPassOf(client: Client, Source: new (cluster: OwnCluster, revisions: Revisions) => CandidateSource) {

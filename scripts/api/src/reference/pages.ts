@@ -189,7 +189,7 @@ function serverLimits(root: string, describe: (name: string) => string): string[
 }
 
 function limits(root: string): string[] {
-  const describe = docComments(path.join(root, 'packages/common/src/limits.ts'));
+  const describe = docComments(path.join(root, 'packages/common/src/settings/limits.ts'));
   const constants = (names: readonly ConstantName[]): string =>
     table(
       ['Name', 'Value', 'Bounds'],
@@ -221,12 +221,12 @@ function formatBytes(bytes: number): string {
 }
 
 function errors(root: string): string[] {
-  const describe = docComments(path.join(root, 'packages/common/src/errors.ts'));
+  const describe = docComments(path.join(root, 'packages/common/src/errors/errors.ts'));
   const rows = common.errorCodes.map((code) => {
     const { retryable, outcome } = new common.KvorumError(code, '');
     return [`\`${code}\``, retryable ? 'yes' : 'no', `\`${outcome}\``, describe(code)];
   });
-  const describeReason = docComments(path.join(root, 'packages/common/src/error-texts.ts'));
+  const describeReason = docComments(path.join(root, 'packages/common/src/errors/error-texts.ts'));
   const reasons = internal.reasonRules.map(({ reason, code }) => [
     `\`${reason}\``,
     `\`${code}\``,

@@ -20,7 +20,7 @@ import { explainPartial, report } from '../import-keys.ts';
 import { requireFeature } from '../require-feature.ts';
 import { Tally } from '../write-entries.ts';
 import { explainFailure } from './explain-failure.ts';
-import { FileSorter } from './file-sorter.ts';
+import { FileSorter } from '../../scratch/file-sorter.ts';
 import { parseRedisUrl } from './parse-url.ts';
 import { Servers, shardsText } from './servers.ts';
 import type { Found, Listed } from './source.ts';

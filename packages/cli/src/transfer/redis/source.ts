@@ -4,7 +4,7 @@ import type { Content, Description, Entry, Sorter } from '@kvorum/redis/internal
 import { describeKey, LeftOut, readKey, Refusal, scan, unlessRefused } from '@kvorum/redis/internal';
 import type { Connection } from './connection.ts';
 import { RIGHTS_REMEDY } from './explain-failure.ts';
-import { FileSorter } from './file-sorter.ts';
+import { FileSorter } from '../../scratch/file-sorter.ts';
 import { ServerInfo } from './server-info.ts';
 
 const KEYS_AT_ONCE = 1000;

@@ -25,7 +25,7 @@ import { afterWrite, allWrites } from '../calls/after-write.ts';
 import { resultIn, textDecoder, unexpected } from '../calls/results.ts';
 import { checkSize } from '../options/size.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
-import { freeDeleted } from './free-deleted.ts';
+import { freeDeleted } from '../pages/free-deleted.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
 
 const PURGED = 'the values are purged, and the nodes go on erasing them';

@@ -14,7 +14,7 @@ import { commitLarge } from '../writes/commit-large.ts';
 import type { CheckedStep } from './collection-head.ts';
 import { HEAD_READS_MAX, RELINK_STEPS_MAX, relinkSteps, rereadHead } from './collection-head.ts';
 import type { Skip, Write } from './differences.ts';
-import { PageStore } from './page-store.ts';
+import { PageStore } from '../pages/page-store.ts';
 
 type WriteStep = CheckedStep & { readonly write: Write };
 

@@ -14,7 +14,7 @@ import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
 import { unexpected } from '../calls/results.ts';
 import { fillingKeysText } from './filling-keys.ts';
-import { PageStore } from './page-store.ts';
+import { PageStore } from '../pages/page-store.ts';
 import { filterOf, withChecksum } from './read-history.ts';
 import type { View } from '../view.ts';
 

@@ -20,7 +20,7 @@ import type { RevertOptions, RevertResult } from '../history-calls.ts';
 import type { CollectionHead } from './collection-head.ts';
 import { readHead, relinkSteps, rereadHead } from './collection-head.ts';
 import { isCompleteAfter, isTtl } from './differences.ts';
-import { PageStore } from './page-store.ts';
+import { PageStore } from '../pages/page-store.ts';
 import { filterOf, GroupHistory, rangeOfKey } from './read-history.ts';
 import type { View } from '../view.ts';
 import { wholeView } from '../view.ts';

@@ -14,7 +14,7 @@ import { isPageOrMessage, isReadAhead, KEPT_PREFIXES, parseQuery, queryOf } from
 import { headKeyOf, smallPagesOf, STAMP_BYTES } from '../../data/pages.ts';
 import { decodeLink } from '../../data/value.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
-import type { Tables } from '../../services/subscriber-counts.ts';
+import type { Tables } from '../../services/pubsub/subscriber-counts.ts';
 import type { Hold } from './read-budget.ts';
 import type { Residents } from './residents.ts';
 import type { Store } from './store.ts';

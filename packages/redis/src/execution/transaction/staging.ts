@@ -18,7 +18,7 @@ import type { Change, StagedNames } from '../../data/draft-host.ts';
 import { headKeyOf, ownerKeyOf } from '../../data/pages.ts';
 import { BATCH_BYTES_MAX } from '../../limits.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
-import { ignoreOutage } from '../../services/own-cluster.ts';
+import { ignoreOutage } from '../../services/cluster/own-cluster.ts';
 import type { Done } from '../run-batch.ts';
 import type { Store } from './store.ts';
 import { operationOf } from './store.ts';

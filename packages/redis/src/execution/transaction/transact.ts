@@ -25,7 +25,7 @@ import type { RunLimits } from '../../limits.ts';
 import { LARGE_RETRY_MS_MAX, RETRY_MS_MAX } from '../../limits.ts';
 import { encodeReply } from '../../resp/encode-reply.ts';
 import { error } from '../../resp/reply.ts';
-import { ignoreOutage } from '../../services/own-cluster.ts';
+import { ignoreOutage } from '../../services/cluster/own-cluster.ts';
 import { isOverQuota } from '../failures.ts';
 import type { Done } from '../run-batch.ts';
 import type { Outcome, TransactionHost } from './attempt.ts';

@@ -1,0 +1,255 @@
+/**
+ * Delivers the cluster's messages to this node's subscribers. All messages are events of one partition, which one watch
+ * follows, so each arrives once and in the order of the commits.
+ *
+ * A change of a subscription takes effect at a barrier: an event that the hub writes with the subscriber counts, and
+ * then meets in its own watch. So a subscriber gets exactly the messages that were committed between its two barriers.
+ *
+ * State: the subscribers by channel and pattern, the watch, and the changes that wait for their barrier.
+ * Invariant: a subscriber that would miss a message, or whose node stays cut off, is disconnected.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { WatchEvent } from '@kvorum/client';
+import { transactionPartsOf } from '@kvorum/client/internal';
+import { EVENT_NONCE_BYTES, hiddenKinds } from '@kvorum/common/internal';
+import { Glob, matches } from '../../data/glob.ts';
+import { ALL_MESSAGES, eventKeyOf, SHARD_MESSAGES } from '../../data/names.ts';
+import { RETRY_MS_MAX } from '../../limits.ts';
+import type { Protocol } from '../../resp/encode-reply.ts';
+import { encodeReply } from '../../resp/encode-reply.ts';
+import { fromBytes, toBytes } from '../../resp/reply.ts';
+import { FollowedWatch } from './followed-watch.ts';
+import type { KeyspaceEvent } from './keyspace-channels.ts';
+import { KEYSPACE_PREFIX } from './keyspace-channels.ts';
+import type { OwnCluster } from '../cluster/own-cluster.ts';
+import { ignoreOutage } from '../cluster/own-cluster.ts';
+import type { SubscriptionKind } from './sentinel-channels.ts';
+import { resemblesEvent } from './sentinel-channels.ts';
+import type { SubscriberCounts } from './subscriber-counts.ts';
+
+export interface Subscriber {
+  readonly protocol: Protocol;
+  /** Whether all its subscriptions are Sentinel's. It then gets the node's events, and no client's imitation of one. */
+  readonly isSentinelClient: boolean;
+  /** The size of what it has not read. */
+  readonly backlogBytes: number;
+  /** Whether its token may read the key or channel. */
+  mayRead(name: string): boolean;
+  /** Sends a message. Returns false if the hub must wait until the client has read. */
+  push(text: string): boolean;
+  evict(reason: 'stalled' | 'memory' | 'missed'): void;
+}
+
+/** Tells which subscribers of a channel get a message. */
+type Audience = (subscriber: Subscriber) => boolean;
+
+const EVERYONE: Audience = () => true;
+
+interface Barrier {
+  readonly number: number;
+  readonly subscriber: Subscriber;
+  readonly deadlineMs: number;
+  readonly onReached: () => void;
+}
+
+/** The key of the barrier events. No message's nonce begins like its own. */
+const BARRIER = eventKeyOf('!', '');
+const NAME_START = hiddenKinds.event.length + EVENT_NONCE_BYTES;
+/** The time that a subscriber that is behind gets to read half of its backlog. */
+const RELIEF_MS = 250;
+const RELIEF_CHECK_MS = 5;
+const LISTEN_MS_MAX = 1000;
+export const SMALL_BACKLOG_BYTES = 256 * 1024;
+
+export class MessageHub {
+  readonly #cluster: OwnCluster;
+  readonly #counts: SubscriberCounts;
+  readonly #waitMs: number;
+  readonly #sentinelName: string;
+  readonly #onError: (error: unknown) => void;
+  readonly #subscribed = {
+    channel: new Map<string, Set<Subscriber>>(),
+    pattern: new Map<string, Set<Subscriber>>(),
+    shard: new Map<string, Set<Subscriber>>(),
+  };
+  readonly #globs = new Map<string, Glob>();
+  /** The subscribers that have not left. */
+  readonly #subscribers = new Set<Subscriber>();
+  /** The subscribers that need the watch, but no barrier and no stored count. */
+  readonly #listeners = new Set<Subscriber>();
+  #barriers: Barrier[] = [];
+  #lastBarrier = 0;
+  #writtenBarrier = 0;
+  #watch: FollowedWatch | undefined;
+  #isWriting = false;
+
+  constructor(
+    cluster: OwnCluster,
+    counts: SubscriberCounts,
+    waitMs: number,
+    sentinelName: string,
+    onError: (error: unknown) => void,
+  ) {
+    this.#cluster = cluster;
+    this.#counts = counts;
+    this.#waitMs = waitMs;
+    this.#sentinelName = sentinelName;
+    this.#onError = onError;
+  }
+
+  /** Keeps the watch and the stored counts until the subscriber leaves. To be called before its first barrier. */
+  enter(subscriber: Subscriber): void {
+    this.#subscribers.add(subscriber);
+  }
+
+  /** Calls back between two messages, once the counts are stored. Evicts the subscriber if that takes too long. */
+  atBarrier(subscriber: Subscriber, onReached: () => void): void {
+    const deadlineMs = performance.now() + Math.max(RETRY_MS_MAX, this.#waitMs);
+    this.#barriers.push({ number: (this.#lastBarrier += 1), subscriber, deadlineMs, onReached });
+    this.#write();
+  }
+
+  /**
+   * Keeps the watch open for a Sentinel client, and writes nothing. Resolves when the watch runs, or after a moment:
+   * the client must hear of a failover also while the partition of the messages is down.
+   */
+  async listen(subscriber: Subscriber): Promise<void> {
+    this.#listeners.add(subscriber);
+    this.#watch ??= this.#follow();
+    await Promise.race([this.#watch.ready.catch(ignoreOutage), delay(LISTEN_MS_MAX, undefined, { ref: false })]);
+  }
+
+  add(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
+    const subscribed = this.#subscribed[kind];
+    subscribed.set(name, (subscribed.get(name) ?? new Set()).add(subscriber));
+    if (kind === 'pattern' && !this.#globs.has(name)) this.#globs.set(name, new Glob(name));
+  }
+
+  remove(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
+    const subscribers = this.#subscribed[kind].get(name);
+    if (subscribers?.delete(subscriber) !== true || subscribers.size > 0) return;
+    this.#subscribed[kind].delete(name);
+    if (kind === 'pattern') this.#globs.delete(name);
+  }
+
+  /** Forgets a subscriber, which must have removed all its subscriptions and counts. */
+  leave(subscriber: Subscriber): void {
+    this.#listeners.delete(subscriber);
+    if (!this.#subscribers.delete(subscriber)) return;
+    this.#barriers = this.#barriers.filter((barrier) => barrier.subscriber !== subscriber);
+    this.#write();
+  }
+
+  /** Delivers a keyspace event to this node's subscribers that may read its key. */
+  announce({ channel, message, name }: KeyspaceEvent): Promise<void> {
+    return this.#broadcast(channel, message, (subscriber) => subscriber.mayRead(name));
+  }
+
+  tick(nowMs: number): void {
+    for (const { subscriber, deadlineMs } of this.#barriers) if (nowMs > deadlineMs) subscriber.evict('missed');
+    if (this.#watch?.isCutOff(nowMs, this.#waitMs)) this.#evictAll();
+    if (this.#subscribers.size > 0 || this.#isWriting) return this.#write();
+    this.#counts.release();
+    if (this.#listeners.size > 0) return;
+    this.#watch?.close();
+    this.#watch = undefined;
+  }
+
+  /** Stores the counts with a barrier, if either is due. After a failure, the next tick tries again. */
+  #write(): void {
+    const isDue = (): boolean => this.#writtenBarrier < (this.#barriers.at(-1)?.number ?? 0) || this.#counts.isStale;
+    if (this.#isWriting || !isDue()) return;
+    this.#isWriting = true;
+    const writeAll = async (): Promise<void> => {
+      do {
+        await (this.#watch ??= this.#follow()).ready;
+        const number = this.#lastBarrier;
+        await this.#counts.write({ key: BARRIER, value: `${this.#counts.id} ${number}` });
+        this.#writtenBarrier = number;
+      } while (isDue());
+    };
+    writeAll()
+      .finally(() => (this.#isWriting = false))
+      .catch(ignoreOutage)
+      .catch(this.#onError);
+  }
+
+  #follow(): FollowedWatch {
+    const onLost = (): void => {
+      this.#watch?.close();
+      this.#watch = undefined;
+      this.#evictAll();
+    };
+    const onEvent = (event: WatchEvent): Promise<void> | undefined => {
+      if (event.type === 'reset') onLost();
+      return event.type === 'put' ? this.#onEvent(fromBytes(event.key), fromBytes(event.value)) : undefined;
+    };
+    const watch = transactionPartsOf(this.#cluster.client).watchBeside(toBytes(ALL_MESSAGES), toBytes(BARRIER));
+    return new FollowedWatch(watch, { onEvent, onLost, onError: this.#onError });
+  }
+
+  get #all(): Set<Subscriber> {
+    return new Set([...this.#subscribers, ...this.#listeners]);
+  }
+
+  #evictAll(): void {
+    for (const subscriber of this.#all) subscriber.evict('missed');
+  }
+
+  async #onEvent(key: string, value: string): Promise<void> {
+    if (key === BARRIER) {
+      const [id, number] = value.split(' ');
+      while (id === this.#counts.id && (this.#barriers[0]?.number ?? Infinity) <= Number(number))
+        this.#barriers.shift()?.onReached();
+      return;
+    }
+    const channel = key.slice(NAME_START);
+    if (key.startsWith(hiddenKinds.event)) await this.#broadcast(channel, value, this.#audienceOf(channel, value));
+    else if (key.startsWith(SHARD_MESSAGES))
+      await this.#deliver(this.#subscribed.shard.get(channel), ['smessage', channel, value], EVERYONE);
+  }
+
+  /** The audience of a message that a client has published. */
+  #audienceOf(channel: string, value: string): Audience {
+    // A token can subscribe here for the events of its keys, without a right to the channel.
+    if (channel.startsWith(KEYSPACE_PREFIX)) return (subscriber) => subscriber.mayRead(channel);
+    return resemblesEvent(channel, value, this.#sentinelName) ? (subscriber) => !subscriber.isSentinelClient : EVERYONE;
+  }
+
+  /** Delivers to the subscribers of the channel, and of the patterns that match it. */
+  async #broadcast(channel: string, value: string, audience: Audience): Promise<void> {
+    await this.#deliver(this.#subscribed.channel.get(channel), ['message', channel, value], audience);
+    for (const [pattern, glob] of this.#globs) {
+      const isMatch = matches(glob, channel);
+      const subscribers = isMatch === false ? undefined : this.#subscribed.pattern.get(pattern);
+      if (isMatch === true) await this.#deliver(subscribers, ['pmessage', pattern, channel, value], audience);
+      else for (const subscriber of subscribers ?? []) if (audience(subscriber)) subscriber.evict('missed');
+    }
+  }
+
+  async #deliver(subscribers: Iterable<Subscriber> = [], items: string[], audience: Audience): Promise<void> {
+    const texts: string[] = [];
+    for (const subscriber of subscribers) {
+      if (!audience(subscriber)) continue;
+      const text = (texts[subscriber.protocol] ??= encodeReply({ type: 'push', items }, subscriber.protocol));
+      if (!subscriber.push(text)) await this.#relieve(subscriber);
+    }
+  }
+
+  /**
+   * Gives the subscribers that are behind a moment to read, and evicts those that read nothing. `full` must read half
+   * of its backlog.
+   */
+  async #relieve(full: Subscriber): Promise<void> {
+    let behind = Array.from(this.#all, (subscriber) => ({ subscriber, bytes: subscriber.backlogBytes }));
+    for (let waitedMs = 0; ; waitedMs += RELIEF_CHECK_MS) {
+      behind = behind.filter(
+        ({ subscriber, bytes }) => subscriber.backlogBytes > Math.max(SMALL_BACKLOG_BYTES, bytes / 2),
+      );
+      if (behind.length === 0 || waitedMs >= RELIEF_MS) break;
+      await delay(RELIEF_CHECK_MS);
+    }
+    for (const { subscriber, bytes } of behind)
+      if (subscriber === full || subscriber.backlogBytes >= bytes) subscriber.evict('stalled');
+  }
+}
