@@ -2,6 +2,9 @@
  * Orders the users of each key by arrival: transactions that have had a conflict, a bucket's updates, and the jobs of a
  * Redis gateway.
  *
+ * There is one exception to that order: an ordinary position that still waits gives way to an urgent one. No position
+ * overtakes one that is urgent or has begun.
+ *
  * The queue only saves retries: a commit still checks every read. A user may therefore leave before its work is done.
  *
  * State: the positions at each key in use. Invariant: the order of two positions is the same at all keys, so none wait
@@ -10,14 +13,14 @@
 
 export interface QueuePosition {
   readonly keys: readonly string[];
-  /** Whether it goes ahead of all positions that have not begun and are not urgent. */
+  /** Whether it overtakes the ordinary positions that still wait. */
   readonly isUrgent?: boolean;
 }
 
 export class KeyQueue<Position extends QueuePosition = QueuePosition> {
   readonly #queues = new Map<string, Set<Position>>();
   /** The positions that have not begun, in order, each with its callback. */
-  #waiting = new Map<Position, () => void>();
+  readonly #waiting = new Map<Position, () => void>();
 
   get waitingCount(): number {
     return this.#waiting.size;
@@ -31,17 +34,16 @@ export class KeyQueue<Position extends QueuePosition = QueuePosition> {
   join(position: Position, onBegin: () => void): void {
     for (const key of position.keys) {
       const queue = this.#queues.get(key) ?? new Set<Position>();
-      const ahead = position.isUrgent && [...queue].filter((each) => each.isUrgent || !this.#waiting.has(each));
-      this.#queues.set(key, ahead ? new Set([...ahead, position, ...queue]) : queue.add(position));
+      queue.add(position);
+      if (position.isUrgent) this.#overtakeIn(queue);
+      this.#queues.set(key, queue);
     }
-    if (this.#isFirst(position)) onBegin();
-    else if (position.isUrgent)
-      this.#waiting = new Map([
-        ...[...this.#waiting].filter(([each]) => each.isUrgent),
-        [position, onBegin],
-        ...this.#waiting,
-      ]);
-    else this.#waiting.set(position, onBegin);
+    if (this.#isFirst(position)) {
+      onBegin();
+      return;
+    }
+    this.#waiting.set(position, onBegin);
+    if (position.isUrgent) this.#overtakeAmongWaiting();
   }
 
   /** Removes positions, whether they have begun or not. Ignores those that are not queued. */
@@ -72,6 +74,28 @@ export class KeyQueue<Position extends QueuePosition = QueuePosition> {
         batch.add(position);
         this.#waiting.delete(position);
       }
+    }
+  }
+
+  #givesWay(position: Position): boolean {
+    return !position.isUrgent && this.#waiting.has(position);
+  }
+
+  /** Moves the positions that give way to the end of a key's queue. They keep their order. */
+  #overtakeIn(queue: Set<Position>): void {
+    const overtaken = [...queue].filter((position) => this.#givesWay(position));
+    for (const position of overtaken) {
+      queue.delete(position);
+      queue.add(position);
+    }
+  }
+
+  /** Does the same for the order in which `gather` visits the waiting positions. */
+  #overtakeAmongWaiting(): void {
+    const overtaken = [...this.#waiting].filter(([position]) => this.#givesWay(position));
+    for (const [position, onBegin] of overtaken) {
+      this.#waiting.delete(position);
+      this.#waiting.set(position, onBegin);
     }
   }
 
