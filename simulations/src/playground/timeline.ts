@@ -5,42 +5,25 @@
  * State: the world, what was recorded of it, and the analysis of that. Invariant: recording only watches, so it changes
  * no run.
  */
-import { encodeUtf8, groupOfHash, keyHash } from '@kvorum/common';
 import type { Recording } from '@kvorum/report';
 import { recordRun } from '../report/record-run.ts';
 import { Recorder } from '../report/recorder.ts';
 import { Run } from '../run/run.ts';
 import { isClient } from '../world/process-name.ts';
-import { Ballots } from './ballots.ts';
-import type { Endpoint, Frame, Line, LinkState, NodeState, Ring } from './frame.ts';
+import { ClusterStates, partitionOf } from './cluster-states.ts';
+import type { Endpoint, Frame, Line, Message, Verdict } from './frame.ts';
 import { messageLines, messageOf, operationLines, protocolLines } from './narration.ts';
 import { callAt, clientName, viewAt } from './operations.ts';
 import type { Key, Plan } from './plan.ts';
-import { ANY_NODE, DELAY_MS_MAX, KEYS } from './plan.ts';
+import { ANY_NODE, DELAY_MS_MAX } from './plan.ts';
 import { Player, shapeOf } from './player.ts';
 import type { Finding } from './proof.ts';
 import { firstFinding } from './proof.ts';
-import type { ReplicaState } from './replica-state.ts';
-import { NO_REPLICA, replicaState, signatureOf, suspectsOf } from './replica-state.ts';
 
+/** The world's least lead over the viewer. It exceeds the longest delay that a plan can give a link. */
 const AHEAD_MS_MIN = DELAY_MS_MAX + 100;
 const EVENTS_SHOWN = 40;
 const OPERATIONS_SHOWN = 6;
-
-/** The values that something has had. */
-class Changes<Value> {
-  readonly #times: number[] = [];
-  readonly #values: Value[] = [];
-
-  add(atUs: number, value: Value): void {
-    this.#times.push(atUs);
-    this.#values.push(value);
-  }
-
-  at(atUs: number): Value | undefined {
-    return this.#values[this.#times.findLastIndex((time) => time <= atUs)];
-  }
-}
 
 interface Analysis {
   readonly group: number;
@@ -54,16 +37,7 @@ export class Timeline {
   readonly run: Run;
   readonly player: Player;
   readonly #recorder: Recorder;
-  readonly #hashes = new Changes<string>();
-  readonly #rings = new Changes<Ring>();
-  readonly #faults = new Changes<{ readonly links: LinkState[]; readonly statuses: NodeState['status'][] }>();
-  /** By process and group. */
-  readonly #replicas: { signature: string; readonly states: Changes<ReplicaState> }[][];
-  /** The ballots of each group. `leading` is the ballot of its newest leader. */
-  readonly #groups: { readonly ballots: Ballots; readonly leading: Changes<string> }[];
-  /** The peers that each process suspects, over time. */
-  readonly #suspects: Changes<readonly number[]>[];
-  #epoch = -1;
+  readonly #states: ClusterStates;
   #analysis: Analysis | undefined;
 
   constructor(plan: Plan, run = new Run({ ...shapeOf(plan), run: () => undefined }, { seed: plan.seed, seconds: 0 })) {
@@ -72,19 +46,18 @@ export class Timeline {
     this.run = run;
     this.#recorder = new Recorder(world.processes.length, plan.protocol);
     recordRun(this.#recorder, world, run.nemesis);
-    this.#replicas = world.processes.map(() =>
-      Array.from({ length: plan.partitions }, () => ({ signature: '', states: new Changes() })),
-    );
-    this.#groups = Array.from({ length: plan.partitions }, () => ({ ballots: new Ballots(), leading: new Changes() }));
-    this.#suspects = world.processes.map(() => new Changes());
-    const onTraced = (): void => this.#hashes.add(world.schedule.nowUs, world.trace.hash);
-    const onFault = (): void => this.#noteFaults();
+    this.#states = new ClusterStates(run, plan);
+    const onTraced = (): void => this.#states.noteTrace();
+    const onFault = (): void => this.#states.noteFaults(this.player);
     world.network.watch(onTraced);
     world.watch({
       onNote: onTraced,
-      onUp: (process) => this.#noteStart(process),
+      onUp: (process) => {
+        onFault();
+        this.#states.noteStart(process);
+      },
       onDown: onFault,
-      onTurn: (process) => this.#noteReplicas(process),
+      onTurn: (process) => this.#states.noteTurn(process),
     });
     this.player = new Player(run, plan, onFault);
   }
@@ -100,53 +73,39 @@ export class Timeline {
 
   frameAt(atMs: number, key: Key): Frame {
     const atUs = atMs * 1000;
-    if (this.run.world.nowMs < atMs + AHEAD_MS_MIN) {
-      this.player.runTo(atMs + 2 * AHEAD_MS_MIN);
-      this.#analysis = undefined;
-    }
-    const group = groupOfHash(hashOf(key), this.plan.partitions);
+    const group = partitionOf(key, this.plan.partitions);
+    this.#runAheadOf(atMs);
     if (this.#analysis?.group !== group) this.#analysis = this.#analyse(group);
-    const { recording, finding, lines } = this.#analysis;
-    const { links = [], statuses = [] } = this.#faults.at(atUs) ?? {};
+    const { finding, lines } = this.#analysis;
     const operations = this.player.operations.all.filter(({ pending }) => pending.invokedAt <= atUs);
-    const found = finding !== undefined && finding.atUs <= atUs ? finding : undefined;
-    const isInFlight = ({ sentUs, arrivedUs }: Recording['messages'][number]): boolean =>
-      sentUs <= atUs && atUs < arrivedUs;
-    const messages = [];
-    for (const [id, message] of recording.messages.entries())
-      if (isInFlight(message)) messages.push(messageOf(message, id, group, (process) => this.#endpointOf(process)));
-    const leading = this.#groups[group - 1]?.leading.at(atUs);
-    const timeOf = (line: Line | undefined): number | undefined => line && Math.ceil(line.atMs);
     return {
       atMs,
-      traceHash: this.#hashes.at(atUs) ?? '',
-      ring: this.#rings.at(atUs),
-      nodes: statuses.map((status, process) => {
-        const state = this.#replicas[process]?.[group - 1]?.states.at(atUs) ?? NO_REPLICA;
-        const isDeposed = status !== 'down' && state.role === 'leader' && state.ballot !== leading;
-        const suspects = (status !== 'down' && this.#suspects[process]?.at(atUs)) || [];
-        return { node: process + 1, status, ...state, isDeposed, suspects };
-      }),
-      links,
+      ...this.#states.at(atUs, group),
       clients: [...new Set(operations.map(({ request }) => request.via))],
-      messages,
-      events: lines
-        .filter((line) => line.atMs <= atMs)
-        .slice(-EVENTS_SHOWN)
-        .reverse(),
-      operations: operations
-        .slice(-OPERATIONS_SHOWN)
-        .map((each) => viewAt(each, atUs))
-        .reverse(),
-      verdict: {
-        type: found?.type ?? 'linearizable',
-        operations: operations.length,
-        proof: found?.proof.map((each) => viewAt(each, found.atUs)) ?? [],
-      },
-      previousMs: timeOf(lines.findLast((line) => Math.ceil(line.atMs) < atMs)),
-      nextMs: timeOf(lines.find((line) => line.atMs > atMs)),
-      electionMs: timeOf(lines.find((line) => line.isElection === true && line.atMs > atMs)),
+      messages: this.#messagesInFlight(this.#analysis, atUs),
+      events: latest(
+        lines.filter((line) => line.atMs <= atMs),
+        EVENTS_SHOWN,
+      ),
+      operations: latest(operations, OPERATIONS_SHOWN).map((each) => viewAt(each, atUs)),
+      verdict: verdictAt(atUs, finding, operations.length),
+      ...eventTimesAround(atMs, lines),
     };
+  }
+
+  #runAheadOf(atMs: number): void {
+    if (this.run.world.nowMs >= atMs + AHEAD_MS_MIN) return;
+    this.player.runTo(atMs + 2 * AHEAD_MS_MIN);
+    this.#analysis = undefined;
+  }
+
+  #messagesInFlight({ recording, group }: Analysis, atUs: number): Message[] {
+    const messages: Message[] = [];
+    for (const [id, message] of recording.messages.entries()) {
+      const isInFlight = message.sentUs <= atUs && atUs < message.arrivedUs;
+      if (isInFlight) messages.push(messageOf(message, id, group, (process) => this.#endpointOf(process)));
+    }
+    return messages;
   }
 
   #analyse(group: number): Analysis {
@@ -168,56 +127,24 @@ export class Timeline {
     const [via] = [...this.player.operations.clients].find(([, client]) => client.process === process) ?? [];
     return { isClient: true, number: via ?? ANY_NODE, name: via === undefined ? 'operator' : clientName(via) };
   }
-
-  #noteFaults(): void {
-    const { world } = this.run;
-    const { nodes, paused, links } = this.player;
-    const statuses = nodes.map((node) =>
-      world.node(node - 1) === undefined ? 'down' : paused.has(node) ? 'paused' : 'up',
-    );
-    this.#faults.add(world.schedule.nowUs, { links, statuses });
-  }
-
-  /** Until its first turn, the node has only the log of its disk. */
-  #noteStart(process: number): void {
-    const { nowUs } = this.run.world.schedule;
-    this.#noteFaults();
-    this.#suspects[process]?.add(nowUs, []);
-    for (const replica of this.#replicas[process] ?? []) {
-      replica.signature = '';
-      replica.states.add(nowUs, { ...NO_REPLICA, ...replica.states.at(nowUs), role: 'starting' });
-    }
-  }
-
-  #noteReplicas(process: number): void {
-    const { world } = this.run;
-    const node = world.node(process);
-    if (node === undefined) return;
-    const { nowUs } = world.schedule;
-    this.#groups.forEach(({ ballots, leading }, index) => {
-      const replica = this.#replicas[process]?.[index];
-      const signature = signatureOf(this.run, process, index + 1);
-      if (replica === undefined || signature === replica.signature) return;
-      replica.signature = signature;
-      replica.states.add(nowUs, replicaState(this.run, process, index + 1, ballots));
-      if (ballots.leading !== leading.at(nowUs)) leading.add(nowUs, ballots.leading);
-    });
-    const suspects = suspectsOf(this.run, process);
-    if (suspects.join() !== this.#suspects[process]?.at(nowUs)?.join()) this.#suspects[process]?.add(nowUs, suspects);
-    const { layout } = node;
-    if (layout === undefined || layout.epoch <= this.#epoch) return;
-    this.#epoch = layout.epoch;
-    this.#rings.add(nowUs, {
-      partitions: layout.groups.slice(1).map(({ members }) => members),
-      keys: KEYS.map((key) => ({
-        key,
-        position: hashOf(key) / 2 ** 32,
-        partition: groupOfHash(hashOf(key), this.plan.partitions),
-      })),
-    });
-  }
 }
 
-function hashOf(key: Key): number {
-  return keyHash({ routing: 'tag' }, encodeUtf8(key));
+/** The last `count` items, newest first. */
+function latest<Item>(items: readonly Item[], count: number): Item[] {
+  return items.slice(-count).reverse();
+}
+
+/** The verdict shows a finding only from the instant at which the checker made it. */
+function verdictAt(atUs: number, finding: Finding | undefined, operations: number): Verdict {
+  if (finding === undefined || atUs < finding.atUs) return { type: 'linearizable', operations, proof: [] };
+  return { type: finding.type, operations, proof: finding.proof.map((each) => viewAt(each, finding.atUs)) };
+}
+
+function eventTimesAround(atMs: number, lines: Analysis['lines']): Pick<Frame, 'previousMs' | 'nextMs' | 'electionMs'> {
+  const timeOf = (line: Line | undefined): number | undefined => line && Math.ceil(line.atMs);
+  return {
+    previousMs: timeOf(lines.findLast((line) => Math.ceil(line.atMs) < atMs)),
+    nextMs: timeOf(lines.find((line) => line.atMs > atMs)),
+    electionMs: timeOf(lines.find((line) => line.isElection === true && line.atMs > atMs)),
+  };
 }
