@@ -51,6 +51,12 @@ describe('simulate', () => {
     expect(status).toBe(0);
     expect(text).toContain('all 30 runs passed');
     expect(text).toContain('determinism check: 3 runs repeated, 3 with the same trace hash');
+    for (const seed of [1, 17, 30]) {
+      const oneFails = await simulated({}, ({ options }) => (options.seed === seed ? failing() : outcomeOf()));
+      expect(oneFails.status, `seed ${seed} fails`).toBe(1);
+      expect(oneFails.text).toContain('1 run of 30 failed');
+      expect(oneFails.text).not.toContain('all 30 runs passed');
+    }
   });
 
   it('prints the first seed that it derived from the commit', async () => {
