@@ -4,17 +4,17 @@
 import type { Outcome, Task } from './task.ts';
 
 /** Runs one task at a time; undefined when it was stopped meanwhile. */
-export type RunTask = (task: Task) => Promise<Outcome | undefined>;
+export type RunTask<T = Task> = (task: T) => Promise<Outcome | undefined>;
 
 /** Outcomes come in the order in which the runs end. Returns early when the signal is aborted. */
-export async function runTasks<T extends Task>(
+export async function runTasks<T>(
   tasks: Iterable<T>,
-  lanes: readonly RunTask[],
+  lanes: readonly RunTask<T>[],
   signal: AbortSignal,
   onOutcome: (task: T, outcome: Outcome) => void,
 ): Promise<void> {
   const queue = tasks[Symbol.iterator]();
-  const work = async (run: RunTask): Promise<void> => {
+  const work = async (run: RunTask<T>): Promise<void> => {
     while (!signal.aborted) {
       const next = queue.next();
       if (next.done === true) return;

@@ -94,24 +94,27 @@ function watching(
   return { watched: { ...scenario, run }, reached: () => reached?.firstMs ?? {} };
 }
 
+/** An outcome without complaints or figures. */
+export const emptyOutcome: Outcome = {
+  complaints: [],
+  traceHash: 'none',
+  simulatedMs: 0,
+  tookMs: 0,
+  checkedOperations: 0,
+  faults: {},
+  numberedFaults: undefined,
+  counts: {},
+  marks: {},
+  reached: {},
+  repeated: false,
+  sameHash: true,
+  deeds: [],
+  trace: [],
+};
+
 /** The outcome of a run that came to no end. */
-export function unfinished(task: Task, complaint: string): Outcome {
-  return {
-    complaints: [complaint],
-    traceHash: 'none',
-    simulatedMs: 0,
-    tookMs: 0,
-    checkedOperations: 0,
-    faults: {},
-    numberedFaults: undefined,
-    counts: {},
-    marks: {},
-    reached: {},
-    repeated: task.repeat,
-    sameHash: !task.repeat,
-    deeds: [],
-    trace: [],
-  };
+export function unfinished({ repeat }: Pick<Task, 'repeat'>, complaint: string): Outcome {
+  return { ...emptyOutcome, complaints: [complaint], repeated: repeat, sameHash: !repeat };
 }
 
 function countFaults(deeds: readonly Deed[]): Record<string, number> {

@@ -15,7 +15,7 @@ import { unfinished } from './task.ts';
  * long that what functions are called with is worth noting from the first call on. Each job has its own processor to
  * collect garbage on.
  */
-const NODE_FLAGS = ['--max-semi-space-size=64', '--no-lazy-feedback-allocation', '--single-threaded-gc'];
+export const NODE_FLAGS = ['--max-semi-space-size=64', '--no-lazy-feedback-allocation', '--single-threaded-gc'];
 /** Far more than any run takes: one that goes on for so long goes on for ever. */
 const RUN_MS_MAX = 10 * 60_000;
 const LAST_WORDS_MAX = 2000;
@@ -32,8 +32,11 @@ export interface WorkerOptions {
   readonly runMsMax?: number;
 }
 
+/** A worker's entry decides what else its tasks hold. */
+type AnyTask = Pick<Task, 'repeat'>;
+
 interface Pending {
-  readonly task: Task;
+  readonly task: AnyTask;
   readonly settle: (outcome: Outcome | undefined) => void;
   readonly fail: (error: Error) => void;
 }
@@ -54,7 +57,7 @@ export class WorkerProcess {
   }
 
   /** Undefined when it was closed meanwhile. Rejects when the process cannot be started at all. */
-  async run(task: Task): Promise<Outcome | undefined> {
+  async run(task: AnyTask): Promise<Outcome | undefined> {
     if (this.#closed) return undefined;
     if (this.#pending !== undefined) throw new Error('a worker runs one task at a time');
     const child = (this.#child ??= this.#start());
@@ -122,7 +125,7 @@ export class WorkerProcess {
 export async function withWorkers<T>(
   jobs: number,
   signal: AbortSignal,
-  use: (lanes: readonly RunTask[]) => Promise<T>,
+  use: (lanes: readonly RunTask<AnyTask>[]) => Promise<T>,
   options: WorkerOptions = {},
 ): Promise<T> {
   const workers = Array.from({ length: jobs }, () => new WorkerProcess(options));

@@ -13,7 +13,9 @@ export async function bySimulation(mutants, options, report) {
   const queue = [];
   for (const mutant of mutants) {
     const hint = hints[mutant.name];
-    if (options.all || hint === undefined || hint.brief !== undefined) queue.push(mutant);
+    if (options.all) queue.push(mutant);
+    else if (mutant.test) report({ mutant, status: 'skipped', detail: 'has a named test' });
+    else if (hint === undefined || hint.brief !== undefined) queue.push(mutant);
     else report({ mutant, status: 'skipped', detail: 'needs a long search' });
   }
   const searches = new Searches(queue);
@@ -28,17 +30,21 @@ export async function bySimulation(mutants, options, report) {
 }
 
 async function hunt(searches, mutant, hint, options) {
-  const startMs = performance.now();
+  let spentSeconds = 0;
   const notes = [];
   let runs = 0;
   for (const { until, ...attempt } of attemptsFor(mutant, hint, options)) {
-    const wallSeconds = until * options.budget - (performance.now() - startMs) / 1000;
-    if (wallSeconds <= 0) continue;
-    const { seed, next, checkers, complaints, control, error } = await searches
-      .search(mutant, { ...attempt, wallSeconds })
+    const cpuSeconds = until * options.budget - spentSeconds;
+    if (cpuSeconds <= 0) continue;
+    const { seed, next, checkers, complaints, control, tookSeconds, error } = await searches
+      .search(mutant, { ...attempt, cpuSeconds })
       .catch((error) => ({ error }));
-    runs += error ? 0 : next - attempt.first;
-    if (error) notes.push(error.message);
+    if (error) {
+      notes.push(error.message);
+      continue;
+    }
+    runs += next - attempt.first;
+    spentSeconds += tookSeconds;
     if (seed === undefined) continue;
     const run = `seed ${seed} of ${mutant.scenario}${attempt.seconds ? `, ${attempt.seconds} s` : ''}`;
     if (control.length > 0) {
@@ -50,7 +56,9 @@ async function hunt(searches, mutant, hint, options) {
       saveHint(mutant.name, { ...hint, checkers, brief });
     return { status: 'caught', checkers, detail: `${run} (${checkers.join(', ')}): ${firstLine(complaints[0])}` };
   }
-  return { status: 'survived', detail: [`${runs} runs of ${mutant.scenario}`, ...notes].join('; ') };
+  // A sample's short search cannot tell a stale seed from a weakened check.
+  const status = options.sample !== undefined && runs > 0 ? 'deferred' : 'survived';
+  return { status, detail: [`${runs} runs of ${mutant.scenario}`, ...notes].join('; ') };
 }
 
 /** The searches to try, cheapest first. Each ends once the share `until` of the budget is spent. */

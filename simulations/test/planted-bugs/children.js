@@ -1,13 +1,12 @@
 /** Searches in processes of their own: a planted bug may do anything to the process that it runs in. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { NODE_FLAGS } from '../../dist/cli/worker-process.js';
+import { NO_ANSWER_MS, startNode } from './processes.js';
 import { switchedSources } from './switched-sources.js';
 
 const script = fileURLToPath(new URL('search.js', import.meta.url));
-/** A search ends with a run: so long one may take, and the same without the bug. A planted bug may make it endless. */
-const LAST_RUNS_MS = 180_000;
 
 /** Searches for these bugs, each process going from one to the next: it has the code warm already. */
 export class Searches {
@@ -21,12 +20,12 @@ export class Searches {
 
   /**
    * Looks for the bug in `seeds` seeds from `first` on. `seconds`: simulated ones of each run, instead of the
-   * scenario's own. `checkers`: only their complaints count, instead of any that fits the bug. `wallSeconds`: no more
+   * scenario's own. `checkers`: only their complaints count, instead of any that fits the bug. `cpuSeconds`: no more
    * runs after so long. The run that was found is made without the bug, too. The result is that of search.js.
    */
-  async search(bug, { first = 1, seeds, seconds, checkers, wallSeconds }) {
+  async search(bug, { first = 1, seeds, seconds, checkers, cpuSeconds }) {
     const process = this.#idle.pop() ?? new SearchProcess(this.#sources);
-    const result = await process.search({ bug, first, seeds, seconds, checkers, wallSeconds });
+    const result = await process.search({ bug, first, seeds, seconds, checkers, cpuSeconds });
     this.#idle.push(process);
     return result;
   }
@@ -38,24 +37,21 @@ export class Searches {
 }
 
 class SearchProcess {
-  #child = spawn(process.execPath, [script], { stdio: ['pipe', 'pipe', 'inherit'] });
+  #child = startNode([...NODE_FLAGS, script]);
   #lines = createInterface({ input: this.#child.stdout });
 
   constructor(sources) {
-    // It may end before it has read all; the search tells that.
-    this.#child.stdin.on('error', () => undefined);
     this.#send(sources);
   }
 
   async search(limits) {
-    const { bug, wallSeconds } = limits;
+    const { bug, cpuSeconds } = limits;
     const over = new AbortController();
     const ended = once(this.#child, 'close', over).then(([status, signal]) => {
       const reason = signal === 'SIGKILL' ? 'a run of it does not end' : `status ${status}`;
       throw new Error(`the search for ${bug.name} ended without a result: ${reason}`);
     });
-    const timeoutMs = Math.ceil(Math.max(0, wallSeconds ?? Infinity) * 1000) + LAST_RUNS_MS;
-    const timer = Number.isFinite(timeoutMs) && setTimeout(() => this.#child.kill('SIGKILL'), timeoutMs);
+    const timer = setTimeout(() => this.#child.kill('SIGKILL'), cpuSeconds * 1000 + NO_ANSWER_MS);
     this.#send(limits);
     try {
       const [line] = await Promise.race([once(this.#lines, 'line', over), ended]);

@@ -5,7 +5,7 @@
  * `checkers` complained in that run. `seeds` is the first seed that caught it in full-length runs. A hint without
  * `brief` marks a mutant that needs a long search.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { outputFile } from './report.js';
 
 const committed = new URL('found.json', import.meta.url);
@@ -17,6 +17,9 @@ export function readHints() {
   return { ...read(committed), ...read(local()) };
 }
 
+/** Replaces the file as a whole, because another process of `npm run search` may be reading it. */
 export function saveHint(name, hint) {
-  writeFileSync(local(), `${JSON.stringify({ ...read(local()), [name]: hint })}\n`);
+  const next = `${local()}.${process.pid}`;
+  writeFileSync(next, `${JSON.stringify({ ...read(local()), [name]: hint })}\n`);
+  renameSync(next, local());
 }

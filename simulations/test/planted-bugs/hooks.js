@@ -6,7 +6,6 @@
  * Tests can be imported too: they are compiled on the way, and get the compiled sources that they ask for.
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 
 const QUERY = 'planted';
 
@@ -53,15 +52,11 @@ export async function resolve(specifier, context, next) {
 }
 
 export async function load(url, context, next) {
-  const { pathname } = new URL(url);
-  const source = sources.get(url) ?? (pathname.endsWith('.ts') ? await compile(pathname) : undefined);
-  return source === undefined ? next(url, context) : { format: 'module', source, shortCircuit: true };
-}
-
-async function compile(file) {
-  const { default: typescript } = await import('typescript');
-  const compilerOptions = { module: typescript.ModuleKind.ESNext, target: typescript.ScriptTarget.ES2023 };
-  return typescript.transpileModule(await readFile(file, 'utf8'), { compilerOptions }).outputText;
+  if (sources.has(url)) return { format: 'module', source: sources.get(url), shortCircuit: true };
+  const [file] = url.split('?');
+  if (!file.endsWith('.ts')) return next(url, context);
+  const stripTypes = await import('../../../scripts/strip-types.js');
+  return stripTypes.load(file, context, next);
 }
 
 export function plantedUrl(url, bug) {

@@ -1,5 +1,5 @@
 /**
- * The uncommitted report of a run. A result has the `mutant`, its `status` (caught, survived, stale or skipped), a
+ * The uncommitted report of a run. A result has the `mutant`, its `status` (one of `STATUSES`), a
  * `detail` and, if a simulation caught the mutant, the `checkers` that complained.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { checkerNames } from './checkers.js';
 import { root } from './compiled.js';
 
-const STATUSES = ['survived', 'stale', 'skipped', 'caught'];
+const STATUSES = ['survived', 'stale', 'deferred', 'skipped', 'caught'];
 
 export function outputFile(name) {
   const folder = new URL('.mutants/', root);

@@ -14,7 +14,7 @@ for await (const line of createInterface({ input: process.stdin })) {
   else process.stdout.write(`${JSON.stringify(await search(asked))}\n`);
 }
 
-async function search({ bug, first, seeds, seconds, checkers, wallSeconds }) {
+async function search({ bug, first, seeds, seconds, checkers, cpuSeconds }) {
   /** A complaint of another kind may have another reason: a run with the bug is not the run without it. */
   const counts = (complaint) => {
     const checker = checkerOf(complaint);
@@ -22,12 +22,11 @@ async function search({ bug, first, seeds, seconds, checkers, wallSeconds }) {
     return fits(checker, bug.breaks) && isExpected && complaint.includes(bug.bound ?? '');
   };
   const run = await plants.runner(bug);
-  const startedMs = performance.now();
-  const tookSeconds = () => (performance.now() - startedMs) / 1000;
-  const isTimeLeft = () => wallSeconds === undefined || tookSeconds() < wallSeconds;
+  const startSeconds = usedCpuSeconds();
+  const tookSeconds = () => usedCpuSeconds() - startSeconds;
   let found;
   let next = first;
-  for (; next < first + seeds && found === undefined && isTimeLeft(); next += 1) {
+  for (; next < first + seeds && found === undefined && tookSeconds() < cpuSeconds; next += 1) {
     const result = run(true, next, seconds);
     if (result.complaints.some(counts)) found = result;
   }
@@ -41,5 +40,11 @@ async function search({ bug, first, seeds, seconds, checkers, wallSeconds }) {
     /** The first seed that was not run. */
     next,
     control: control?.complaints,
+    tookSeconds: tookSeconds(),
   };
+}
+
+function usedCpuSeconds() {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1e6;
 }

@@ -3,5 +3,9 @@ import { register } from 'node:module';
 import { inject } from 'vitest';
 import { root } from './compiled.js';
 
-const sources = new Map(Object.entries(inject('sources')));
-register('./hooks.js', import.meta.url, { data: { root: root.href, sources } });
+// Vitest runs this file again before each test file of a thread.
+if (globalThis.hasMutantHooks !== true) {
+  globalThis.hasMutantHooks = true;
+  const sources = new Map(Object.entries(inject('sources')));
+  register('./hooks.js', import.meta.url, { data: { root: root.href, sources } });
+}
