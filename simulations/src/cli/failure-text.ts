@@ -58,11 +58,11 @@ export function reducedText(
   ];
 }
 
-function complaintLines({ complaints }: Outcome): string[] {
+export function complaintLines({ complaints }: Outcome): string[] {
   return ['  failed checks:', ...complaints.flatMap((complaint) => complaint.split('\n').map((line) => `    ${line}`))];
 }
 
-function traceLines({ trace }: Outcome): string[] {
+export function traceLines({ trace }: Outcome): string[] {
   if (trace.length === 0) return [];
   return [
     '  last events, with their simulated time in seconds:',

@@ -63,15 +63,16 @@ export function distinctPoints(points: readonly CrashPoint[]): readonly CrashPoi
 
 /** The run with a crash at the point; `keeps` tells whether the commit under way then is on disk. */
 export function crashAt(seed: number, number: number, keeps: boolean, story = failover): RunResult {
-  let next = 0;
-  return runScenario(
-    scenarioOf(story, () => (next += 1) === number + 1, keeps),
-    { seed, seconds: 1 },
-  );
+  return runScenario(crashScenario(story, number, keeps), { seed, seconds: 1 });
+}
+
+/** The story with a crash at the point. */
+export function crashScenario(story: Story, number: number, keeps: boolean): Scenario {
+  return scenarioOf(story, (_, reached) => reached === number, keeps);
 }
 
 /** Whether the power goes at this point; there are thousands of them in a run, and what each is takes time to say. */
-type Strike = (point: () => CrashPoint) => boolean;
+type Strike = (point: () => CrashPoint, number: number) => boolean;
 
 function scenarioOf(story: Story, strikes: Strike, keeps = true): Scenario {
   return {
@@ -93,7 +94,7 @@ function scenarioOf(story: Story, strikes: Strike, keeps = true): Scenario {
   };
 }
 
-const failover: Story = {
+export const failover: Story = {
   summary: 'formation, some writes, a follower that falls behind and receives a snapshot, and a change of leader',
   nodes: 3,
   run(run, arm) {
@@ -125,7 +126,7 @@ function watch(run: Run, strikes: Strike, instead?: () => void): void {
       const kind = frame === undefined ? what : `${what} ${typesOf(frame)}`;
       return { number, process, atUs: world.schedule.nowUs, kind, writing: world.disk(process).isWriting };
     };
-    if (!strikes(point)) return;
+    if (!strikes(point, number)) return;
     world.note(`crash point ${number}: ${processName(process)}, ${point().kind}`);
     run.count('crash points reached');
     if (instead !== undefined) return instead();

@@ -1,0 +1,115 @@
+/**
+ * The subjects of a search. Each is an endless supply of trials, in which its scenarios, stories or mutants take turns.
+ */
+import { REPEAT_PERCENT } from '../cli/long-run.ts';
+import type { Outcome } from '../cli/task.ts';
+import type { Scenario } from '../run/run.ts';
+import { stories } from './stories.ts';
+import type { Trial } from './trial.ts';
+import { CRASHES } from './trial.ts';
+
+export interface Subject {
+  readonly name: string;
+  next(): Trial;
+  learn?(trial: Trial, outcome: Outcome): void;
+}
+
+export const SUBJECTS = {
+  chaos: 'the scenarios with a random mix of faults',
+  scripted: 'the other scenarios of the production protocol',
+  lab: "the lab's protocols, and the litmus tests",
+  'crash-points': 'every crash point of each story, in random order',
+  mutants: 'the mutants that a simulation must catch, also those with a long search',
+} as const;
+
+export interface Catalogue {
+  readonly scenarios: readonly Scenario[];
+  readonly mutants: readonly string[];
+}
+
+/** The lab runs these scenarios on its other log protocols too. */
+const LAB_SCENARIOS = ['chaos-3', 'chaos-5', 'chaos-coordination', 'chaos-transactions'];
+const LAB_PROTOCOLS = ['raft', 'multi-paxos'];
+
+type TrialOfSeed = (seed: number) => Trial;
+
+/** `name` is one of `SUBJECTS`, or the name of a scenario. */
+export function subjectNamed(name: string, { scenarios, mutants }: Catalogue, firstSeed: number): Subject {
+  const usual = scenarios.filter(({ onDemand }) => onDemand !== true);
+  const production = usual.filter(({ protocol }) => protocol === undefined);
+  const ofScenarios = (chosen: readonly Scenario[]): TrialOfSeed[] => chosen.map((each) => scenarioTrial(each.name));
+  switch (name) {
+    case 'chaos':
+      return inTurns(name, ofScenarios(production.filter(({ mixed }) => mixed === true)), firstSeed);
+    case 'scripted':
+      return inTurns(name, ofScenarios(production.filter(({ mixed }) => mixed !== true)), firstSeed);
+    case 'lab': {
+      const own = ofScenarios(usual.filter(({ protocol }) => protocol !== undefined));
+      return inTurns(name, [...own, ...onLabProtocols(production), litmusTrial], firstSeed);
+    }
+    case 'crash-points':
+      return crashPoints(firstSeed);
+    case 'mutants':
+      return inTurns(name, mutants.map(mutantTrial), firstSeed);
+    default:
+      return inTurns(name, [scenarioTrial(name)], firstSeed);
+  }
+}
+
+function scenarioTrial(name: string, protocol?: string): TrialOfSeed {
+  return (seed) => ({ kind: 'scenario', name, protocol, seed, repeat: seed % (100 / REPEAT_PERCENT) === 0 });
+}
+
+function onLabProtocols(scenarios: readonly Scenario[]): TrialOfSeed[] {
+  const chosen = scenarios.filter(({ name }) => LAB_SCENARIOS.includes(name));
+  return LAB_PROTOCOLS.flatMap((protocol) => chosen.map(({ name }) => scenarioTrial(name, protocol)));
+}
+
+function litmusTrial(seed: number): Trial {
+  return { kind: 'litmus', name: 'litmus', seed, repeat: false };
+}
+
+function mutantTrial(name: string): TrialOfSeed {
+  return (seed) => ({ kind: 'mutant', name, seed, repeat: false });
+}
+
+/** Each trial takes the next seed, which also selects the member. So short searches begin at different members. */
+function inTurns(name: string, members: readonly TrialOfSeed[], firstSeed: number): Subject {
+  let nextSeed = firstSeed;
+  return {
+    name,
+    next() {
+      const seed = nextSeed;
+      nextSeed += 1;
+      return memberAt(members, seed)(seed);
+    },
+  };
+}
+
+/** A story keeps its seed until every crash was tried. The first outcome of a seed tells how many crashes it has. */
+function crashPoints(firstSeed: number): Subject {
+  const cursors = [...stories.keys()].map((name) => ({ name, seed: firstSeed, crash: 0, crashes: Infinity }));
+  let turn = 0;
+  return {
+    name: 'crash-points',
+    next() {
+      const cursor = memberAt(cursors, turn);
+      turn += 1;
+      if (cursor.crash >= cursor.crashes) Object.assign(cursor, { seed: cursor.seed + 1, crash: 0, crashes: Infinity });
+      const { name, seed, crash } = cursor;
+      cursor.crash += 1;
+      return { kind: 'crash', name, seed, crash, repeat: false };
+    },
+    learn(trial, { counts }) {
+      const cursor = cursors.find(({ name, seed }) => name === trial.name && seed === trial.seed);
+      // If the first trial gives no count, the story fails with this seed even without a crash.
+      if (cursor?.crashes === Infinity) cursor.crashes = counts[CRASHES] ?? 0;
+    },
+  };
+}
+
+function memberAt<T>(members: readonly T[], turn: number): T {
+  const member = members[turn % members.length];
+  if (member === undefined) throw new Error('a subject has no members');
+  return member;
+}
