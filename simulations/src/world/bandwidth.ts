@@ -11,9 +11,9 @@ const SLICE_US = RECEIPT_INTERVAL_MS * 1000;
 
 export interface Transmission {
   readonly bytes: number;
-  /** Whether its connection has closed, so that it needs no more bandwidth. */
+  /** Whether the frame's connection has closed, so that the frame needs no more bandwidth. */
   isCancelled?(): boolean;
-  /** Some more of its bytes have left. */
+  /** Called when more of the frame's bytes have been sent. */
   onProgress(): void;
   onSent(): void;
 }
@@ -21,9 +21,9 @@ export interface Transmission {
 export class LimitedLink {
   readonly #schedule: Schedule;
   readonly #queue: Transmission[] = [];
-  /** What has left of the first frame in the queue. */
+  /** The bytes of the queue's first frame that have been sent. */
   #sentBytes = 0;
-  /** Since the last report of progress, or since the link was idle. */
+  /** The time spent sending since the last report of progress, or since the link was last idle. */
   #busyUs = 0;
   /** Infinity once the limit is lifted. */
   bytesPerSecond: number;

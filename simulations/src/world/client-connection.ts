@@ -1,8 +1,8 @@
 /**
  * A client connection: two ordered directions, which break together.
  *
- * Over a cut link nothing gets through, and the ends notice only later. A repeated request is a copy that arrives again
- * much later on the same connection, as a middlebox may do it.
+ * A cut link drops all frames, and the two ends notice only later. A duplicated request arrives again much later on the
+ * same connection, as if a middlebox had repeated it.
  */
 import type { Connection, ConnectionHandlers, NodeIdentity } from '@kvorum/common';
 import type { Acceptor, ConnectionNetwork, ProcessId } from './connection-network.ts';
@@ -20,15 +20,15 @@ export class ClientConnection {
   readonly #dialer: ConnectionHandlers;
   #server: ReturnType<Acceptor['accept']> | undefined;
   #broken = false;
-  /** Carries nothing; its ends do not know yet. */
+  /** Whether the connection is half-open: it drops all frames, and its ends have not noticed yet. */
   #dead = false;
-  /** The server learns of it by then. */
+  /** The time at which the server notices that the connection is dead. */
   #deadUntilUs = 0;
   #toServerUs = 0;
   #toDialerUs = 0;
-  /** Sent by the server, not read yet. */
+  /** The bytes that the server has sent and the client has not read yet. */
   #unreadBytes = 0;
-  /** Of them, what has arrived. */
+  /** The unread frames that have reached the client. */
   readonly #inbox: { readonly frame: Uint8Array; readonly sentUs: number }[] = [];
   readonly dialerEnd: Connection & { identity?: NodeIdentity | undefined };
 
@@ -45,7 +45,7 @@ export class ClientConnection {
     };
   }
 
-  /** It carries nothing any more, and its ends do not know. */
+  /** Whether the connection drops all frames without its ends having noticed. */
   get isDead(): boolean {
     return this.#dead;
   }
@@ -54,7 +54,7 @@ export class ClientConnection {
     return this.#from === process || this.#to === process;
   }
 
-  /** The connection request reaches the other side. */
+  /** Delivers the request to connect to the server. */
   arrive(): void {
     if (this.#broken) return;
     const acceptor = this.#network.acceptorOf(this.#to);
@@ -87,11 +87,11 @@ export class ClientConnection {
     this.#network.forget(this);
     const arrivalUs = this.#network.arrivalUs(this.#from, this.#to, 0);
     this.#network.at(arrivalUs, () => this.#dialer.onClose(reason));
-    // Whoever closes a dead connection cannot say so.
+    // The close of a dead connection cannot reach the server, which notices only at its timeout.
     this.#network.at(this.#dead ? this.#deadUntilUs : arrivalUs, () => this.#server?.onClose());
   }
 
-  /** Nothing gets through; the ends notice later. */
+  /** Makes the connection half-open: it drops all frames, and its ends notice later. */
   loseTouch(): void {
     if (this.#dead) return;
     this.#dead = true;
@@ -109,7 +109,7 @@ export class ClientConnection {
     });
   }
 
-  /** Part of a reply, or the server's receipt for part of a request, reaches the client. */
+  /** Tells the client that part of a reply has arrived, or that the server has acknowledged part of a request. */
   #reportProgress(isDelayed: boolean): void {
     this.#network.signal(this.#to, this.#from, () => {
       if (!this.#broken && !this.#dead && !this.#isCut()) this.#dialer.onProgress?.(isDelayed);
@@ -139,7 +139,7 @@ export class ClientConnection {
     });
   }
 
-  /** The client reads at once again: what waits for it need not wait as long as it would have. */
+  /** Delivers the waiting frames without further delay, once the client no longer reads slowly. */
   hurry(): void {
     if (this.#inbox.length > 0) this.#network.at(this.#network.schedule.nowUs, () => this.#read());
   }

@@ -1,6 +1,6 @@
 /**
- * The client processes of a simulated world. As nodes they are started, die, stand still and have clocks that drift;
- * unlike them they keep nothing: who is started again is another client.
+ * The client processes of a simulated world. Like nodes, they start, crash, pause and have drifting clocks. Unlike
+ * nodes, they persist nothing, so a restarted process is a new client.
  */
 import type { Address, Clock, Dialer } from '@kvorum/common';
 import { isSameAddress } from '@kvorum/common';
@@ -13,7 +13,7 @@ import { FIRST_CLIENT, processName } from './process-name.ts';
 import type { RandomSource } from './random-stream.ts';
 import type { Schedule } from './schedule.ts';
 
-/** A client that is up: when it is started again, it is another one. */
+/** A running client. A restart creates a new one. */
 export interface SimulatedClient {
   readonly core: ClientCore;
   readonly process: ProcessId;
@@ -30,13 +30,13 @@ interface ClientMachine {
   sent: number;
 }
 
-/** The world around them. */
+/** The parts of the world that the clients use. */
 export interface ClientSurroundings {
   readonly schedule: Schedule;
   readonly random: RandomSource;
   readonly network: Network;
   readonly turnUs: () => number;
-  /** Where the nodes are. */
+  /** The nodes' addresses. */
   readonly addresses: () => Address[];
   dialer(process: ProcessId, fence: Fence, onPoint: (what: string) => void): Dialer;
   note(line: string): void;
@@ -45,7 +45,7 @@ export interface ClientSurroundings {
 export class SimulatedClients {
   readonly #world: ClientSurroundings;
   readonly #machines = new Map<ProcessId, ClientMachine>();
-  /** How fast the clock of a client runs, from its next start on. */
+  /** Gives the rate of a client's clock. It is read whenever the client starts. */
   clockRate: (process: ProcessId) => number = () => 1;
 
   constructor(world: ClientSurroundings) {
@@ -56,7 +56,7 @@ export class SimulatedClients {
     return [...this.#machines.keys()];
   }
 
-  /** A new client process, started. With `onlyNode`, it has no route to any other address. */
+  /** Creates and starts a client process. With `onlyNode`, the client has no route to any other address. */
   add(timings: ClientTimings = defaultClientTimings, onlyNode?: Address): SimulatedClient {
     const process = FIRST_CLIENT + this.#machines.size;
     const host = new SimulatedProcess(this.#world.schedule);
@@ -82,7 +82,7 @@ export class SimulatedClients {
     return { core, process, clock };
   }
 
-  /** Nothing of it runs any more, and nobody hears what became of its operations. */
+  /** Ends the client's process. The callbacks of its operations in flight are never called. */
   crash(process: ProcessId): void {
     const machine = this.#machine(process);
     machine.crashes += 1;
@@ -111,7 +111,7 @@ export class SimulatedClients {
     return this.#machine(process).crashes;
   }
 
-  /** How long the client has stood still so far, by its own clock, milliseconds. */
+  /** The total time for which the client has been paused, in milliseconds of its own clock. */
   stoodStillMs(process: ProcessId): number {
     const { host } = this.#machine(process);
     return (host.stoodStillUs / 1000) * host.clockRate;

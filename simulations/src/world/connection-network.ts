@@ -11,7 +11,7 @@ export type Fate = 'delivered' | 'repeated' | 'lost' | 'cut' | 'nobody';
 
 /** What a listening node does with connections. */
 export interface Acceptor {
-  /** `answer` opens it at the other end: a node that stands still leaves whoever dials it waiting. */
+  /** Calling `answer` opens the connection at the dialer's end. A paused node therefore keeps the dialer waiting. */
   accept(
     connection: Connection,
     answer: (identity?: NodeIdentity) => void,

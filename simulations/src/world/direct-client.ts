@@ -1,5 +1,6 @@
 /**
- * Somebody who asks one node, from the node's own process: what an operation takes is the servers' part alone.
+ * A client inside a node's own process. It has no network delay, so an operation's latency is that of the servers
+ * alone.
  */
 import type { Command, Connection, GroupReply, GroupRequest, Query, RequestBody } from '@kvorum/common';
 import { decodeReplies, encodeCommands, encodeRequests, isQuery } from '@kvorum/common';
@@ -29,7 +30,7 @@ export class DirectClient {
     this.#frames = acceptor.accept(connection, () => undefined);
   }
 
-  /** The node passes it on to whoever serves the group, if it does not itself. */
+  /** Sends the operation to the node, which forwards it unless it serves the group itself. */
   ask(operation: Command | Query, done: (reply: GroupReply) => void): void {
     const group = this.#group;
     if (isQuery(operation)) {

@@ -1,11 +1,11 @@
 /**
- * The disk of a simulated node: survives crashes, and holds what was committed before them. A commit is handed over,
- * and takes time until it is synced and reported; the one that was under way at a crash is there as a whole or not at
- * all, by chance, and those behind it are not. Records have the production format, checksums included.
+ * The disk of a simulated node. It survives crashes, and keeps what was committed before them. A commit takes time to
+ * be synced and reported. At a crash, the commit in flight is persisted entirely or not at all, at random, and the
+ * commits queued behind it are lost. Records have the production format, checksums included.
  *
- * Besides it can be slow, read slowly (slow-reads.ts), be full, fail a commit, tear the record it is writing at a
- * crash, and flip a bit of what it holds. For tests of the checks it lies: it forgets commits that it reported, or
- * reports commits of the log before they are synced.
+ * The disk can also be slow, read slowly (slow-reads.ts), be full, fail a commit, tear the record that it is writing at
+ * a crash, and flip a stored bit. To test the checkers, it can lie: it drops commits that it has reported, or reports
+ * WAL commits before they are synced.
  */
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, mapKeyToBytes, murmur3 } from '@kvorum/common';
@@ -38,7 +38,7 @@ import type { Reader, ReadFault } from './slow-reads.ts';
 import { SlowReads } from './slow-reads.ts';
 
 const GROUP_RECORD_FORMAT = 1;
-/** A write into the memory of the system, which a power failure empties. */
+/** The duration of a write to the page cache, which a power failure loses. */
 const WRITE_US = 50;
 /** The range of times that a flush's lookup takes. It does not hold up the event loop. */
 const SLOW_LOOKUP_US = [500, 20_000] as const;
@@ -46,15 +46,15 @@ const SLOW_LOOKUP_US = [500, 20_000] as const;
 type State = ReadonlyMap<string, Uint8Array>;
 
 interface GroupLog {
-  /** Sealed. */
+  /** The log's head as a sealed record. */
   head: Uint8Array | undefined;
-  /** What it holds. */
+  /** The decoded contents of `head`. */
   headNow: LogHead;
   /** Sealed records by key, for protocols without a log. */
   readonly records: Map<string, Uint8Array>;
-  /** Sealed entries by the position of the first. */
+  /** Sealed runs of entries, by the position of each run's first entry. */
   segments: Map<number, Uint8Array>;
-  /** Where the last of them starts. */
+  /** The position at which the last segment starts. */
   end: number;
 }
 
@@ -64,31 +64,31 @@ export type Later = (delayUs: number, done: () => void) => void;
 /** The process that uses the disk. */
 export interface DiskUser {
   readonly later: Later;
-  /** A commit failed: in production that ends the process. */
+  /** Called when a commit fails, which ends the process in production. */
   readonly onFailure: (reason: string) => void;
-  /** A commit was asked for, is on disk, or was reported. */
+  /** Called at each crash point: when a commit is requested, is written and has been reported. */
   readonly onPoint?: (what: string) => void;
 }
 
 interface Commit {
   readonly what: string;
-  /** What it takes on a disk that is not slow. */
+  /** The commit's duration on a disk that is not slowed down. */
   readonly delayUs: number;
-  /** Makes the changes; with a torn last record if so told. */
+  /** Applies the changes. With `torn`, the last record is truncated. */
   readonly write: (torn: boolean) => void;
-  /** Whether a torn write of it leaves damage. */
+  /** Whether a crash can leave this commit torn. */
   readonly tears: boolean;
   readonly done: () => void;
 }
 
-/** The commits of one store, one after the other, in the order they were asked for. */
+/** Executes the commits of one store one at a time, in the order in which they were requested. */
 class CommitQueue {
   readonly #user: DiskUser;
   readonly #disk: Pick<Disk, 'slowness' | 'full' | 'figures'>;
   readonly #failure: () => string | undefined;
   readonly #waiting: Commit[] = [];
 
-  /** `failure` tells why a commit that is about to be done fails instead. */
+  /** `failure` is called before each commit is written. If it returns a reason, the commit fails. */
   constructor(user: DiskUser, disk: Pick<Disk, 'slowness' | 'full' | 'figures'>, failure: () => string | undefined) {
     this.#user = user;
     this.#disk = disk;
@@ -105,12 +105,12 @@ class CommitQueue {
     return this.#waiting.length === 0;
   }
 
-  /** The one under way at a crash. */
+  /** Empties the queue at a crash, and returns the commit that was in flight. */
   takeFirst(): Commit | undefined {
     return this.#waiting.splice(0)[0];
   }
 
-  /** The disk is fast again, or has room: what is under way need not take as long as it would have. */
+  /** Completes the commit in flight at once, because the disk is fast again or has free space again. */
   hurry(): void {
     const first = this.#waiting[0];
     if (first !== undefined) this.#finishAfter(0, first);
@@ -127,10 +127,10 @@ class CommitQueue {
 
   #finishAfter(delayUs: number, first: Commit): void {
     this.#user.later(delayUs, () => {
-      // It may have been hurried.
+      // `hurry` may have completed the commit already.
       if (this.#waiting[0] !== first) return;
       if (this.#disk.full) {
-        // Until somebody makes room and hurries it.
+        // The commit waits until the disk has space again and `hurry` is called.
         this.#disk.figures.full += 1;
         return;
       }
@@ -141,7 +141,7 @@ class CommitQueue {
       }
       first.write(false);
       this.#user.onPoint?.(`${first.what}: written`);
-      // Still in the queue, so that a commit which this one leads to waits behind it.
+      // The commit stays in the queue during `done`, so that a commit which `done` requests waits behind it.
       first.done();
       this.#user.onPoint?.(`${first.what}: reported`);
       this.#waiting.shift();
@@ -152,12 +152,14 @@ class CommitQueue {
 
 /** What happened to commits and reads. */
 export interface DiskFigures {
-  /** What a commit takes unless the disk recovers meanwhile, since somebody set it to 0. */
+  /**
+   * The longest scheduled duration of a commit since this field was reset. The commit ends sooner if the disk recovers.
+   */
   longestCommitUs: number;
   failed: number;
   full: number;
   torn: number;
-  /** Of cold records. */
+  /** The number of uncached records that were loaded. */
   loads: number;
 }
 
@@ -175,25 +177,25 @@ export class Disk {
   #records = new Map<string, Uint8Array>();
   #logs = new Map<GroupId, GroupLog>();
   #states = new Map<GroupId, Map<string, Uint8Array>>();
-  /** Of the states, as long as nothing changes them. */
+  /** Caches each state's hash until the state changes. */
   readonly #stateHashes = new WeakMap<Map<string, Uint8Array>, string>();
-  /** Of the log. */
+  /** The number of WAL commits. */
   #commitCount = 0;
   readonly figures: DiskFigures = { longestCommitUs: 0, failed: 0, full: 0, torn: 0, loads: 0 };
   #slowness = 1;
   #full = false;
   #readFault: ReadFault | undefined;
-  /** Of the node that is up. */
+  /** The reads of the running node. Undefined while the node is down. */
   #reads: SlowReads | undefined;
-  /** Reports commits as done that it never makes: a lying disk, for tests of the checks. */
+  /** Makes the disk report commits without writing them, to test the checkers. */
   forgetsCommits = false;
-  /** Reports commits of the log when they are written, before they are synced: a lying disk, too. */
+  /** Makes the disk report WAL commits before they are synced, to test the checkers. */
   reportsUnsynced = false;
-  /** The next commit fails. */
+  /** Makes the next commit fail. */
   failsOnce = false;
-  /** The power goes in the middle of the next commit, which is not atomic this time. */
+  /** Cuts the power in the middle of the next commit, which leaves a torn record. */
   tearsOnce = false;
-  /** Whether the commit under way at a crash is there; undefined for chance. */
+  /** Whether a crash persists the commit in flight. Undefined means at random. */
   keepsUnderWay: boolean | undefined;
   #damaged = false;
   #queues: CommitQueue[] = [];
@@ -203,7 +205,7 @@ export class Disk {
     this.#options = options;
   }
 
-  /** Log entries that a group's stored state has applied. */
+  /** The number of log entries that the group's stored state has applied. */
   appliedIndex(group: GroupId): number {
     return storedApplied(group, { get: (_, key) => this.#states.get(group)?.get(bytesToMapKey(key)) }).index;
   }
@@ -213,7 +215,7 @@ export class Disk {
     return log !== undefined && isTombstone({ ...log.headNow, entries: [] });
   }
 
-  /** Whether it has a log or a state of the group. */
+  /** Whether the disk has a log or a state of the group. */
   holds(group: GroupId): boolean {
     return (this.#logs.has(group) && !this.hasTombstone(group)) || (this.#states.get(group)?.size ?? 0) > 0;
   }
@@ -224,14 +226,14 @@ export class Disk {
     return values.map((value) => Array.from(value, (byte) => String.fromCharCode(byte)).join('')).join('');
   }
 
-  /** Of a group's applied state; equal states have equal hashes. */
+  /** The hash of a group's applied state. Equal states have equal hashes. */
   stateHash(group: GroupId): string {
     const state = this.#states.get(group) ?? new Map<string, Uint8Array>();
     const known = this.#stateHashes.get(state);
     if (known !== undefined) return known;
     let hash = 0;
     for (const [name, value] of [...state].sort(([a], [b]) => (a < b ? -1 : 1))) {
-      // A mark of the replica's own, not part of the replicated state.
+      // These records are local to the replica, and not part of the replicated state.
       if (isInstalledRecord({ key: mapKeyToBytes(name), value })) continue;
       if (isTallies({ key: mapKeyToBytes(name), value })) continue;
       hash = murmur3(value, murmur3(mapKeyToBytes(name), hash));
@@ -261,7 +263,7 @@ export class Disk {
     this.#reads?.hurry();
   }
 
-  /** Has no room: commits wait until it has some. */
+  /** Whether the disk is full. Commits wait until it has space again. */
   get full(): boolean {
     return this.#full;
   }
@@ -277,8 +279,8 @@ export class Disk {
   }
 
   /**
-   * Its logs and states are gone, and what the node knows of itself says so, as the repair of a damaged data directory
-   * leaves it.
+   * Removes all logs and states, and notes the loss in the node's records, as the repair of a damaged data directory
+   * does.
    */
   repair(): void {
     for (const { name, value } of recordsToRepair({ read: (of) => this.#records.get(of) }, protocols))
@@ -293,17 +295,17 @@ export class Disk {
     return this.#records.size === 0 && this.#logs.size === 0 && this.#states.size === 0;
   }
 
-  /** Whether a commit is under way, which a crash now would make a matter of chance. */
+  /** Whether a commit is in flight, which a crash could either persist or lose. */
   get isWriting(): boolean {
     return this.#queues.some((queue) => !queue.isEmpty);
   }
 
-  /** Whether what it holds is not what was written. */
+  /** Whether the stored data differs from what was written. */
   get damaged(): boolean {
     return this.#damaged;
   }
 
-  /** The power is gone: of the commits under way, some are there as a whole, the others not at all. */
+  /** Cuts the power. Each commit in flight is persisted entirely or lost, unless `tearsOnce` tears it. */
   crash(): void {
     for (const queue of this.#queues) {
       const commit = queue.takeFirst();
@@ -323,7 +325,8 @@ export class Disk {
   }
 
   /**
-   * Returns how to put everything back as it is now. `keepsOut`: whoever starts on it then can never take part again.
+   * Copies the contents, and returns a function that restores the copy. `keepsOut` means that a node with stale data
+   * can never rejoin, so a restore that loses commits marks the disk as damaged.
    */
   copy(keepsOut: boolean): () => void {
     const copy = new Disk(this.#random, this.#options);
@@ -344,7 +347,7 @@ export class Disk {
       this.#logs.set(group, { ...log, records: new Map(log.records), segments: new Map(log.segments) });
   }
 
-  /** Flips one bit of what it holds; false when it holds nothing. */
+  /** Flips one random stored bit. Returns false if the disk is empty. */
   flipBit(random: RandomStream): boolean {
     const places: [Map<unknown, Uint8Array>, unknown][] = [...this.#records.keys()].map((name) => [
       this.#records,
@@ -366,7 +369,7 @@ export class Disk {
     return true;
   }
 
-  /** Changes every record of the logs as it stands on the disk, so that a test can look at formats. */
+  /** Passes every stored record of the logs through `change`, so that a test can inspect or alter their format. */
   rewriteLogs(change: (record: Uint8Array) => Uint8Array): void {
     for (const log of this.#logs.values()) {
       log.head = log.head && change(log.head);
@@ -405,7 +408,7 @@ export class Disk {
       readLog: (group) => this.#readLog(group),
       readRecords: (group) => this.readRecords(group),
       commit: (writes, done) => {
-        // Encoded now: what the caller does to its entries afterwards is not what it asked to be written.
+        // Encode now, because the caller may change its entries before the commit is written.
         const prepared = writes.map((each) => this.#prepare(each));
         const write = (torn: boolean): void => {
           if (this.forgetsCommits) return;
@@ -438,7 +441,7 @@ export class Disk {
       get isSlow() {
         return isSlow();
       },
-      // A fast disk has none, so that the node's own lookup is simulated too.
+      // A fast disk offers no `lookUp`, so that the node's own lookup is simulated too.
       get lookUp() {
         return isSlow() ? lookUp : undefined;
       },
@@ -539,7 +542,8 @@ export class Disk {
         log.head = torn && segment === undefined ? this.#tear(head) : head;
       }
       if (segment !== undefined) {
-        // Seldom anything to cut: the newest segment is the last one of the map, and of the log.
+        // An append that overwrites entries removes the later segments. That is rare, and `end` saves the search
+        // otherwise.
         if (log.end > segment.from)
           for (const from of [...log.segments.keys()]) if (from > segment.from) log.segments.delete(from);
         log.segments.set(segment.from, torn ? this.#tear(segment.record) : segment.record);
@@ -581,18 +585,18 @@ export class Disk {
         const write = (): void => void this.#states.set(group, staged);
         queue.add({ what: 'snapshot end', delayUs: this.#commitUs(), write, tears: false, done });
       },
-      // What was asked for before stands, the end included.
+      // An abort cancels nothing that is already queued, not even `finish`.
       abort: () => undefined,
     };
   }
 
-  /** What is left of a record when the power went while it was written. */
+  /** Truncates a record at random, as a power failure during its write would. */
   #tear(record: Uint8Array): Uint8Array {
     return record.slice(0, this.#random.int(0, record.length - 1));
   }
 }
 
-/** Forgets segments that end below the index: the ones whose successor starts at or below it. */
+/** Removes the segments that end below the index: those whose successor starts at or below it. */
 function dropCompacted(segments: Map<number, Uint8Array>, compactedIndex: number): void {
   const starts = [...segments.keys()].filter((from) => from <= compactedIndex).sort((a, b) => a - b);
   for (const from of starts.slice(0, -1)) segments.delete(from);

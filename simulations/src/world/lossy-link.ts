@@ -6,7 +6,7 @@ import type { RandomStream } from './random-stream.ts';
 
 /** Linux's shortest retransmission timeout. */
 export const RETRANSMISSION_US = 200_000;
-/** The most retransmissions of one frame. After about so many, nodes and clients have replaced the connection. */
+/** The most retransmissions of one frame. After about this many, nodes and clients have replaced the connection. */
 const RETRANSMISSIONS_MAX = 4;
 
 export class LossyLink {

@@ -1,7 +1,7 @@
 /**
- * The simulated network: frames between nodes, which may be lost, repeated, delayed and overtaken, and client
- * connections, which keep their order, may be slow to read, half-open, and break. Links are cut by direction and
- * between any two processes, and so is their bandwidth limited.
+ * The simulated network. Frames between nodes may be lost, duplicated, delayed and reordered. Client connections keep
+ * their order, but may be read slowly, become half-open, and break. Each direction between any two processes can be
+ * cut, or limited in bandwidth.
  */
 import type { Connection, ConnectionHandlers } from '@kvorum/common';
 import type { Transmission } from './bandwidth.ts';
@@ -40,21 +40,23 @@ export interface NetworkFigures {
   duplicated: number;
   blocked: number;
   resets: number;
-  /** Requests of clients. */
+  /** The number of client requests that were duplicated. */
   repeated: number;
 }
 
-/** Told of every frame, once its fate is known. */
+/** Called for every frame, once it has been delivered or dropped. */
 export type FrameWatcher = (from: ProcessId, to: ProcessId, frame: Uint8Array, sentUs: number, fate: Fate) => void;
 
-/** How long a connection over a cut link stands before its ends notice. */
+/** How long a connection over a cut link stays half-open before its ends notice. */
 export const HALF_OPEN_US: readonly [number, number] = [500_000, 15_000_000];
 /** How much later a repeated request arrives. */
 export const REPETITION_US: readonly [number, number] = [500_000, 3_000_000];
-/** A repeated frame takes so many times as long as the first copy. */
+/** The delay of a duplicate frame, as a multiple of the usual delay. */
 const REPEATED_DELAY = 20;
 
-/** What one process has sent to another over their present link, and the other has not taken in yet. */
+/**
+ * The frames that one process has sent to another over their current link, and that the receiver has not consumed yet.
+ */
 interface OnTheWay {
   bytes: number;
   /** When the last frame of a limited link arrives. */
@@ -70,15 +72,15 @@ export class Network implements ConnectionNetwork {
   readonly #slow = new Map<number, number>();
   readonly #limited = new Map<number, LimitedLink>();
   readonly #lossy = new Map<number, LossyLink>();
-  /** Clients that take so long to read a frame, microseconds. */
+  /** The clients that read slowly, with the microseconds that each takes per frame. */
   readonly slowReaders = new Map<ProcessId, number>();
-  /** How long such a client has let a frame wait, microseconds, the longest. */
+  /** The longest delay that each slow reader has imposed on a frame, in microseconds. */
   readonly slowestReads = new Map<ProcessId, number>();
   /** The hash of the token that a client presents. Other clients are anonymous. */
   readonly tokenHashes = new Map<ProcessId, string>();
   readonly #acceptors = new Map<ProcessId, Acceptor>();
   readonly #connections = new Set<ClientConnection>();
-  /** Directions in which the present links between nodes carry nothing. */
+  /** The directions in which the current links between nodes silently drop all frames. */
   readonly #silent = new Set<number>();
   readonly #onTheWay = new Map<number, OnTheWay>();
   readonly figures: NetworkFigures = {
@@ -98,7 +100,7 @@ export class Network implements ConnectionNetwork {
     this.#trace = trace;
   }
 
-  /** Returns how to stop watching. */
+  /** Returns a function that removes the watcher. */
   watch(watcher: FrameWatcher): () => void {
     this.#watchers = [...this.#watchers, watcher];
     return () => {
@@ -122,7 +124,7 @@ export class Network implements ConnectionNetwork {
     this.#cut.delete(linkOf(from, to));
   }
 
-  /** Everything from here to there takes so much longer. */
+  /** Adds a delay to every frame in one direction. */
   slowDown(from: ProcessId, to: ProcessId, byUs: number): void {
     this.#slow.set(linkOf(from, to), byUs);
   }
@@ -132,7 +134,7 @@ export class Network implements ConnectionNetwork {
     this.#lossy.set(linkOf(from, to), new LossyLink(this.#random, loss));
   }
 
-  /** Everything from here to there shares this bandwidth. */
+  /** Limits the bandwidth that all frames in one direction share. */
   limitBandwidth(from: ProcessId, to: ProcessId, bytesPerSecond: number): void {
     const link = this.#limited.get(linkOf(from, to)) ?? new LimitedLink(this.schedule, bytesPerSecond);
     link.bytesPerSecond = bytesPerSecond;
@@ -149,12 +151,15 @@ export class Network implements ConnectionNetwork {
     else transmission.onSent();
   }
 
-  /** Delivers a part of a frame, or a receipt, which is too small to need bandwidth. */
+  /** Delivers a part of a frame, or an acknowledgement, which is too small to need bandwidth. */
   signal(from: ProcessId, to: ProcessId, arrive: () => void): void {
     this.schedule.after(this.#delayUs(from, to), () => this.isCut(from, to) || arrive());
   }
 
-  /** All links are whole and fast again, dead connections are reset, and clients read at once. */
+  /**
+   * Ends all cuts, delays, packet loss and bandwidth limits of links, resets half-open connections, and lets clients
+   * read at full speed.
+   */
   healAll(): void {
     this.#cut.clear();
     this.#slow.clear();
@@ -187,17 +192,19 @@ export class Network implements ConnectionNetwork {
     return this.#acceptors.get(process);
   }
 
-  /** The link that the two nodes have now carries nothing in this direction any more, and neither is told. */
+  /** Makes the current link between two nodes drop all frames in one direction. Neither node is notified. */
   silenceLink(from: ProcessId, to: ProcessId): void {
     this.#silent.add(linkOf(from, to));
   }
 
-  /** Whether the link that the two nodes have now carries nothing, in one direction at least. */
+  /** Whether the current link between two nodes silently drops frames in at least one direction. */
   isSilent(a: ProcessId, b: ProcessId): boolean {
     return this.#silent.size > 0 && (this.#silent.has(linkOf(a, b)) || this.#silent.has(linkOf(b, a)));
   }
 
-  /** The two have another link: what was on its way over the old one is no backlog of the new one. */
+  /**
+   * Replaces the link between two nodes. Frames in flight on the old link do not count toward the new link's backlog.
+   */
   renewLink(a: ProcessId, b: ProcessId): void {
     for (const link of [linkOf(a, b), linkOf(b, a)]) {
       this.#silent.delete(link);
@@ -205,7 +212,7 @@ export class Network implements ConnectionNetwork {
     }
   }
 
-  /** What is on its way over the present link and not taken in yet. */
+  /** The bytes sent over the current link that the receiver has not consumed yet. */
   backlogBytes(from: ProcessId, to: ProcessId): number {
     return this.#onTheWay.get(linkOf(from, to))?.bytes ?? 0;
   }
@@ -220,16 +227,16 @@ export class Network implements ConnectionNetwork {
     return onTheWay;
   }
 
-  /** A frame that is dropped before it leaves. */
+  /** Records a frame that its sender has dropped. */
   drop(from: ProcessId, to: ProcessId, frame: Uint8Array): void {
     this.figures.lost += 1;
     this.noteFate(from, to, frame, this.schedule.nowUs, 'lost');
   }
 
   /**
-   * A frame between nodes; `receive` is asked when it arrives, and gives undefined when nobody is there. What it gives
-   * calls `taken` once the receiver, which may be paused, has taken the frame in. `onProgress` is called while a
-   * limited link transmits it.
+   * Sends a frame between nodes. When the frame arrives, `receive` returns the receiver's handler, or undefined if
+   * there is no receiver. The handler calls `taken` once the receiver, which may be paused, has consumed the frame.
+   * `onProgress` is called while a link of limited bandwidth transmits the frame.
    */
   send(
     from: ProcessId,
@@ -288,12 +295,12 @@ export class Network implements ConnectionNetwork {
     return connection.dialerEnd;
   }
 
-  /** The process is gone: its connections are reset. */
+  /** Resets the connections of a process that has ended. */
   breakConnections(process: ProcessId): void {
     for (const connection of this.#connections) if (connection.isOf(process)) connection.break('connection reset');
   }
 
-  /** The connections that the process has now carry nothing any more, and nobody is told. */
+  /** Makes the current connections of the process drop all frames. Neither end is notified. */
   halfOpenConnections(process: ProcessId): void {
     for (const connection of this.#connections) if (connection.isOf(process)) connection.loseTouch();
   }
@@ -304,7 +311,9 @@ export class Network implements ConnectionNetwork {
     this.#connections.delete(connection);
   }
 
-  /** When a frame sent now arrives, not before an earlier one. */
+  /**
+   * The arrival time of a frame that is sent now. It is later than `notBeforeUs`, the arrival of the previous frame.
+   */
   arrivalUs(from: ProcessId, to: ProcessId, notBeforeUs: number): number {
     return Math.max(notBeforeUs + 1, this.schedule.nowUs + this.#delayUs(from, to));
   }

@@ -1,6 +1,6 @@
 /**
- * A node's end of the simulated links to its peers, since its start: the port of the production transport, with its
- * bounds on silence and backlog, and its rules for two processes that claim one node id.
+ * The simulated peer transport of one incarnation of a node. It implements the same port as the production transport,
+ * with the same bounds on silence and backlog, and the same rules for two processes that claim one node id.
  */
 import type {
   Address,
@@ -20,23 +20,23 @@ import type { Fence } from './process.ts';
 
 interface PeerLink {
   process: ProcessId;
-  /** The process that speaks for the peer. */
+  /** The transport of the process that is currently accepted under the peer's id. */
   holder: SimulatedPeerTransport | undefined;
-  /** By the clock of the node. */
+  /** When a frame was last received and last sent, by the node's clock. */
   heardMs: number;
   sentMs: number;
   readonly dropped: Counter;
   readonly backlog: Gauge;
 }
 
-/** What the node says to its peers that it is, and what it does with what they say. */
+/** The identity that the node presents to its peers, and its handlers for their frames. */
 interface Identity {
   readonly id: NodeId;
   readonly clusterId: string;
   readonly handlers: PeerHandlers;
 }
 
-/** The world around it. */
+/** The parts of the world that the transport uses. */
 export interface TransportSurroundings {
   readonly process: ProcessId;
   readonly address: Address;
@@ -45,14 +45,14 @@ export interface TransportSurroundings {
   readonly settings: Settings;
   readonly metrics: MetricsRegistry;
   readonly fence: Fence;
-  /** -1 where nobody listens. */
+  /** Returns -1 if no process has the address. */
   processAt(address: Address): ProcessId;
-  /** Of the node that runs there. */
+  /** The transport of the node that runs in the process. */
   transportOf(process: ProcessId): SimulatedPeerTransport | undefined;
-  /** The node that listens there refused this node's handshake, because it has no such peer. */
+  /** Called when the node in `process` refuses this node's handshake, because it has no such peer. */
   onStranger(process: ProcessId, clusterId: string): void;
   onPoint(what: string, frame: Uint8Array): void;
-  /** The node knows its id. */
+  /** Called when the node has learned its id. */
   onIdentified(id: NodeId): void;
 }
 
@@ -93,7 +93,7 @@ export class SimulatedPeerTransport implements PeerTransport {
     this.#world.onIdentified(id);
   }
 
-  /** Both ends hear of the link, unless the other one is not there yet: it dials when it is. */
+  /** Notifies both ends of the new link. A peer that is not running yet dials when it starts. */
   #dial({ process }: PeerLink, id: NodeId): void {
     const { network, process: self } = this.#world;
     if (process < 0) return;
@@ -135,7 +135,7 @@ export class SimulatedPeerTransport implements PeerTransport {
       () => {
         const other = this.#world.transportOf(target);
         if (other !== undefined && !other.#links.has(identity.id)) this.#world.onStranger(target, identity.clusterId);
-        // Both have proved who they are before.
+        // A real handshake would have verified the peer's node id and cluster id.
         if (other === undefined || other.id !== to || other.clusterId !== identity.clusterId) return undefined;
         if (!other.#admits(identity.id, this)) return undefined;
         return (bytes, taken) => other.#receive(identity.id, process, bytes, taken);
@@ -145,7 +145,7 @@ export class SimulatedPeerTransport implements PeerTransport {
     this.#world.onPoint('frame: sent', frame);
   }
 
-  /** Bytes have left over a limited link. The peer notices them, and sends a receipt. */
+  /** Reports that bytes were sent over a link of limited bandwidth. The peer notices them, and acknowledges them. */
   #reportProgress(to: NodeId, target: ProcessId): void {
     const { network, process } = this.#world;
     network.signal(process, target, () => {
@@ -166,7 +166,10 @@ export class SimulatedPeerTransport implements PeerTransport {
     return holder !== undefined && this.#isAnswering(holder) ? holder.#world.address : undefined;
   }
 
-  /** A second process is refused while the first answers, and a superseded one permanently. */
+  /**
+   * Whether `claimant` may act as the node `id`. A second process is refused while the first one answers, and a
+   * superseded process is refused permanently.
+   */
   #admits(id: NodeId, claimant: SimulatedPeerTransport): boolean {
     const link = this.#links.get(id);
     if (link === undefined) return false;
@@ -195,12 +198,12 @@ export class SimulatedPeerTransport implements PeerTransport {
     return other.#isRunning && !other.#world.isPaused() && !isCut;
   }
 
-  /** Nothing listens there any more. */
+  /** Called when a peer's process has ended and its address refuses connections. */
   onEnded(process: ProcessId): void {
     this.#tell(process, (handlers, id) => handlers.onEnded(id));
   }
 
-  /** Brings the gauges of its links up to date. */
+  /** Updates the backlog gauges of the links. */
   collect(): void {
     const { network, process } = this.#world;
     for (const link of this.#links.values()) link.backlog.set(network.backlogBytes(process, link.process));
@@ -208,9 +211,9 @@ export class SimulatedPeerTransport implements PeerTransport {
 
   #receive(from: NodeId, at: ProcessId, frame: Uint8Array, taken: () => void): void {
     const link = this.#links.get(from);
-    // It may have left the layout meanwhile.
+    // The sender may have left the layout since it sent the frame.
     if (link === undefined) return taken();
-    // Whoever dialled: a connection carries frames both ways.
+    // Reply to the process that sent the frame: a connection carries frames both ways, whichever end dialled.
     link.process = at;
     this.#world.fence.enter(() => {
       taken();
@@ -234,12 +237,15 @@ export class SimulatedPeerTransport implements PeerTransport {
     return link;
   }
 
-  /** A node that waits for an answer sends in every heartbeat round, so that it is soon enough to look then. */
+  /**
+   * Replaces a link that has been silent for too long. Checking at each send suffices, because a node that waits for an
+   * answer sends in every heartbeat round.
+   */
   #giveUpIfSilent(link: PeerLink): void {
     const { network, process, settings } = this.#world;
     const { heartbeatRoundMs, peerSilenceRoundsMax, suspicionFactorMax } = settings.timings;
     const nowMs = this.#clock.monotonicMs();
-    // Time in which nothing was sent is no silence.
+    // Time in which this node sent nothing does not count as the peer's silence.
     link.heardMs += Math.max(0, nowMs - Math.max(link.sentMs, link.heardMs) - suspicionFactorMax * heartbeatRoundMs);
     link.sentMs = nowMs;
     if (!network.isSilent(process, link.process)) return;

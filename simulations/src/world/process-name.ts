@@ -1,7 +1,7 @@
 /**
- * What people read of a process, in traces, complaints, faults, stories and the report: its node's name in the cluster.
- * Ids are given by the order in which nodes check in, and that is the order of the processes, unless a scenario starts
- * them in another one; then the trace says once which node a process is.
+ * The names of processes in traces, violations, faults and reports. A server process is named like its node. Nodes get
+ * their ids in the order in which they check in, which is normally the order of the processes. If a scenario starts
+ * them in another order, the trace states once which node each process is.
  */
 import { nodeName } from '@kvorum/common';
 
@@ -26,7 +26,7 @@ export function processName(process: number): string {
   return isClient(process) ? `client-${process - FIRST_CLIENT}` : nodeName(process + 1);
 }
 
-/** Of the processes that a fault strikes, in a world with so many nodes. */
+/** Names the processes that a fault affects, or returns `all` if they are as many as the world's `nodes`. */
 export function processNames(processes: readonly number[], nodes: number): string {
   return processes.length === nodes && !processes.some(isClient) ? 'all' : processes.map(processName).join(', ');
 }

@@ -1,46 +1,46 @@
 /**
- * What every simulated process has: a place in time. It can crash, stand still, and have a clock that is wrong.
+ * The lifetime and the clocks of a simulated process. The process can crash, be paused, and have a wrong clock.
  *
- * Invariants: a callback that was handed to the world by one incarnation never runs in another; while the process
- * stands still nothing of it runs, and afterwards everything that was due does, in its order.
+ * Invariants: a callback that one incarnation has registered never runs in another. A paused process runs no callback,
+ * and when it resumes, the callbacks that became due run in their order.
  */
 import type { CancelTimer, Clock } from '@kvorum/common';
 import type { Schedule, ScheduledEvent } from './schedule.ts';
 
 /** The simulated wall clock starts here: 2026-01-01. */
 const EPOCH_MS = 1_767_225_600_000;
-/** What the shortest turn of the event loop takes: hardly ever does a second input come in meanwhile. */
+/** The duration of the shortest turn of the event loop. So short a turn hardly ever has more than one input. */
 export const SHORTEST_TURN_US = 5;
 
 export class SimulatedProcess {
   readonly #schedule: Schedule;
   #incarnation = 0;
-  /** Since when it stands still; undefined while it does not. */
+  /** When the current pause began. Undefined while the process is not paused. */
   #pausedUs: number | undefined;
   #stoodStillUs = 0;
   #postponed = 0;
   #due: (() => void)[] = [];
-  /** What its code throws ends the process in production. */
+  /** Handles an exception from the process's code, which would end the process in production. */
   onThrow: (error: unknown) => void = (error) => {
     throw error;
   };
-  /** How fast its clock runs, 1 for right; does not change while the process is up. */
+  /** The rate of the process's clock; 1 is true time. It must not change while the process is up. */
   clockRate = 1;
-  /** How far its wall clock is ahead, milliseconds. */
+  /** The offset of the process's wall clock, in milliseconds. */
   wallOffsetMs = 0;
 
   constructor(schedule: Schedule) {
     this.#schedule = schedule;
   }
 
-  /** Everything handed to the world so far is void. */
+  /** Invalidates all callbacks that the process has registered so far. */
   nextIncarnation(): void {
     this.#incarnation += 1;
     this.#due = [];
     this.#endPause();
   }
 
-  /** Fences what the present incarnation hands to the world. */
+  /** Returns a fence that binds callbacks to the current incarnation. */
   fence(): Fence {
     return new Fence(this, this.#schedule);
   }
@@ -53,12 +53,12 @@ export class SimulatedProcess {
     return this.#pausedUs !== undefined;
   }
 
-  /** How long it has stood still so far, microseconds. */
+  /** The total time for which the process has been paused, in microseconds. */
   get stoodStillUs(): number {
     return this.#stoodStillUs + (this.#pausedUs === undefined ? 0 : this.#schedule.nowUs - this.#pausedUs);
   }
 
-  /** As SIGSTOP does. */
+  /** Pauses the process, as SIGSTOP does. */
   pause(): void {
     this.#pausedUs ??= this.#schedule.nowUs;
   }
@@ -75,12 +75,12 @@ export class SimulatedProcess {
     for (const run of due) run();
   }
 
-  /** How often something of it was due while it stood still. */
+  /** The number of callbacks that became due while the process was paused. */
   get postponed(): number {
     return this.#postponed;
   }
 
-  /** Runs it once the process runs again. */
+  /** Queues the callback until the process resumes. */
   postpone(run: () => void): void {
     this.#postponed += 1;
     this.#due.push(run);
@@ -99,7 +99,7 @@ export class Fence {
     this.#schedule = schedule;
   }
 
-  /** Runs it, unless the process is gone; later if it stands still. */
+  /** Runs the callback, unless this incarnation has ended. A pause postpones the callback. */
   enter(run: () => void): void {
     if (this.#process.incarnation !== this.#incarnation) return;
     if (this.#process.standsStill) {
@@ -131,7 +131,7 @@ export class Fence {
         // repeat forever.
         const delayUs = delayMs > 0 ? Math.max(1, (delayMs * 1000) / process.clockRate) : 0;
         const event = this.later(delayUs, () => {
-          // It may have been due while the process stood still, and cancelled since.
+          // The timer may have become due during a pause, and been cancelled since.
           if (!cancelled) callback();
         });
         return () => {
@@ -139,7 +139,7 @@ export class Fence {
           event.cancel();
         };
       },
-      // The end of a turn: whatever comes in until then is one input of it among others.
+      // A deferred callback runs at the end of the turn, so all input that arrives until then forms one batch.
       defer: (callback) => {
         this.later(turnUs(), () => {
           callback();

@@ -17,7 +17,7 @@ export class RandomStream implements Random {
     this.#generator = generatorOf(seed, purpose);
   }
 
-  /** Goes on as the stream of that seed begins. */
+  /** Restarts the stream from another seed. */
   reseed(seed: number): void {
     this.#generator = generatorOf(seed, this.purpose);
   }
@@ -56,18 +56,20 @@ function generatorOf(seed: number, purpose: string): RandomGenerator {
   return xoroshiro128plus(murmur3(encodeUtf8(purpose), seed));
 }
 
-/** Which streams: those of the faults, those of everything but the faults and the load, or all. */
+/** The streams that a branch can reseed: those of the faults, all but those of the faults and the workload, or all. */
 export const randomParts = ['faults', 'timing', 'all'] as const;
 export type RandomPart = (typeof randomParts)[number];
 
-/** Where a run parts from that of its seed. */
+/** The time at which a run switches some of its random streams to another seed. */
 export interface Branch {
   readonly atMs: number;
   readonly seed: number;
   readonly part: RandomPart;
 }
 
-/** All streams of a world: runs of one seed may part at a time, in one part of what is random or in all of it. */
+/**
+ * All random streams of a world. Two runs with one seed can diverge at a chosen time, by reseeding some or all streams.
+ */
 export class RandomSource {
   readonly #streams: RandomStream[] = [];
   readonly #seeds: Record<Exclude<RandomPart, 'all'> | 'load', number>;
@@ -82,7 +84,7 @@ export class RandomSource {
     return stream;
   }
 
-  /** From now on that part goes on as with another seed. */
+  /** Reseeds the streams of `part`, including those that are created later. */
   branch(seed: number, part: RandomPart): void {
     for (const name of ['faults', 'timing', 'load'] as const)
       if (part === 'all' || part === name) this.#seeds[name] = seed;

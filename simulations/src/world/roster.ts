@@ -39,7 +39,10 @@ export class Roster implements WorldWatcher {
     return process < 0 ? undefined : process;
   }
 
-  /** Whether it is a spare or has been removed. Until the first change, every founder is expected to be a member. */
+  /**
+   * Whether the process is a spare or has been removed. Until the first membership change, every founder is expected to
+   * be a member.
+   */
   isOutside(process: ProcessId): boolean {
     const mayBeOutside = process >= this.#world.options.nodes || this.#layout?.nodeIds !== undefined;
     return mayBeOutside && !this.#isMember(process);

@@ -4,12 +4,11 @@
  */
 import TinyQueue from 'tinyqueue';
 
-/** Something that is to happen. */
 export class ScheduledEvent {
   readonly at: number;
   readonly tie: number;
   readonly sequence: number;
-  /** Undefined: cancelled. */
+  /** Undefined once the event is cancelled. */
   run: (() => void) | undefined;
 
   constructor(at: number, tie: number, sequence: number, run: () => void) {
@@ -29,7 +28,7 @@ export class Schedule {
   readonly #heap = new TinyQueue<ScheduledEvent>([], (a, b) => a.at - b.at || a.tie - b.tie || a.sequence - b.sequence);
   #now = 0;
   #sequence = 0;
-  /** By time. */
+  /** The callbacks given to `first`, ordered by time. */
   #firsts: { readonly atUs: number; readonly run: () => void }[] = [];
 
   constructor(seed: number) {
@@ -49,12 +48,15 @@ export class Schedule {
     return event;
   }
 
-  /** Ties are shuffled as with that seed from now on. */
+  /** Uses another seed to order the simultaneous events that are scheduled from now on. */
   reseed(seed: number): void {
     this.#seed = seed;
   }
 
-  /** Runs it before any event of that time or later; it is no event itself, and moves none. */
+  /**
+   * Runs the callback before any event at or after `atUs`. The callback is not an event, so it does not affect the
+   * order of events.
+   */
   first(atUs: number, run: () => void): void {
     this.#firsts = [...this.#firsts, { atUs, run }].sort((a, b) => a.atUs - b.atUs);
   }
@@ -69,7 +71,7 @@ export class Schedule {
     return true;
   }
 
-  /** Runs everything up to this time, and goes on to it. */
+  /** Runs all events up to `timeUs`, and advances the clock to that time. */
   runTo(timeUs: number): void {
     while (this.#heap.length > 0 && (this.#heap.peek() as ScheduledEvent).at <= timeUs) this.step();
     this.#runFirsts(timeUs);
@@ -81,7 +83,7 @@ export class Schedule {
   }
 }
 
-/** A 32-bit finalizer (MurmurHash3's): neighbours come out far apart. */
+/** MurmurHash3's 32-bit finalizer, which maps consecutive numbers to unrelated ones. */
 function mix(value: number): number {
   let bits = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35);

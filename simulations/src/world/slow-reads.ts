@@ -13,10 +13,10 @@ import { COLD, isReadOnDemand } from '@kvorum/server/core/internal';
 import type { RandomStream } from './random-stream.ts';
 
 export interface ReadFault {
-  /** The duration of a load. Seconds make it hang. */
+  /** The duration of a load. A duration of seconds simulates a hung read. */
   readonly loadUs: readonly [min: number, max: number];
   readonly cachedRecordsMax: number;
-  /** A prefetch that has loaded so many records is full. */
+  /** A prefetch that has loaded this many records is full. */
   readonly heldRecordsMax: number;
 }
 
@@ -53,7 +53,7 @@ export class SlowReads {
   readonly #disk: ReadDisk;
   readonly #reader: Reader;
   readonly #random: RandomStream;
-  /** The least recently used first. */
+  /** The names of the cached records, the least recently used first. */
   readonly #cache = new Set<string>();
   /** The oldest first. */
   readonly #inFlight = new Set<Load>();
@@ -122,7 +122,7 @@ export class SlowReads {
     if (this.#disk.readFault !== undefined) this.#keep(nameOf(group, key));
   }
 
-  /** The fault has ended or changed, so no load hangs any longer. */
+  /** Completes all loads and probes at once, because the fault has ended or changed. */
   hurry(): void {
     for (const load of this.#inFlight) this.#completeAfter(0, load);
     for (const complete of this.#probes) this.#reader.later(0, complete);
@@ -156,7 +156,7 @@ export class SlowReads {
 
   #completeAfter(delayUs: number, load: Load): void {
     this.#reader.later(delayUs, () => {
-      // It may have been hurried.
+      // `hurry` may have completed the load already.
       if (!this.#inFlight.delete(load)) return;
       const { loads, name } = load;
       this.#keep(name);
@@ -174,7 +174,10 @@ export class SlowReads {
     }
   }
 
-  /** A full prefetch may wait, and so may a replica for the records that it reads when it opens. */
+  /**
+   * Accounts for a blocking read of a cold record, and throws if that is not allowed. A full prefetch may block, and so
+   * may a replica for the records that it reads when it opens.
+   */
   #wait(name: string, key: Uint8Array): void {
     this.#cache.add(name);
     if (this.#running?.loads.isFull === true) return;

@@ -1,6 +1,6 @@
 /**
- * The trace of a run: a running hash over everything that happened, so that two runs can be compared, and the last
- * lines of it for people.
+ * The trace of a run: a running hash of all events, by which two runs are compared, and the latest lines of readable
+ * text.
  */
 import { murmur3 } from '@kvorum/common';
 
@@ -23,12 +23,12 @@ export class Trace {
     return this.#lines;
   }
 
-  /** Something was delivered from one process to another. */
+  /** Adds a delivered frame to the hash. */
   delivered(atUs: number, from: number, to: number, frame: Uint8Array): void {
     this.#mix(atUs, from * 65536 + to, murmur3(frame));
   }
 
-  /** Anything else that is worth a line. */
+  /** Adds an event to the hash and to the readable lines. */
   note(atUs: number, line: string): void {
     let sum = 0;
     for (let i = 0; i < line.length; i += 1) sum = (Math.imul(sum, 31) + line.charCodeAt(i)) | 0;

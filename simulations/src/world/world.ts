@@ -24,7 +24,7 @@ import { Trace } from './trace.ts';
 
 export interface WorldOptions {
   readonly seed: number;
-  /** The founders of the cluster. */
+  /** The number of nodes that form the cluster, which are called its founders. */
   readonly nodes: number;
   /** Further processes, numbered after the founders. They wait as spares once the cluster has formed. */
   readonly spares?: number | undefined;
@@ -35,29 +35,34 @@ export interface WorldOptions {
   readonly partitions: number;
   readonly replication: number;
   /**
-   * So many of the nodes are named by `--seeds`, with which all are started alike. Default: the others are started with
-   * `-s` of the first.
+   * The number of nodes that `--seeds` names. All nodes then start with that flag. By default, the other nodes join the
+   * first one with `-s`.
    */
   readonly seeds?: number;
-  /** Of every node. Default: those of production. */
+  /** The settings of every node. Default: those of production. */
   readonly settings?: Settings;
   /**
-   * The longest turn of an event loop, microseconds; each takes up to that long, and takes all that comes in meanwhile
-   * together. Default: one of {@link LONGEST_TURNS_US}, by the seed.
+   * The longest turn of an event loop, in microseconds. A turn handles all input that arrives during it as one batch.
+   * By default the seed picks one of {@link LONGEST_TURNS_US}.
    */
   readonly turnUsMax?: number | undefined;
-  /** How long the next turn of a node takes instead, microseconds. */
+  /** Gives the duration of a node's next turn, in microseconds. It overrides `turnUsMax` for nodes. */
   readonly turnUs?: (process: ProcessId) => number;
   /** How long a commit takes, microseconds. Default: {@link COMMIT_US}. */
   readonly commitUs?: readonly [min: number, max: number];
-  /** What the groups that hold keys run, and what nodes know. Default: as in production. */
+  /**
+   * The partitions' replication protocol, and the protocols that nodes support. Both default to those of production.
+   */
   readonly protocol?: string;
   readonly protocols?: ProtocolTable;
   /** The hash of the token `admin`. Nodes then serve it as well as anonymous clients. Default: no security. */
   readonly adminHash?: string | undefined;
 }
 
-/** From turns with hardly ever more than one input to those of a process that is short of processor time. */
+/**
+ * The choices for `turnUsMax`. The shortest turns rarely have two inputs; the longest model a process that is short of
+ * CPU.
+ */
 const LONGEST_TURNS_US = [SHORTEST_TURN_US, SHORTEST_TURN_US, 50, 500, 2000, 5000];
 
 const PORT = 45678;
@@ -69,26 +74,26 @@ class Machine extends SimulatedProcess {
   readonly process: ProcessId;
   address: Address;
   disk: Disk;
-  /** The node that it asks to join; undefined for the one that forms the cluster, and with seeds. */
+  /** The address that the node asks to join. Undefined for the first node, and when nodes start with seeds. */
   join: Address | undefined;
   node: Node | undefined;
-  /** Since its last start. */
+  /** The transport of the current incarnation. */
   transport: SimulatedPeerTransport | undefined;
-  /** The id that it was last known by in the cluster. */
+  /** The id that the machine's node last had in the cluster. */
   namedId: NodeId | undefined;
-  /** Why its node cannot be started. */
+  /** The reason why the node cannot start, if there is one. */
   broken: string | undefined;
-  /** Its disk was replaced: what runs here since is another node. */
+  /** Whether the disk was replaced, so that the machine now runs a different node. */
   wiped = false;
-  /** It does not start until it is brought back. */
+  /** Whether the machine stays off until `bringBack` is called. */
   retired = false;
-  /** Whose place it takes while it has no data. */
+  /** The node that this machine asks to replace when it starts without data. */
   replaces: NodeId | undefined;
   moves = 0;
   crashes = 0;
-  /** It was a member when it was up the last time, with the disk that it has. */
+  /** Whether the node was a member when it last ran on the current disk. */
   wasMember = false;
-  /** What its node measures since its last start. */
+  /** The node's metrics since its last start. */
   metrics = new MetricsRegistry();
 
   constructor(schedule: Schedule, process: ProcessId, address: Address, disk: Disk, join: Address | undefined) {
@@ -110,13 +115,13 @@ function addressOf({ hosts = [] }: WorldOptions, process: ProcessId, moves = 0):
   return { host, port: PORT + process + moves * hosts.length };
 }
 
-/** Thrown at a point where the power goes: nothing of the process runs after it. */
+/** Thrown at a crash point to cut the power, so that the process runs no further code. */
 export class PowerOff extends Error {}
 
-/** Told of every point at which a crash would leave something else behind; it may throw {@link PowerOff}. */
+/** Called at every crash point. It may throw {@link PowerOff}. */
 export type PointWatcher = (process: ProcessId, what: string, frame?: Uint8Array) => void;
 
-/** Told of what happens to nodes, as far as it cares. */
+/** Optional callbacks for the events of nodes. */
 export interface WorldWatcher {
   /** A node ended a turn of its event loop. */
   onTurn?(process: ProcessId): void;
@@ -190,8 +195,8 @@ export class World {
   }
 
   /**
-   * Processes whose disk still is the one that the cluster was formed with, or is to be, and is not damaged. Without
-   * retired ones.
+   * The processes whose nodes must be able to run. This excludes retired machines, damaged disks, and wiped machines
+   * that have not become members again.
    */
   get sound(): readonly ProcessId[] {
     return this.#machines
@@ -220,12 +225,12 @@ export class World {
     return isClient(process) ? this.clients.crashes(process) : this.#machine(process).crashes;
   }
 
-  /** How often something of the node or client was due while it stood still. */
+  /** The number of callbacks of the node or client that became due while it was paused. */
   postponed(process: ProcessId): number {
     return this.#host(process).postponed;
   }
 
-  /** What the clocks of a node or client say now. */
+  /** The clocks of a node or client. */
   clockOf(process: ProcessId): Clock {
     return this.#host(process).fence().clock();
   }
@@ -257,7 +262,7 @@ export class World {
     return this.#machines.find((machine) => machine.node?.id === id)?.process;
   }
 
-  /** Returns how to stop watching. */
+  /** Returns a function that removes the watcher. */
   watch(watcher: WorldWatcher): () => void {
     this.#watchers = [...this.#watchers, watcher];
     return () => {
@@ -267,7 +272,7 @@ export class World {
 
   // ---- processes ----
 
-  /** Starts the node, unless it is up or retired, or its disk does not let it. */
+  /** Starts the node, unless it is running, is retired, or has found its disk damaged. */
   start(process: ProcessId): void {
     const machine = this.#machine(process);
     if (machine.node !== undefined || machine.broken !== undefined || machine.retired) return;
@@ -282,7 +287,7 @@ export class World {
       let clients = 0;
       this.network.listen(process, {
         accept: (connection, answer) => {
-          // The server's adapter counts them, which is not simulated.
+          // In production the server's network adapter enforces this limit, but that adapter is not simulated.
           if (clients >= this.#settings.limits.clientConnectionsMax) {
             connection.close('the server has its limit of connections');
             return { onFrame: () => undefined, onClose: () => undefined };
@@ -293,7 +298,8 @@ export class World {
             connection.send(frame);
             this.onPoint?.(process, 'reply: sent');
           };
-          // The kernel accepts; a process that stands still hears of it later, and of the frames after that.
+          // The kernel accepts the connection. A paused process sees the connection when it resumes, and then its
+          // frames.
           let link: ClientLink;
           fence.enter(() => {
             link = node.openClient({ ...connection, send });
@@ -357,7 +363,7 @@ export class World {
   }
 
   /**
-   * Power off: whatever was not committed is gone. Half of the time the machine is back at once, and refuses
+   * Cuts the power, so that uncommitted data is lost. In half of the cases the machine is back at once, and refuses
    * connections.
    */
   crash(process: ProcessId): void {
@@ -365,7 +371,7 @@ export class World {
     else this.#end(process);
   }
 
-  /** As SIGKILL does: who has a link to it sees that nothing listens there any more. */
+  /** Kills the process, as SIGKILL does. Its peers notice that its address refuses connections. */
   kill(process: ProcessId): void {
     if (this.#end(process)) this.#tellEnded(this.#machine(process));
   }
@@ -390,7 +396,7 @@ export class World {
     this.start(process);
   }
 
-  /** As SIGTERM does. */
+  /** Stops the node gracefully, as SIGTERM does. */
   shutDown(process: ProcessId): void {
     const machine = this.#machine(process);
     const { node } = machine;
@@ -398,7 +404,7 @@ export class World {
     machine.fence().enter(() => node?.prepareToStop(() => this.schedule.after(0, () => this.#stop(machine))));
   }
 
-  /** As SIGSTOP and SIGCONT do. */
+  /** Pauses the node until `resume`, as SIGSTOP and SIGCONT do. */
   pause(process: ProcessId): void {
     const machine = this.#machine(process);
     if (machine.node === undefined || machine.standsStill) return;
@@ -414,8 +420,8 @@ export class World {
   }
 
   /**
-   * Replaces the disk by an empty one; a node that starts on it asks `join`, if that is given, to join its cluster, in
-   * the place of `replaces` if that is given, too.
+   * Replaces the disk with an empty one. If `join` is given, the next node on this machine asks that process to admit
+   * it. With `replaces`, it asks to replace that node.
    */
   wipe(process: ProcessId, join?: ProcessId, replaces?: NodeId): void {
     const machine = this.#machine(process);
@@ -429,7 +435,7 @@ export class World {
     this.note(`${processName(process)} has an empty disk: what starts on it is another node`);
   }
 
-  /** Power off, and another disk of a member; returns the one that the process had. */
+  /** Cuts the power, and gives the process a member's disk. Returns the previous disk. */
   exchangeDisk(process: ProcessId, disk: Disk): Disk {
     this.crash(process);
     const machine = this.#machine(process);
@@ -439,7 +445,7 @@ export class World {
     return former;
   }
 
-  /** The node is down and will listen elsewhere, by default on another port; what asked the old one gets no answer. */
+  /** Stops the node and gives it a new address, by default another port. The old address no longer answers. */
   move(process: ProcessId, address?: Address): void {
     const machine = this.#machine(process);
     if (machine.node !== undefined) this.#stop(machine);
@@ -448,7 +454,7 @@ export class World {
     this.note(`${processName(process)} moves to ${formatAddress(machine.address)}`);
   }
 
-  /** The clock of its node runs at this rate from its next start on. */
+  /** Sets the rate of the node's clock. Call it before the node starts. */
   setClockRate(process: ProcessId, rate: number): void {
     this.#machine(process).clockRate = rate;
   }
@@ -458,12 +464,12 @@ export class World {
     this.note(`the wall clock of ${processName(process)} jumps by ${byMs} ms`);
   }
 
-  /** A new client process, started. */
+  /** Creates and starts a client process. */
   client(): SimulatedClient {
     return this.clients.add();
   }
 
-  /** From that time on, a part of what is random goes on as with another seed. */
+  /** Switches some of the random streams to another seed at `atMs`. */
   branch({ atMs, seed, part }: Branch): void {
     this.schedule.first(atMs * 1000, () => {
       this.random.branch(seed, part);
@@ -473,12 +479,13 @@ export class World {
 
   // ---- time ----
 
-  /** Runs for so long. */
   runFor(ms: number): void {
     this.schedule.runTo(this.schedule.nowUs + ms * 1000);
   }
 
-  /** Runs until the condition holds, looking every so often; false when it does not within `limitMs`. */
+  /**
+   * Runs until the condition holds, and tests it every `everyMs`. Returns false if it does not hold within `limitMs`.
+   */
   runUntil(condition: () => boolean, limitMs: number, everyMs = 1): boolean {
     const endUs = this.schedule.nowUs + limitMs * 1000;
     for (;;) {
@@ -540,7 +547,7 @@ export class World {
           security: { mode: 'transitional', initialAdminHash: adminHash, onEnforced: () => undefined },
         }),
         onRejected: (reason) => {
-          // Any other reason may be gone at its next start.
+          // Only a rejection with a damaged disk is permanent. Any other cause may be gone at the next start.
           if (machine.disk.damaged) machine.broken = reason;
           this.#fail(machine, `rejected: ${reason}`);
         },
@@ -548,7 +555,7 @@ export class World {
     );
   }
 
-  /** The first nodes, where they are at first. */
+  /** The nodes' bootstrap options. The seeds are the original addresses of the first nodes. */
   #seeds(): Pick<NodeOptions, 'clusterSize' | 'seeds'> {
     const { nodes, seeds } = this.options;
     if (seeds === undefined) return { clusterSize: nodes };
@@ -558,7 +565,7 @@ export class World {
     };
   }
 
-  /** The process ends itself, as it does in production. */
+  /** Ends the process after a fatal error, as production does. */
   #fail(machine: Machine, reason: string): void {
     this.note(`${processName(machine.process)} stops: ${reason}`);
     this.#stop(machine);
@@ -574,7 +581,9 @@ export class World {
     this.#fail(machine, error.message);
   }
 
-  /** What an operator would name with `-s`: a member that is up, else the one that is started next. */
+  /**
+   * The address that an operator would pass to `-s`: that of a running member, or else that of the first other member.
+   */
   #whereTheClusterIs(machine: Machine): Address | undefined {
     const others = this.#machines.filter(
       (other) => other !== machine && this.#isKnown(other) && !other.wiped && other.broken === undefined,
@@ -601,7 +610,7 @@ export class World {
     if (wasUp) for (const watcher of this.#watchersOf(machine.process)) watcher.onDown?.(machine.process);
   }
 
-  /** Who has a link to the process looks whether it is still there, and is refused. */
+  /** Tells the peers that the process has ended. In production they redial it, and the connection is refused. */
   #tellEnded(machine: Machine): void {
     const { process } = machine;
     for (const other of this.#machines) {
@@ -649,7 +658,10 @@ export class World {
     return self.transport;
   }
 
-  /** Once for each id: nodes write of each other by id. */
+  /**
+   * Notes in the trace when a node's id differs from its process's name, because nodes log each other by id. Each id is
+   * noted once.
+   */
   #noteOtherName(machine: Machine, id: NodeId): void {
     const name = processName(machine.process);
     if (machine.namedId !== id && nodeName(id) !== name) this.note(`${name} is ${nodeName(id)} to the other nodes`);
@@ -681,7 +693,7 @@ export class World {
     };
   }
 
-  /** -1 where nobody listens. */
+  /** Returns -1 if no process has the address. */
   #processAt(address: Address): ProcessId {
     const { host, port } = address;
     const isThere = (machine: Machine): boolean => machine.address.port === port && machine.address.host === host;
