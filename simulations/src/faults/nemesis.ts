@@ -1,6 +1,6 @@
 /**
- * Everything bad that can be done to a simulated cluster. Scenarios inflict faults only through it, so that each fault
- * is counted, told, and can be left out when a failing run is reduced.
+ * The fault injector. Scenarios inject faults only through it, so that each fault is counted and logged, and can be
+ * omitted when a failing run is shrunk.
  */
 import type { NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
@@ -57,26 +57,26 @@ export const faultKinds = [
 
 export type FaultKind = (typeof faultKinds)[number];
 
-/** A fault as it was inflicted. */
+/** The record of one injected fault. */
 export interface Deed {
-  /** Its place among all faults of the run, from 0 on: what `--without` names. */
+  /** The fault's index among all faults of the run, from 0. `--without` takes these numbers. */
   readonly number: number;
   readonly kind: FaultKind;
   readonly atMs: number;
   readonly processes: readonly ProcessId[];
   readonly text: string;
-  /** Left out of this run. */
+  /** Whether the fault was omitted from this run. */
   readonly spared: boolean;
-  /** What of the harm it was to do was measured; undefined for nothing: it was left out, or met nothing. */
+  /** A description of the fault's observed effect. Undefined if the fault was omitted or has affected nothing. */
   readonly effect: string | undefined;
-  /** It had an effect. */
+  /** Whether the fault has had an effect. */
   readonly fired: boolean;
 }
 
-/** Looks for the harm that a fault is to do, from when it is inflicted on. */
+/** Describes the effect that a fault has had since its injection. Returns undefined if it has had none yet. */
 type Measure = () => string | undefined;
 
-/** Looks at a frame's fate for it. */
+/** Describes a fault's effect on one frame. Returns undefined if the frame is not affected. */
 type FrameMeasure = (frame: {
   readonly from: ProcessId;
   readonly to: ProcessId;
@@ -84,7 +84,7 @@ type FrameMeasure = (frame: {
   readonly fate: Fate;
 }) => string | undefined;
 
-/** Keeps what was measured first. */
+/** Creates a fault's record, which keeps the first effect that `measure` reports. */
 function inflicted(facts: Omit<Deed, 'effect' | 'fired'>, measure: Measure): Deed {
   let effect: string | undefined;
   return {
@@ -103,7 +103,7 @@ export class Nemesis {
   readonly #spared: ReadonlySet<number>;
   readonly #deeds: Deed[] = [];
   readonly #watchers: ((deed: Deed) => void)[] = [];
-  /** What faults do later. */
+  /** The scheduled later steps of faults, such as a restart. */
   #coming: ScheduledEvent[] = [];
 
   /** Faults with a number in `spared` do not happen. */
@@ -116,7 +116,7 @@ export class Nemesis {
     return this.#deeds;
   }
 
-  /** The deeds as they stand now, as plain values. */
+  /** Copies the faults' records, with their effects so far, into plain objects. */
   report(): Deed[] {
     return this.#deeds.map((deed) => ({ ...deed }));
   }
@@ -139,12 +139,12 @@ export class Nemesis {
     });
   }
 
-  /** Its machine goes on, and refuses connections. */
+  /** Kills the process. Its machine stays up, and refuses connections. */
   kill(process: ProcessId): void {
     this.#do('crash', [process], 'killed', this.#crashesOf([process]), () => this.#world.kill(process));
   }
 
-  /** Power off, permanently: healing does not start these processes again. */
+  /** Cuts the power permanently: `heal` does not restart these processes. */
   lose(...processes: readonly ProcessId[]): void {
     this.#do('permanent-loss', processes, 'power off, permanently', this.#crashesOf(processes), () => {
       for (const process of processes) this.#world.retire(process);
@@ -152,12 +152,12 @@ export class Nemesis {
   }
 
   /**
-   * Power off so long after the process comes to a point of this kind the next time, such as `state commit: written`;
-   * with 0 right there, before anything else of it runs.
+   * Cuts the power `afterMs` after the process next reaches a crash point of the kind `what`, such as
+   * `state commit: written`. With 0, the process runs no code after that point.
    */
   crashAt(process: ProcessId, what: string, afterMs: number): void {
     const text = `power off ${afterMs} ms after "${what}"`;
-    // Crashes before its moment are those of other faults.
+    // A crash before the crash point is the effect of another fault.
     let measure: Measure = () => undefined;
     this.#do(
       'crash-at-a-moment',
@@ -176,18 +176,18 @@ export class Nemesis {
     );
   }
 
-  /** What waits for its moment, or goes on, does not happen any more. */
+  /** Cancels the pending crash point and the scheduled steps of all faults. */
   #disarm(): void {
     this.#world.onPoint = undefined;
     for (const event of this.#coming) event.cancel();
     this.#coming = [];
   }
 
-  /** All at the same moment; they start again after so long. */
+  /** Crashes all nodes at once, and restarts them after `downMs`. */
   crashAll(downMs: number): void {
     const { processes, nowMs } = this.#world;
     const crashed = this.#crashesOf(processes, 2);
-    // Crashes that come later are those of other faults.
+    // A later crash is the effect of another fault.
     const measure = (): string | undefined => (this.#world.nowMs === nowMs ? crashed() : undefined);
     this.#do('crash-all', processes, `power off, for ${downMs} ms`, measure, () => {
       for (const process of processes) this.#world.crash(process);
@@ -195,7 +195,7 @@ export class Nemesis {
     });
   }
 
-  /** Dies again and again, soon after each start. */
+  /** Crashes and restarts the process repeatedly. `livesMs` gives the time from each restart to the next crash. */
   storm(process: ProcessId, livesMs: readonly number[]): void {
     const text = `dies ${livesMs.length} times in a row`;
     this.#do('restart-storm', [process], text, this.#crashesOf([process], 2), () => {
@@ -208,7 +208,7 @@ export class Nemesis {
     });
   }
 
-  /** Stands still, and finds its timers late afterwards. */
+  /** Pauses the process. Its timers fire late, when it resumes. */
   pause(process: ProcessId, ms: number): void {
     this.#do('pause', [process], `is paused for ${ms} ms`, this.#postponedOf(process), () => {
       this.#world.pause(process);
@@ -217,8 +217,8 @@ export class Nemesis {
   }
 
   /**
-   * Loses its disk and comes back with an empty one; `join`: whom it asks, where that is not said by seeds; `replaces`:
-   * in the place of that node.
+   * Restarts the process with an empty disk. Unless it has seeds, the new node asks the process `join` to admit it.
+   * With `replaces`, it asks to replace that node.
    */
   wipe(process: ProcessId, join?: ProcessId, replaces?: NodeId): void {
     const place = replaces === undefined ? '' : `, in the place of ${nodeName(replaces)}`;
@@ -245,7 +245,7 @@ export class Nemesis {
     });
   }
 
-  /** Comes back on another port, and a cluster of one node takes over its address. */
+  /** Restarts the node on another port, and starts a second cluster of one node at its old address. */
   yieldAddress(process: ProcessId): void {
     const world = this.#world;
     let outsider: ProcessId | undefined;
@@ -270,7 +270,10 @@ export class Nemesis {
     });
   }
 
-  /** Starts a copy of its data directory at another address. Returns the new process, unless the fault is left out. */
+  /**
+   * Starts a copy of the node's data directory at another address. Returns the new process, or undefined if the fault
+   * is omitted.
+   */
   clone(process: ProcessId): ProcessId | undefined {
     let clone: ProcessId | undefined;
     const measure = (): string | undefined => (clone === undefined ? undefined : `${processName(clone)} has started`);
@@ -280,7 +283,7 @@ export class Nemesis {
     return clone;
   }
 
-  /** Its wall clock jumps. */
+  /** Makes the node's wall clock jump. */
   jumpClock(process: ProcessId, byMs: number): void {
     const clock = this.#world.clockOf(process);
     const aheadMs = (): number => Math.round(clock.wallMs() - clock.monotonicMs());
@@ -294,20 +297,21 @@ export class Nemesis {
     });
   }
 
-  /** The clock of each process, and of each client, runs at a rate of its own, from its next start on. */
+  /** Gives each node and each client its own clock rate, which applies from its next start. */
   driftClocks(rate: () => number): void {
     const { processes } = this.#world;
     const rates = processes.map(rate);
     const farthestOff = (ids: readonly ProcessId[]): number =>
       Math.max(...ids.map((process) => Math.abs(this.#world.clockOf(process).monotonicMs() - this.#world.nowMs)));
     const measure = (): string | undefined => {
-      // Those of nodes and those of clients, by a thousandth of the time, or what it takes to tell.
+      // The drift counts once both a node's and a client's clock are off by over 0.1 % of the elapsed time, and by over
+      // 1 ms.
       const errorMs = Math.min(farthestOff(processes), farthestOff(this.#world.clients.processes));
       return errorMs > Math.max(1, this.#world.nowMs / 1000) ? `clocks are ${errorMs.toFixed(0)} ms off` : undefined;
     };
     this.#do('clock-drift', processes, `clocks run at ${rates.join(', ')}`, measure, () => {
       for (const [place, process] of processes.entries()) this.#world.setClockRate(process, rates[place] ?? 1);
-      // In turn the same rates: how many clients there are must not change what comes later.
+      // Clients reuse the nodes' rates, so that the number of clients does not shift later random draws.
       this.#world.clients.clockRate = (client) => rates[client % rates.length] ?? 1;
     });
   }
@@ -317,7 +321,8 @@ export class Nemesis {
   isolate(process: ProcessId): void {
     const { network, processes } = this.#world;
     const whole = processes.filter((other) => !network.isCut(process, other) && !network.isCut(other, process));
-    // Other faults cut links of it too: the first frame over one that was whole tells.
+    // Other faults may have cut some of the node's links. So only the first frame on a link that was intact shows the
+    // effect.
     let first: Fate | undefined;
     const measure = this.#onFrames(({ from, to, fate }) => {
       const isOfIt = (from === process && whole.includes(to)) || (to === process && whole.includes(from));
@@ -389,14 +394,14 @@ export class Nemesis {
     });
   }
 
-  /** Their link carries nothing from here to there any more until it is made again, and neither is told. */
+  /** Silently drops all frames from `from` to `to`, until the two nodes reconnect. */
   silenceLink(from: ProcessId, to: ProcessId): void {
     const text = `nothing comes over their link from ${processName(from)} any more`;
     const measure = this.#cutOff((a, b) => a === from && b === to);
     this.#do('silent-link', [from, to], text, measure, () => this.#world.network.silenceLink(from, to));
   }
 
-  /** Client connections carry nothing any more, and nobody is told. */
+  /** Makes the node's client connections half-open: they drop all frames, and neither end is notified. */
   halfOpen(process: ProcessId): void {
     const isLost = (from: ProcessId, to: ProcessId): boolean =>
       (isClient(from) && to === process) || (from === process && isClient(to));
@@ -458,7 +463,7 @@ export class Nemesis {
     });
   }
 
-  /** Power off in the middle of the next write, which is not atomic. */
+  /** Cuts the power in the middle of the next commit, which leaves a torn record. */
   tearWrite(process: ProcessId): void {
     const torn = this.#onDisk(process, 'torn');
     let effect: string | undefined;
@@ -466,7 +471,7 @@ export class Nemesis {
       onDown: (down) => {
         if (down !== process) return;
         stop();
-        // What is under way may be a commit whose tearing leaves no damage.
+        // The commit in flight may be of a kind that cannot be torn.
         effect = torn() ?? (this.#world.disk(process).tearsOnce ? 'power off, and nothing to tear' : undefined);
       },
     });
@@ -481,19 +486,21 @@ export class Nemesis {
     );
   }
 
-  /** A bit of its disk flips while it is off. */
+  /** Cuts the power, and flips one bit on the node's disk. */
   flipBit(process: ProcessId): void {
     let flipped = false;
     const measure = (): string | undefined => (flipped ? 'a bit flipped' : undefined);
     this.#do('bit-flip', [process], 'power off, and a bit of the disk flips', measure, ({ number }) => {
-      // A stream of its own: what a run does later is the same without this fault.
+      // A separate random stream keeps the run's later draws the same when this fault is omitted.
       const random = this.#world.random.stream(`bit ${number}`);
       this.#world.crash(process);
       flipped = this.#world.brokenBecause(process) === undefined && this.#world.disk(process).flipBit(random);
     });
   }
 
-  /** A copy of its data that was made a while ago, by `World.disk(process).copy`, takes the place of the latest. */
+  /**
+   * Cuts the power, and replaces the node's data with an older copy. `copy` is the function that `Disk.copy` returned.
+   */
   putBack(process: ProcessId, copy: () => void): void {
     const disk = this.#world.disk(process);
     const before = disk.commitCount;
@@ -504,7 +511,10 @@ export class Nemesis {
     });
   }
 
-  /** Its log and state were damaged, and set aside: it has to get both from the others. */
+  /**
+   * Cuts the power, and removes the node's logs and states as the repair of a damaged disk does. The node must fetch
+   * both from its peers.
+   */
   repair(process: ProcessId): void {
     const disk = this.#world.disk(process);
     const measure = (): string | undefined => (disk.commitCount === 0 ? 'log and state are gone' : undefined);
@@ -516,7 +526,7 @@ export class Nemesis {
 
   // ---- clients ----
 
-  /** Each of these clients reaches the nodes that it may only. */
+  /** Cuts the links from each of these clients to the nodes for which `mayReach` is false. */
   cutClients(clients: readonly ProcessId[], mayReach: (client: ProcessId, process: ProcessId) => boolean): void {
     const isCut = (from: ProcessId, to: ProcessId): boolean =>
       isClient(from) ? clients.includes(from) && !mayReach(from, to) : clients.includes(to) && !mayReach(to, from);
@@ -529,12 +539,12 @@ export class Nemesis {
     });
   }
 
-  /** `crash` ends its process and what it has under way, and starts it again. */
+  /** The callback `crash` must end the client's process and its operations in flight, and restart the process. */
   crashClient(client: ProcessId, downMs: number, crash: () => void): void {
     this.#do('client-crash', [client], `a client dies, for ${downMs} ms`, this.#crashesOf([client]), crash);
   }
 
-  /** Stands still, and finds its deadlines passed afterwards. */
+  /** Pauses the client. Its deadlines may pass before it resumes. */
   pauseClient(client: ProcessId, ms: number): void {
     this.#do('client-pause', [client], `a client is paused for ${ms} ms`, this.#postponedOf(client), () => {
       this.#world.clients.pause(client);
@@ -554,7 +564,7 @@ export class Nemesis {
     });
   }
 
-  /** `burst` starts them, and returns how many it could start. */
+  /** The callback `burst` must start the operations, and return how many it has started. */
   overload(operations: number, burst: () => number): void {
     let started = 0;
     const measure = (): string | undefined => (started === operations ? `${started} at once` : undefined);
@@ -577,9 +587,9 @@ export class Nemesis {
     );
   }
 
-  // ---- the end of it ----
+  // ---- healing ----
 
-  /** Ends all faults and starts what is down. */
+  /** Ends all faults, and restarts the nodes that are down. */
   heal(): void {
     const { network, processes } = this.#world;
     network.healAll();
@@ -599,9 +609,9 @@ export class Nemesis {
     this.#world.note('healed');
   }
 
-  // ---- what faults do ----
+  // ---- measuring effects ----
 
-  /** At least so many times a node of these goes down, or each of them once if there are fewer. */
+  /** Reports an effect once these processes have crashed `atLeast` times in total. */
   #crashesOf(processes: readonly ProcessId[], atLeast = 1): Measure {
     const total = (): number => processes.reduce((sum, process) => sum + this.#world.crashes(process), 0);
     const before = total();
@@ -611,7 +621,7 @@ export class Nemesis {
     };
   }
 
-  /** Something of the process is due while it stands still. */
+  /** Reports an effect once a pause has delayed an event of the process. */
   #postponedOf(process: ProcessId): Measure {
     const before = this.#world.postponed(process);
     return () => {
@@ -626,7 +636,7 @@ export class Nemesis {
     return () => (figures[what] > before ? `a commit was ${what}` : undefined);
   }
 
-  /** A frame does not get through on one of these links. */
+  /** Reports an effect once a frame is dropped on one of the links for which `isCut` is true. */
   #cutOff(isCut: (from: ProcessId, to: ProcessId) => boolean): Measure {
     return this.#onFrames(({ from, to, fate }) =>
       fate === 'cut' && isCut(from, to)
@@ -635,7 +645,7 @@ export class Nemesis {
     );
   }
 
-  /** Looks at frames until one of them shows the harm. */
+  /** Watches frames until `measure` reports an effect on one of them. */
   #onFrames(measure: FrameMeasure): Measure {
     const { network } = this.#world;
     let effect: string | undefined;
@@ -662,7 +672,7 @@ export class Nemesis {
     this.#world.note(`fault ${number}: ${kind}, ${names}: ${text}`);
     for (const watcher of this.#watchers) watcher(deed);
     act(deed);
-    // Some effects are there at once, and gone when the next fault strikes.
+    // Measure now: an immediate effect may no longer be visible after the next fault.
     void deed.effect;
   }
 

@@ -1,15 +1,16 @@
 /**
- * What noise did to the frames of the network while it lasted. It is to do several things: one that was due again and
- * again and never came leaves the noise without effect, whatever the others did.
+ * Measures the effect of network noise on frames. Noise has several kinds of effect, such as loss and duplication. If
+ * one kind was expected many times and never occurred, the noise counts as ineffective, even if the other kinds
+ * occurred.
  */
 import type { Network, NetworkFaults, NetworkFigures } from '../world/network.ts';
 import { calmNetwork } from '../world/network.ts';
 import { isClient } from '../world/process-name.ts';
 
-/** What comes so often on average is missing once in 10^13 runs. */
+/** An event with this expected count fails to occur in one run of 10^13. */
 const DUE_MIN = 30;
 
-/** To be called before the noise begins; gives what looks for its harm. */
+/** Must be called before the noise begins. Returns a function that describes the noise's effect so far. */
 export function measureNoise(network: Network, faults: NetworkFaults): () => string | undefined {
   const startedUs = network.schedule.nowUs;
   const before = { ...network.figures };

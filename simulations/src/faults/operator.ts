@@ -18,7 +18,10 @@ const RETRY_MS = 200;
 /** The layout with the change's moves, or the reason why there is none. */
 export type ChangeOutcome = Layout | string;
 
-/** A change that can serve as a random fault. A recovery would need a plan, and a quota a load. */
+/**
+ * A change that can serve as a random fault. A recovery cannot, because it needs a plan, nor can a quota, which needs a
+ * suitable workload.
+ */
 export type RoutineChange = Exclude<ClusterChange, { type: 'recover' | 'quotas' }>;
 
 export class Operator {

@@ -1,6 +1,6 @@
 /**
- * Watches all replicas while a run goes on: what one shows as decided, every other one shows the same; and stored
- * states that have as many entries applied are equal, whenever they were.
+ * Checks throughout a run that replicas agree: they decide the same entries, and stored states with the same applied
+ * index are equal, even if they were observed at different times.
  */
 import { murmur3 } from '@kvorum/common';
 import type { ReplicaState } from '../checkers/index.ts';
@@ -14,12 +14,12 @@ import type { World, WorldWatcher } from '../world/world.ts';
 export class Agreement implements WorldWatcher {
   readonly #world: World;
   readonly #roster: Roster;
-  /** By era. */
+  /** Indexed by era, the period between two unsafe recoveries. */
   readonly #logs: DecidedLogs[] = [];
-  /** By process and group: its replica, and up to where the decided entries of that were taken down. */
+  /** By process and group: the current replica, and the index up to which its decided entries have been recorded. */
   readonly #seen: { readonly replica: GroupView; readonly life: number; decidedIndex: number }[][];
   #replicas = 0;
-  /** States as they were when their nodes went down. */
+  /** The stored states of nodes at the times when they went down. */
   readonly #states: ReplicaState[] = [];
 
   constructor(world: World, roster: Roster) {
@@ -51,7 +51,7 @@ export class Agreement implements WorldWatcher {
     return states;
   }
 
-  /** Entries that a second replica showed as well. */
+  /** The number of times that a replica's decided entry matched that of another replica. */
   get compared(): number {
     return this.#logs.reduce((sum, { figures }) => sum + figures.confirmations, 0);
   }

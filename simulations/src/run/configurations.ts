@@ -25,7 +25,7 @@ interface Seen {
 
 export class Configurations implements WorldWatcher {
   readonly #world: World;
-  /** By era. */
+  /** Indexed by era, the period between two unsafe recoveries. */
   readonly #chains: ConfigurationChains[] = [];
   /** By process and group. */
   readonly #seen: Seen[][];
@@ -69,7 +69,10 @@ export class Configurations implements WorldWatcher {
     this.#commitCounts[process] = this.#world.disk(process).commitCount;
   }
 
-  /** A stale data directory has lost its tombstones. Its node stops voting once a peer tells it so. */
+  /**
+   * An older copy of a data directory lacks the later tombstones. Its node may therefore vote again, until a peer tells
+   * it that its data is stale.
+   */
   onUp(process: ProcessId): void {
     if (this.#world.disk(process).commitCount >= (this.#commitCounts[process] ?? 0)) return;
     this.#seen[process] = [];

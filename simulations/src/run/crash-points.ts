@@ -1,9 +1,11 @@
 /**
- * Crash points: one small run is repeated as often as it has points at which the power could go, and each time it does
- * go at another one; twice where a commit is under way: with it on disk, and without it. Points are before and after
- * every write of the log, of the state and of a snapshot that is being installed, before and after every frame, and the
- * end of every turn, in which decided entries are applied. Between two points nothing happens that anyone else could
- * see, so that these are all there are, up to the healing at the end.
+ * Crash points: a short run is repeated once for each point at which the power could fail, and the power is cut at that
+ * point. If a commit is in flight there, the run is repeated twice: with the commit persisted, and with the commit
+ * lost.
+ *
+ * There is a point before and after every write of the log, of the state and of a snapshot being installed, before and
+ * after every frame, and at the end of every turn, which applies the decided entries. Nothing observable happens
+ * between two points, so they cover every possible crash until the final healing.
  */
 import { decodeAll } from '@kvorum/common';
 import { chainCodec } from '@kvorum/consensus';
@@ -14,26 +16,28 @@ import { processName } from '../world/process-name.ts';
 import { PowerOff } from '../world/world.ts';
 
 export interface CrashPoint {
-  /** Its place among all points of the run. */
+  /** The point's index among all points of the run. */
   readonly number: number;
   readonly process: number;
   readonly atUs: number;
-  /** What happens there, such as `log commit: written`. */
+  /** The event at this point, such as `log commit: written`. */
   readonly kind: string;
-  /** Whether a commit is under way at that process: what is on its disk after the crash is one of two things then. */
+  /** Whether the process has a commit in flight, which a crash may either persist or lose. */
   readonly writing: boolean;
 }
 
 /** A small run. Its crash points are those between `arm` and the healing. */
 export interface Story extends Pick<Scenario, 'summary' | 'nodes' | 'spares' | 'partitions' | 'timings'> {
-  /** Plays the story. `instead` takes the place of the node's crash. */
+  /**
+   * Runs the story. If `arm` gets a function, that function is called at the crash point instead of crashing the node.
+   */
   run(run: Run, arm: (instead?: () => void) => void): void;
 }
 
 /** How long a node stays down. */
 const DOWN_MS = 150;
 
-/** The points of the run that this seed makes without a crash. */
+/** Runs the story with this seed and without a crash, and returns its crash points. */
 export function crashPointsOf(seed: number, story = failover): CrashPoint[] {
   const points: CrashPoint[] = [];
   const result = runScenario(
@@ -44,14 +48,16 @@ export function crashPointsOf(seed: number, story = failover): CrashPoint[] {
   return points;
 }
 
-/** What has happened when a point of these kinds is reached: something that others see, or that is on disk. */
+/**
+ * The kinds of points that directly follow an observable effect: a sent message, a write to disk or the end of a turn.
+ */
 const DONE = /: (sent|written|ended)/;
-/** What is about to happen; or the turn is over, in which nothing more came of it. */
+/** The kinds of points that add no observable effect: they precede one, or end a turn. */
 const NOTHING_SINCE = /: (before|asked|ended)/;
 
 /**
- * Without the points right behind another one, between which there is nothing that outlives a crash: they are the same
- * crash.
+ * Omits each point that directly follows another one with no lasting effect in between, because a crash at either point
+ * has the same result.
  */
 export function distinctPoints(points: readonly CrashPoint[]): readonly CrashPoint[] {
   return points.filter(({ process, atUs, kind }, place) => {
@@ -61,7 +67,7 @@ export function distinctPoints(points: readonly CrashPoint[]): readonly CrashPoi
   });
 }
 
-/** The run with a crash at the point; `keeps` tells whether the commit under way then is on disk. */
+/** Runs the story with a crash at the point `number`. `keeps` says whether a commit in flight is persisted. */
 export function crashAt(seed: number, number: number, keeps: boolean, story = failover): RunResult {
   return runScenario(crashScenario(story, number, keeps), { seed, seconds: 1 });
 }
@@ -71,7 +77,10 @@ export function crashScenario(story: Story, number: number, keeps: boolean): Sce
   return scenarioOf(story, (_, reached) => reached === number, keeps);
 }
 
-/** Whether the power goes at this point; there are thousands of them in a run, and what each is takes time to say. */
+/**
+ * Decides whether the power fails at a point. The point is described lazily, because a run has thousands and describing
+ * one is slow.
+ */
 type Strike = (point: () => CrashPoint, number: number) => boolean;
 
 function scenarioOf(story: Story, strikes: Strike, keeps = true): Scenario {
@@ -135,9 +144,9 @@ function watch(run: Run, strikes: Strike, instead?: () => void): void {
   };
 }
 
-/** Which messages a frame holds. */
+/** Names the types of the messages in a frame. */
 function typesOf(frame: Uint8Array): string {
-  // Every frame ends with that.
+  // Every frame ends with a `commits` message, so that type distinguishes nothing.
   const messages = decodePeerFrame(frame).filter(({ type }) => type !== 'commits');
   const types = messages.map((message) => {
     if (message.type !== 'replica') return message.type;

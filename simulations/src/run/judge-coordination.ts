@@ -89,7 +89,7 @@ export function judgeErasure(run: Run, load: CoordinationLoad, logs: LogRecorder
   }
 }
 
-/** By group. */
+/** Replays each partition's decided log, and returns the models by group. */
 export function modelsOf(run: Run, logs: LogRecorder): Models {
   const groups = Array.from({ length: run.world.options.partitions }, (_, place) => place + 1);
   return new Map(groups.map((group) => [group, replay(logs.entriesOf(group), run.limits)]));
@@ -153,7 +153,10 @@ function retentionComplaints(load: CoordinationLoad, group: number, model: Group
   ];
 }
 
-/** A part without keys may end before its lease does, if it was never linked. */
+/**
+ * When the lease first ended in its home group or in a group where it had keys. In another group it may end earlier, if
+ * that group's part of the lease was never linked.
+ */
 function firstEndOf(id: LeaseId, models: Models): LogMoment | undefined {
   const ends = [...models].flatMap(([group, { leaseEnds }]) =>
     leaseEnds.filter(({ lease, hadKeys }) => lease === id && (hadKeys || group === homeOfLease(id))),

@@ -1,5 +1,5 @@
 /**
- * Judges the history of protocols that do not promise linearizability, by what they do promise.
+ * Checks the histories of protocols that do not promise linearizability against the weaker levels that they do promise.
  */
 import type { Layout } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, groupOfKey } from '@kvorum/common';
@@ -11,10 +11,10 @@ import { DirectClient } from '../world/direct-client.ts';
 import { processName } from '../world/process-name.ts';
 import type { World } from '../world/world.ts';
 
-/** Members answer a question about what they have within this time. */
+/** A member answers a read of its local value within this time. */
 const LOOK_MS = 100;
 
-/** What is wrong still when the members have had so long to compare, from now on. */
+/** Runs until the members converge, for at most `withinMs`, and returns the violations that remain. */
 export function divergence(world: World, calls: readonly Call[], withinMs: number, pauseMs: number): string[] {
   const endMs = world.nowMs + withinMs;
   const keys = new Set(calls.map(({ key }) => key));
@@ -26,8 +26,8 @@ export function divergence(world: World, calls: readonly Call[], withinMs: numbe
 }
 
 /**
- * Why the calls of a group have no one order in which each client made its own. Several groups that are in order need
- * not be so together: sequential consistency does not compose (Herlihy and Wing, "Linearizability", 1990, section 3.3).
+ * Checks each group's calls for sequential consistency. Groups are checked separately, because sequential consistency
+ * does not compose (Herlihy and Wing, "Linearizability", 1990, section 3.3).
  */
 export function disorder(world: World, load: Workload): string[] {
   const processOf = (call: Call): string => `client ${call.client} at node ${load.servedBy.get(call) ?? 0}`;
@@ -46,7 +46,10 @@ function layoutOf(world: World): Layout | undefined {
   return world.up.map((process) => world.node(process)?.layout).find((layout) => layout !== undefined);
 }
 
-/** The level that the history has, of those that the protocol promises, or what it is not. */
+/**
+ * Names the levels that the protocol promises if the history satisfies them, and otherwise the violation, such as
+ * `not sequential`.
+ */
 export function levelOf({ levels }: Traits, world: World, load: Workload, withinMs: number): string {
   if (levels.includes('linearizable')) {
     const { verdict } = checkHistory(load.calls);
@@ -57,7 +60,7 @@ export function levelOf({ levels }: Traits, world: World, load: Workload, within
   return isDivergent ? 'not convergent' : levels.join(', ');
 }
 
-/** What each member has of the keys. */
+/** Reads each key at every running member of its group. */
 function finalsOf(world: World, keys: ReadonlySet<string>): Final[] {
   const layout = layoutOf(world);
   return [...keys].map((keyText) => {

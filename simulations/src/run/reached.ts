@@ -1,6 +1,7 @@
 /**
- * What a run reaches, and when first: coverage marks, and each pair of the state that a replica is in and a message
- * that meets it there. Of a run that parts from another one only what it reaches after that is its own.
+ * Records what a run covers, and when it first does so: coverage marks, and each pair of a replica's state and a
+ * message that arrives in that state. A run that branches from another one records only what it covers after the
+ * branch.
  */
 import { marksPassed, METADATA_PROTOCOL } from '@kvorum/common';
 import { NO_GROUP } from '@kvorum/report';
@@ -9,16 +10,16 @@ import type { ProcessId } from '../world/network.ts';
 import { isClient } from '../world/process-name.ts';
 import type { World } from '../world/world.ts';
 
-/** Looking through the marks takes time. */
+/** The marks are sampled at this interval, because reading them is slow. */
 const MARKS_EVERY_MS = 20;
 
 export class Reached {
-  /** By what it is: `mark log-cut`, or `follows, open log: accept of its leader`. */
+  /** The time of first coverage by name, such as `mark log-cut` or `follows, open log: accept of its leader`. */
   readonly firstMs: Record<string, number> = {};
   readonly #world: World;
   readonly #fromMs: number;
   #marksMs = 0;
-  /** The marks that were passed before `fromMs`. */
+  /** The marks' counts at `fromMs`. */
   #before: Readonly<Record<string, number>> = {};
 
   constructor(world: World, fromMs: number) {
@@ -31,7 +32,7 @@ export class Reached {
     });
   }
 
-  /** Also at the end of a run. */
+  /** Records the marks reached so far. Must also be called at the end of a run. */
   noteMarks(): void {
     this.#marksMs = this.#world.nowMs;
     for (const [name, passed] of Object.entries(marksPassed())) {

@@ -1,6 +1,4 @@
-/**
- * One run of a scenario: a world, its load, the faults the scenario inflicts, and everything that must hold at the end.
- */
+/** One run of a scenario: a simulated cluster, its workload, the scenario's faults, and the checks at the end. */
 import type { Layout, Limits, Timings } from '@kvorum/common';
 import {
   decodeUtf8,
@@ -46,37 +44,37 @@ export interface RunOptions {
   readonly seed: number;
   /** Simulated seconds of load and faults. */
   readonly seconds: number;
-  /** Instead of what the scenario says. */
+  /** Overrides the scenario's number of nodes. */
   readonly nodes?: number | undefined;
-  /** What the groups that hold keys run, instead of what the scenario says. */
+  /** Overrides the scenario's replication protocol for partitions. */
   readonly protocol?: string | undefined;
-  /** At most so many clients. */
+  /** The maximum number of clients. */
   readonly clients?: number | undefined;
-  /** At most so many operations of the load. */
+  /** The maximum number of operations that the workload starts. */
   readonly operations?: number | undefined;
-  /** Numbers of faults that are left out. */
+  /** The numbers of the faults to omit. */
   readonly without?: readonly number[] | undefined;
-  /** Where it parts from the run of its seed, by time. */
+  /** The times at which the run switches to other seeds, in ascending order. */
   readonly branches?: readonly Branch[] | undefined;
-  /** The longest turn of an event loop, microseconds. Default: by the seed. */
+  /** The longest turn of an event loop, in microseconds. By default the seed chooses it. */
   readonly turnUsMax?: number | undefined;
 }
 
-/** What holds for any run, and was checked. */
+/** The result of one of the checks that every run has. */
 export interface RunVerdict {
   readonly name: string;
-  /** What was looked at. */
+  /** A summary of what the check examined. */
   readonly detail: string;
-  /** Empty if it holds. */
+  /** The violations. Empty if the check passed. */
   readonly complaints: readonly string[];
 }
 
 export interface RunResult {
   readonly scenario: string;
   readonly seed: number;
-  /** What did not hold; empty for a pass. */
+  /** All violations. Empty if the run passed. */
   readonly complaints: readonly string[];
-  /** Of the checks that every run has; what a scenario asks besides is in the complaints only. */
+  /** The results of the checks that every run has. A scenario's own checks appear only in `complaints`. */
   readonly verdicts: readonly RunVerdict[];
   readonly traceHash: string;
   readonly simulatedMs: number;
@@ -86,8 +84,8 @@ export interface RunResult {
   /** How often rare branches of the product were taken. */
   readonly marks: Readonly<Record<string, number>>;
   /**
-   * Events and measurements of the scenario; a name that ends in ` ms` is a time, of which the longest counts, one that
-   * ends in ` share` a share from 0 to 1, of which the least does.
+   * The scenario's counters and measurements. A name that ends in ` ms` holds the longest time measured. A name that
+   * ends in ` share` holds the lowest fraction measured, from 0 to 1.
    */
   readonly counts: Readonly<Record<string, number>>;
   /** The last lines of the trace. */
@@ -106,41 +104,43 @@ export interface Scenario {
   readonly hosts?: readonly string[];
   readonly partitions?: number;
   readonly replication?: number;
-  /** All nodes are started alike, with `--seeds`. Default: the others with `-s` of the first. */
+  /** Whether all nodes start with the same `--seeds`. By default, the other nodes join the first one with `-s`. */
   readonly seeds?: boolean;
-  /** Instead of these, what the seed says. */
+  /** Chooses the cluster's shape from the seed. It overrides the fields above. */
   shape?(random: RandomStream): Shape;
-  /** Simulated seconds unless told otherwise. */
+  /** The default duration, in simulated seconds. */
   readonly seconds: number;
-  /** The longest turn of an event loop, microseconds. Default: by the seed. */
+  /** The longest turn of an event loop, in microseconds. By default the seed chooses it. */
   readonly turnUsMax?: number;
   /** How long a disk commit takes, microseconds. */
   readonly commitUs?: readonly [min: number, max: number];
-  /** Its faults are a random mix, some of which may meet nothing. */
+  /** Whether the faults are a random mix, in which some may have no effect. */
   readonly mixed?: boolean;
   /** Limits that are smaller than in production. */
   limits?(random: RandomStream): Partial<Limits>;
   /** Timings that differ from production. */
   readonly timings?: Partial<Timings>;
-  /** Too large for the tests: it runs only when it is named. */
+  /** Whether the scenario is too large for the tests, and so runs only when it is named. */
   readonly onDemand?: boolean;
-  /** What the groups that hold keys run, and what nodes know. Default: as in production. */
+  /**
+   * The partitions' replication protocol, and the protocols that nodes support. Both default to those of production.
+   */
   readonly protocol?: string;
   readonly protocols?: ProtocolTable;
   /** The hash of the token `admin`, if a client uses it. */
   readonly adminHash?: string;
-  /** Why it tells nothing of that protocol; undefined: it does. */
+  /** Returns why the scenario does not apply to the protocol, or undefined if it applies. */
   unsuited?(protocol: ReplicationProtocol): string | undefined;
   run(run: Run): void;
 }
 
-/** Below them a run proves too little: shares of the operations that the load could do, 0 to 1. */
+/** The minimum activity below which a run proves too little. All bounds are fractions from 0 to 1. */
 export interface ActivityBounds {
-  /** Answered, in the whole run. */
+  /** The answered operations of the whole run, as a fraction of those that the workload could have completed. */
   readonly okShareMin: number;
-  /** Answered while there were faults; as in the whole run unless it is told. */
+  /** The same fraction for the period with faults. Default: `okShareMin`. */
   readonly faultyShareMin?: number;
-  /** Answered of those that were asked, 0.9 unless it is told. */
+  /** The answered operations, as a fraction of those that were started. Default: 0.9. */
   readonly okRateMin?: number;
 }
 
@@ -158,7 +158,7 @@ interface Canary {
   readonly keys: readonly Uint8Array[];
 }
 
-/** Stops a run whose next steps make no sense any more. */
+/** Thrown to stop a run that cannot continue after a failed requirement. */
 class Abandoned extends Error {}
 
 /** The unit in which elections are measured. */
@@ -168,22 +168,22 @@ const FORMATION_MS_MAX = 2000;
 const LEADER_MS_MAX = 3000;
 /** After the last fault: every group serves again within this time. */
 const RECOVERY_MS_MAX = 5000;
-/** When nothing is written any more: replicas are equal within this time and that of a transfer. */
+/** After the last write, replicas must become equal within this time plus the time of a snapshot transfer. */
 const EQUAL_MS_MAX = 10 * ELECTION_TIMEOUT_MS;
 const TRANSFER_MS_MAX = 1000;
-/** A simulated group never has megabytes to write. */
+/** Far below production's threshold, because a simulated group never writes megabytes. */
 const FLUSH_BYTES = 5000;
 /**
- * Whatever was asked is answered by then: the longest wait is for a request that was passed on and lost, 10 rounds of
- * 300 ms.
+ * A node must answer every request within this time. The longest wait is for a forwarded request that was lost: 10
+ * rounds of 300 ms.
  */
 const FORGOTTEN_MS_MAX = 3300;
-/** Faults that are over sooner say nothing of what is answered meanwhile. */
+/** A shorter period with faults is not checked for a minimum of answered operations. */
 const FAULTY_MS_MIN = 1000;
-/** Of the operations that are needed, next to another one on their key. */
+/** The fraction of the required operations that must overlap another operation on the same key. */
 const OVERLAPPING_SHARE_MIN = 0.03;
 const CANARY_PAUSE_US = 10_000;
-/** Comparing states takes time. */
+/** The interval between comparisons of the replicas' states, which are slow. */
 const LOOK_MS = 20;
 
 export class Run {
@@ -193,14 +193,17 @@ export class Run {
   readonly operator: Operator;
   readonly options: RunOptions;
   readonly limits: Limits;
-  /** What the groups that hold keys run, and its traits. */
+  /** The partitions' replication protocol, and its traits. */
   readonly protocol: string;
   readonly traits: Traits;
-  /** Whether a member that has forgotten something comes back. */
+  /** Whether the protocol lets a member that has lost data rejoin as a learner. */
   readonly hasLearners: boolean;
   /** For the scenario's own choices. */
   readonly random: RandomStream;
-  /** For the slow reads of a mix. Undefined if this seed has none, or if the protocol keeps no applied state. */
+  /**
+   * The random stream for slow reads in a mix of faults. Undefined if this seed has none, or if the protocol keeps no
+   * applied state.
+   */
   readonly readFaults: RandomStream | undefined;
   readonly counts: Record<string, number> = {};
   readonly #agreement: Agreement;
@@ -211,7 +214,7 @@ export class Run {
   #load: Workload | undefined;
   #canary: Canary | undefined;
   #figures: HistoryFigures | undefined;
-  /** When the faults first were over. */
+  /** The time of the first call of `heal`. */
   #healedMs: number | undefined;
 
   constructor(scenario: Scenario, options: RunOptions) {
@@ -224,7 +227,7 @@ export class Run {
     const shape = scenario.shape?.(new RandomStream(options.seed, 'shape')) ?? scenario;
     const nodes = options.nodes ?? shape.nodes;
     const limits = scenario.limits?.(new RandomStream(options.seed, 'limits'));
-    // Scenarios move nodes in quick succession.
+    // Scenarios change nodes' addresses in quick succession, hence the short `claimRefusedMsMax`.
     const settings = settingsWith({
       limits: { flushBytes: FLUSH_BYTES, ...limits },
       timings: { claimRefusedMsMax: 1, ...scenario.timings },
@@ -285,7 +288,7 @@ export class Run {
     if (!holds) this.#complaints.push(complaint);
   }
 
-  /** As {@link expect}, where nothing after it makes sense if it fails. */
+  /** Like {@link expect}, but abandons the run if the condition is false. */
   require(holds: boolean, complaint: string): void {
     if (holds) return;
     this.#complaints.push(complaint);
@@ -315,12 +318,12 @@ export class Run {
     this.counts[name] = (this.counts[name] ?? 0) + by;
   }
 
-  /** Notes a time, of which the longest counts. */
+  /** Records a duration. Only the longest one is kept. */
   longest(name: string, ms: number): void {
     this.counts[name] = Math.max(this.counts[name] ?? 0, ms);
   }
 
-  /** Notes a share, of which the least counts. */
+  /** Records a fraction. Only the lowest one is kept. */
   least(name: string, share: number): void {
     this.counts[name] = Math.min(this.counts[name] ?? Infinity, share);
   }
@@ -329,12 +332,15 @@ export class Run {
   form(): void {
     this.world.startInOrder();
     this.requireWithin(FORMATION_MS_MAX, () => this.allHealthy(), 'the cluster did not form within 2 s');
-    // Its connections are there before anything happens to them.
+    // This also connects the probing client before any fault begins.
     this.requireProgress(FORMATION_MS_MAX, 'after the formation');
     for (const spare of this.world.processes.slice(this.world.options.nodes)) this.world.start(spare);
   }
 
-  /** Until each group is led by whom it prefers: a lead that comes home later is a change without a fault. */
+  /**
+   * Waits until every group has its preferred leader. A later transfer to that leader would look like a leader change
+   * without a fault.
+   */
   awaitLeadersAtHome(): void {
     if (this.traits.leader !== 'one') return;
     const groups = Array.from({ length: this.world.options.partitions + 1 }, (_, group) => group);
@@ -349,7 +355,7 @@ export class Run {
     );
   }
 
-  /** The process that leads the group, as soon as one does. */
+  /** Waits until the group has a leader, and returns the leader's process. */
   leaderOf(group: number): ProcessId {
     const find = (): ProcessId | undefined =>
       this.world.up.find((process) => this.world.node(process)?.group(group)?.serves === true);
@@ -372,14 +378,14 @@ export class Run {
     this.#load = new Workload(this.world, { ...wanted, clients, operationsMax });
   }
 
-  /** Ends all faults, starts what is down, and requires that writes are acknowledged again. */
+  /** Ends all faults, restarts the nodes that are down, and requires that writes are acknowledged again. */
   heal(): void {
     this.nemesis.heal();
     this.#healedMs ??= this.world.nowMs;
     this.longest('progress after healing ms', this.requireProgress(RECOVERY_MS_MAX, 'after healing'));
   }
 
-  /** Requires an acknowledged write in every group within the time; returns how long it took, milliseconds. */
+  /** Requires an acknowledged write in every partition within `limitMs`. Returns the time taken, in milliseconds. */
   requireProgress(limitMs: number, when: string): number {
     const { core, keys } = this.#openCanary();
     const startMs = this.world.nowMs;
@@ -388,7 +394,7 @@ export class Run {
       const leftMs = startMs + limitMs - this.world.nowMs;
       if (leftMs <= 0) return;
       core.submit({ type: 'put', key, value: key }, leftMs, (outcome) => {
-        // Its session may have expired while it was away; another put will do.
+        // The put may have failed because the client's session expired, so retry it.
         if (outcome instanceof Error) this.world.schedule.after(CANARY_PAUSE_US, () => put(key));
         else open.delete(key);
       });
@@ -398,11 +404,11 @@ export class Run {
     return this.world.nowMs - startMs;
   }
 
-  /** A client that is there from the first time on, and a key in every group. */
+  /** Returns the client that probes for progress, with one key in each partition. The first call creates it. */
   #openCanary(): Canary {
     if (this.#canary !== undefined) return this.#canary;
     const { core, clock } = this.world.client();
-    // As the library does for an idle client, whose nodes may all be replaced meanwhile.
+    // Poll the layout as the library does for an idle client, because all nodes that it knows may be replaced.
     const poll = (): void => {
       core.pollLayout();
       clock.setTimer(defaultClientTimings.layoutPollMs, poll);
@@ -423,7 +429,7 @@ export class Run {
     return this.#canary;
   }
 
-  /** Ends the load and checks everything that holds for any run. */
+  /** Stops the workload, and runs the checks that every run has. */
   finish({ okShareMin, faultyShareMin = okShareMin, okRateMin = 0.9 }: ActivityBounds): void {
     this.load.stop();
     const ended = this.world.runUntil(() => this.load.idle, 30_000);
@@ -535,7 +541,9 @@ export class Run {
     return final;
   }
 
-  /** Every node is back whose disk let it, and no node found damage that its disk did not suffer. */
+  /**
+   * Checks that every node with an intact disk is running again. A node that wrongly reported damage fails this check.
+   */
   #checkNodes(): void {
     const { world } = this;
     const isBack = (process: ProcessId): boolean =>
@@ -550,7 +558,7 @@ export class Run {
     );
   }
 
-  /** Also what nobody waits for any more is answered: a node forgets no request. */
+  /** Checks that the nodes answer every request, even one whose client no longer waits. */
   #checkForgotten(): void {
     const { world } = this;
     const forgetful = (): ProcessId[] => world.up.filter((process) => (world.node(process)?.pendingRequests ?? 0) > 0);
@@ -565,8 +573,8 @@ export class Run {
   }
 
   /**
-   * In whole milliseconds, of heartbeats, of any node: where answers have taken long, rounds and elections stay longer
-   * for a while.
+   * The longest current heartbeat round of any node, in whole milliseconds. After slow replies, rounds and election
+   * timeouts stay long for a while.
    */
   get longestRoundMs(): number {
     const { world } = this;
@@ -574,7 +582,7 @@ export class Run {
     return Math.ceil(Math.max(...delays));
   }
 
-  /** How many replicas of a group there are to compare, at least. */
+  /** The minimum number of a group's replicas that must be compared. */
   get #copies(): number {
     return Math.min(2, this.world.options.replication);
   }
@@ -593,7 +601,7 @@ export class Run {
   #checkReplicas(quietMs: number): void {
     const { world } = this;
     const differing = (): number[] => differingGroups(this.#agreement.states(), this.#copies);
-    // A part of a state that was lost is asked for again after some rounds, which stay long for a while after links
+    // A lost snapshot chunk is requested again after some heartbeat rounds, which stay long for a while after links
     // were slow.
     const transferMs = Math.max(TRANSFER_MS_MAX, (defaultTimings.snapshotRepeatRounds + 1) * this.longestRoundMs);
     let decided = this.#decidedEntries;
@@ -613,7 +621,10 @@ export class Run {
     this.longest('replicas equal after ms', tookMs);
   }
 
-  /** Kinds of faults that did nothing in the whole run. In a random mix one may meet nothing a few times. */
+  /**
+   * Reports each kind of fault that had no effect in the whole run. A random mix may have a few such faults of each
+   * kind.
+   */
   #idleKinds(inflicted: readonly Deed[]): string[] {
     const kinds = [...new Set(inflicted.map(({ kind }) => kind))];
     return kinds.flatMap((kind) => {
@@ -623,13 +634,17 @@ export class Run {
     });
   }
 
-  /** How many must be answered, with room for the chance that there is where they are few. */
+  /**
+   * The number of operations that must be answered: the expected count less two standard deviations, and at least 1.
+   */
   #expected(possible: number, shareMin: number): number {
     const expected = shareMin * possible;
     return Math.max(1, Math.floor(expected - 2 * Math.sqrt(expected)));
   }
 
-  /** Why the faults prove too little: none did anything, or less was answered meanwhile than must be. */
+  /**
+   * Reports why the faults prove too little: they had no effect, or too few operations were answered while they lasted.
+   */
   #vacuousFaults(okShareMin: number): string[] {
     const inflicted = this.nemesis.deeds.filter((deed) => !deed.spared);
     const [first] = inflicted.filter((deed) => deed.fired);
@@ -648,7 +663,7 @@ export class Run {
   }
 }
 
-/** What is inflicted so often and never has an effect is not what it says that it is. */
+/** In a random mix, a kind of fault counts as broken if it is injected this often without any effect. */
 const IDLE_DEEDS_MAX = 12;
 
 export function runScenario(scenario: Scenario, options: RunOptions): RunResult {
