@@ -1,5 +1,6 @@
 /**
- * What a check found wrong, in words: the first ones in full, the rest counted, because one fault breaks everything.
+ * The violations that a check has found, as text. Only the first ones are kept and the rest are counted, because one
+ * bug can cause very many.
  */
 
 export const COMPLAINTS_MAX = 20;
@@ -12,13 +13,13 @@ export class Complaints {
     return this.#count;
   }
 
-  /** `text` is only worked out for those that are kept. */
+  /** `text` is called only if the violation is kept. */
   add(text: () => string): void {
     this.#count++;
     if (this.#first.length < COMPLAINTS_MAX) this.#first.push(text());
   }
 
-  /** The first ones, and a line for the others. */
+  /** The first violations, and a line that counts the others. */
   list(): string[] {
     const others = this.#count - this.#first.length;
     return others === 0 ? [...this.#first] : [...this.#first, `and ${others} more like these`];

@@ -32,7 +32,7 @@ export class ConfigurationChains {
     return [...this.#complaints.list(), ...overlaps];
   }
 
-  /** The node has a vote in this configuration. */
+  /** Records that the node is a voter in this configuration. */
   voter(group: number, node: NodeId, { number, members, startIndex }: Configuration): void {
     const complain = (text: string): void =>
       this.#complaints.add(() => `group ${group}: configuration ${number} ${text}`);
@@ -48,13 +48,13 @@ export class ConfigurationChains {
       complain(`has the voter ${nodeName(node)}, which has deleted its replica`);
   }
 
-  /** A voter of this configuration counts everything below this index as decided. */
+  /** Records that a voter of this configuration considers every entry below this index decided. */
   decided(group: number, configuration: number, decidedIndex: number): void {
     const link = this.#chains[group]?.get(configuration);
     if (link !== undefined) link.decidedIndex = Math.max(link.decidedIndex, decidedIndex);
   }
 
-  /** The node has deleted the replica with which it last voted in this configuration. */
+  /** Records that the node has deleted its replica, which last voted in this configuration. */
   deleted(group: number, node: NodeId, configuration: number): void {
     const deleted = this.#deleted.get(group) ?? new Map<NodeId, number>();
     this.#deleted.set(group, deleted.set(node, configuration));

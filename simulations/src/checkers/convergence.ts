@@ -1,19 +1,19 @@
 /**
- * What is left to check where members answer from what they have: no value comes out of nowhere, and once nothing is
- * written any more, all have the same, which no acknowledged write is later than (Terry and others, "Managing Update
- * Conflicts in Bayou", 1995: eventual consistency).
+ * Eventual consistency, for protocols whose members answer reads from their local state. Every value that is read was
+ * written. After the last write, all members hold the same value, and no acknowledged write is newer than that value
+ * (Terry and others, "Managing Update Conflicts in Bayou", 1995).
  */
 import type { Call, PutCall } from '@kvorum/linearizability';
 
 export interface Final {
   readonly key: string;
-  /** By member; version 0 and no value where it has nothing. */
+  /** Each member's final value. A member that lacks the key has version 0 and no value. */
   readonly members: readonly { readonly name: string; readonly version: number; readonly value: string | undefined }[];
-  /** A member is gone with its disk, and with it what nobody else had. */
+  /** Whether a member was lost with its disk, so that the writes which only it held may be missing. */
   readonly isMemberLost?: boolean;
 }
 
-/** Values are written once, so each tells whose it is. */
+/** Written values must be unique, so that each value identifies its write. */
 export function convergenceComplaints(calls: readonly Call[], finals: readonly Final[]): string[] {
   const puts = calls.filter((call): call is PutCall => call.kind === 'put');
   const written = new Map(puts.map((put) => [`${put.key} ${put.value}`, put]));

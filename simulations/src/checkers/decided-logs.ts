@@ -1,27 +1,26 @@
 /**
- * Log agreement: at each position of a group's log, all replicas have decided the same entry, at any time and across
- * restarts; and what a process counts as decided never becomes less while it runs. (A restart may lose the knowledge of
- * what is decided, never the entries; so the index is compared within one incarnation, the entries always.)
+ * Log agreement: at each position of a group's log, all replicas decide the same entry, at all times and across
+ * restarts. Also, a running process's decided index never decreases. A restart may lose the decided index but never the
+ * entries, so indexes are compared within one incarnation, and entries across all.
  *
- * Whoever reads the replicas' logs reports them here, each decided entry as a 32-bit hash of its encoding. The first
- * report fixes the position. Two different entries with equal hashes go unnoticed once in 2^32, which a broken protocol
- * does not live up to.
+ * The caller reports each decided entry as a 32-bit hash of its encoding. The first report fixes the position's hash.
+ * Two different entries have equal hashes once in 2^32 cases, which is too rare to hide a broken protocol.
  *
- * Called for each entry on each replica, so a position is two array elements and a report is a comparison. Groups and
- * processes are small numbers; positions start anywhere.
+ * The checker runs for each entry on each replica, so it must be cheap: a position takes two array elements, and a
+ * report takes one comparison. Groups and processes are small numbers; positions may start anywhere.
  */
 
 import { processName } from '../world/process-name.ts';
 import { Complaints } from './complaints.ts';
 
 export interface DecidedFigures {
-  /** Positions that some replica has shown. */
+  /** The number of positions that some replica has reported. */
   readonly entries: number;
-  /** Reports that agreed with another process's: 0 means that nothing was compared. */
+  /** The number of reports that matched another process's report. 0 means that nothing was compared. */
   readonly confirmations: number;
 }
 
-/** Beyond this an index is a broken one, and no array should grow to it. */
+/** A higher index is certainly a bug, and must not make an array grow to its size. */
 export const POSITIONS_MAX = 1 << 24;
 const PROCESSES_MAX = 0xffff;
 const POSITIONS_MIN = 1 << 10;
@@ -41,7 +40,7 @@ export class DecidedLogs {
     return this.#complaints.list();
   }
 
-  /** The process shows that the entry with this hash is decided at the position. */
+  /** Records that the process has decided the entry with this hash at the position. */
   note(group: number, process: number, index: number, hash: number): void {
     if (!isIndex(index) || !isIndex(process) || process >= PROCESSES_MAX) {
       this.#complaints.add(() => `group ${group}: ${processName(process)} decided something at position ${index}`);
@@ -66,7 +65,7 @@ export class DecidedLogs {
     }
   }
 
-  /** The process counts everything below this index as decided. */
+  /** Records that the process considers every entry below this index decided. */
   progress(group: number, process: number, incarnation: number, decidedIndex: number): void {
     const { latest } = this.#log(group);
     const last = latest[process];
@@ -101,7 +100,7 @@ interface Progress {
 
 class GroupLog {
   hashes = new Uint32Array(POSITIONS_MIN);
-  /** Who showed the position first, plus one; 0 for nobody. */
+  /** For each position, the process that reported it first, plus one. 0 means no report yet. */
   owners = new Uint16Array(POSITIONS_MIN);
   /** By process. */
   readonly latest: Progress[] = [];

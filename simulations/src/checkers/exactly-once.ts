@@ -1,15 +1,15 @@
 /**
- * Exactly once, by counting: clients increment a counter (read, then cas to one more), and whatever was acknowledged
- * must be in the final value once, while an increment of unknown outcome may be in it once or not at all:
- * acknowledged <= final <= acknowledged + indeterminate. Too low is a lost write; too high is one applied that should
- * not have been: after its client was told that it failed or mismatched, or twice.
+ * Exactly-once execution, checked by counting. Clients increment a counter with a read and a cas. The final value must
+ * include each acknowledged increment once, and each increment of unknown outcome at most once: acknowledged <= final
+ * <= acknowledged + indeterminate. A lower value means a lost write. A higher value means that a write was applied
+ * twice, or after its client was told of a failure or a mismatch.
  *
- * That is not all of it: a cas that is applied again right away finds its own value and does nothing. What the versions
- * show of a write applied twice (a value read at two versions, an older value back over a newer one), and a failed
- * write that is read, are violations of linearizability, found there.
+ * The count misses some duplicates: a cas that is repeated at once finds its own value, and does nothing. The
+ * linearizability checker finds the other signs of a duplicate (one value read at two versions, or an old value that
+ * overwrites a newer one), and also a failed write that is read.
  *
- * A count needs no search, so it also covers runs far too long for the linearizability check, which says more.
- * The idea of checking by a sum is common to the field (Jepsen's counter and set workloads).
+ * Counting needs no search, so it also covers runs that are far too long for the stronger linearizability check.
+ * Jepsen's counter and set workloads use the same idea.
  */
 
 import type { Call } from '@kvorum/linearizability';
@@ -24,7 +24,7 @@ export interface IncrementCount {
 export interface CounterOutcome {
   readonly key: string;
   readonly increments: readonly IncrementCount[];
-  /** Read when all clients were done and no call was in flight; 0 for an absent key. */
+  /** The counter's value after all calls had ended. 0 for an absent key. */
   readonly final: number;
 }
 
@@ -41,7 +41,7 @@ export function countIncrements(calls: readonly Call[], key: string): IncrementC
   return [...counts.values()];
 }
 
-/** What contradicts "every acknowledged increment exactly once, every indeterminate one at most once". */
+/** Checks that every acknowledged increment counts exactly once, and every indeterminate one at most once. */
 export function exactlyOnceComplaints({ key, increments, final }: CounterOutcome): string[] {
   const counter = `counter ${JSON.stringify(key)}`;
   if (!Number.isSafeInteger(final) || final < 0) return [`${counter} ends as ${final}, which is not a count`];

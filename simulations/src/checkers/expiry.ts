@@ -26,11 +26,11 @@ export interface CalmPeriod {
 export interface Tenure {
   readonly lease: string;
   /**
-   * True time: the last `heldUntil`, or the moment when the holder revoked the lease or was told of its loss, if that
-   * was earlier.
+   * The true time until which the holder relied on the lease: the last `heldUntil`, or the time at which the holder
+   * revoked the lease or was told of its loss, if that was earlier.
    */
   readonly reliedUntilMs: number;
-  /** When the lease's home part, or a part with keys, first ended. */
+  /** When the lease first ended in its home group, or in a group where it had keys. */
   readonly ended: LogMoment | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** Of `length` places, the first from which on it holds; `length` for none. */
+/**
+ * Binary search: the first index below `length` for which `holds` is true, or `length` if there is none. `holds` must
+ * also be true for all later indexes.
+ */
 export function firstPlace(length: number, holds: (place: number) => boolean): number {
   let [low, high] = [0, length];
   while (low < high) {

@@ -22,7 +22,10 @@ export interface RecordedChange extends PastChange {
   readonly decidedMs: number;
 }
 
-/** From this entry on, the changes up to `mayLack` may be gone, and those up to `mustLack` must be. */
+/**
+ * From the entry `at` on, the changes up to the revision `mayLack` may be gone, and those up to `mustLack` must be
+ * gone.
+ */
 export interface Trim {
   readonly at: LogMoment;
   readonly mayLack: number;
@@ -46,13 +49,13 @@ export interface HistoryRead {
   readonly sinceWallMs: number;
   readonly version: number | undefined;
   readonly changes: readonly PastChange[];
-  /** Whether it has reached the last page. */
+  /** Whether the read has reached the last page. */
   readonly isComplete: boolean;
 }
 
 export interface WatchReset {
   readonly name: string;
-  /** The watcher had received everything up to here. */
+  /** The watcher had received every change up to this revision. */
   readonly revision: number;
   readonly atMs: number;
 }

@@ -1,4 +1,4 @@
-/** The checkers: what a recorded history is and must satisfy, and what the replicas' logs and states must. */
+/** The checkers of recorded client histories, and of the replicas' logs and states. */
 
 export * from '@kvorum/linearizability';
 export { DecidedLogs } from './decided-logs.ts';

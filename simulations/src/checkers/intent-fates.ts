@@ -1,6 +1,6 @@
 /**
- * Atomic commitment: a group applies an intent exactly if its home has committed it. In an idle cluster nothing of
- * either is left.
+ * Atomic commitment: a group applies an intent if and only if the transaction's coordinator partition has committed it.
+ * An idle cluster has no open intent and no commit record.
  */
 import type { GroupId, Version } from '@kvorum/common';
 import type { IntentId } from '@kvorum/common/internal';
@@ -8,11 +8,14 @@ import { Complaints } from './complaints.ts';
 
 export type IntentFate = 'open' | 'applied' | 'dropped';
 
-/** What a group's decided log comes to. */
+/** The intents and commit decisions that result from a group's decided log. */
 export interface GroupIntents {
-  /** Of its own intents, by revision. */
+  /** The fate of each of the group's own intents, by revision. */
   readonly fates: ReadonlyMap<Version, IntentFate>;
-  /** The intents of other groups that it has committed as their home, and those whose commit records it still has. */
+  /**
+   * The other groups' intents that this group has committed as coordinator, and those whose commit records it still
+   * has.
+   */
   readonly commits: readonly IntentId[];
   readonly records: readonly IntentId[];
 }

@@ -1,6 +1,6 @@
 /** The recorded reads and writes that the checkers of read levels examine. */
 
-/** Times are of one clock for all clients, in milliseconds. `group` is that of the key. */
+/** Times are in milliseconds, on one clock for all clients. `group` is the key's group. */
 interface LevelCall {
   readonly client: number;
   readonly group: number;
@@ -8,9 +8,9 @@ interface LevelCall {
   readonly invokedMs: number;
   /** Infinity for a write whose outcome is not known. */
   readonly returnedMs: number;
-  /** Of the write, or of what was read: 0 for an absent key. Undefined where the outcome is not known. */
+  /** The version that was written or read; 0 for an absent key. Undefined if the outcome is unknown. */
   readonly version: number | undefined;
-  /** What was written or read; undefined: the key was deleted, or absent. */
+  /** The value that was written or read. Undefined for a delete or an absent key. */
   readonly value: string | undefined;
 }
 
@@ -22,10 +22,10 @@ export interface LevelRead extends LevelCall {
   readonly kind: 'read';
   readonly version: number;
   readonly level: 'linearizable' | 'bounded' | 'sequential' | 'causal' | 'session' | 'eventual';
-  /** Of the group, when the member answered. */
+  /** The group's revision at the member that answered. */
   readonly revision: number;
-  /** What a bounded read may lack, milliseconds. */
+  /** The staleness that a bounded read allows, in milliseconds. */
   readonly ageMsMax: number;
-  /** What its answer said that it may lack, milliseconds. */
+  /** The bound on staleness that the reply stated, in milliseconds. */
   readonly toldAgeMs?: number | undefined;
 }

@@ -1,7 +1,7 @@
 /**
- * Whether causal and sequential reads kept their level. Both speak of all keys together, so that no key can be judged
- * by itself; the versions of each key tell the order of its writes, which makes the questions cheap that are
- * NP-complete without them (Gibbons and Korach, "Testing Shared Memories", SIAM Journal on Computing 26(4), 1997).
+ * Checks causal and sequential reads. Both levels constrain all keys together, so keys cannot be checked one by one.
+ * Versions give the order of each key's writes, which makes the checks cheap. Without that order the problem is
+ * NP-complete (Gibbons and Korach, "Testing Shared Memories", SIAM Journal on Computing 26(4), 1997).
  */
 import { addTo } from './add-to.ts';
 import { Complaints } from './complaints.ts';
@@ -15,7 +15,10 @@ export interface Placed {
   readonly version: number;
 }
 
-/** Without writes that nobody has seen and whose client was told nothing: they may never have happened. */
+/**
+ * Pairs each call with its version. Omits writes of unknown outcome that no read saw, because they may never have
+ * happened.
+ */
 export function placed(calls: readonly (LevelRead | LevelWrite)[], versionOf = versionsOfWrites(calls)): Placed[] {
   const versions = new Map<string, number[]>();
   for (const call of calls) {
@@ -31,7 +34,7 @@ export function placed(calls: readonly (LevelRead | LevelWrite)[], versionOf = v
       if (version !== undefined) entries.push({ call, version });
     } else if (call.value !== undefined) entries.push({ call, version: call.version });
     else {
-      // An absent key is what the last delete left, up to where the member was that answered.
+      // A read of an absent key gets the version of the key's last write up to the answering member's revision.
       const ofKey = versions.get(call.key) ?? [];
       const next = firstPlace(ofKey.length, (place) => (ofKey[place] ?? 0) > call.revision);
       entries.push({ call, version: ofKey[next - 1] ?? 0 });
@@ -40,7 +43,10 @@ export function placed(calls: readonly (LevelRead | LevelWrite)[], versionOf = v
   return entries;
 }
 
-/** Of a write whose client was told nothing, whoever read it tells the version. */
+/**
+ * Returns a function that gives a write's version. If the write's outcome is unknown, a read of its value supplies the
+ * version.
+ */
 export function versionsOfWrites(
   calls: readonly (LevelRead | LevelWrite)[],
 ): (write: LevelWrite) => number | undefined {
@@ -60,33 +66,33 @@ function nameOf({ call, version }: Placed): string {
 }
 
 /**
- * Writes that a client has seen, or that came before one of those: of each client all up to one, and some that were
- * never answered.
+ * A causal past: the writes that a client has seen, and the writes that causally precede those. It consists of a prefix
+ * of each client's acknowledged writes, and of some writes of unknown outcome.
  */
 interface Past {
-  /** By place of the client, the number of its last one. */
+  /** A vector clock: for each client's index, the sequence number of its last write in this past. */
   readonly numbers: Int32Array;
-  /** By key, the latest version. */
+  /** For each key, the latest version among the writes of unknown outcome. */
   unanswered: ReadonlyMap<string, number>;
 }
 
 interface PastOfWrite extends Past {
   readonly client: number;
-  /** Among those of its client that were answered; 0: it was not. */
+  /** The write's sequence number among its client's acknowledged writes. 0 if it was not acknowledged. */
   readonly number: number;
 }
 
 /** What was written to one key. */
 interface KeyWrites {
   readonly byVersion: Map<number, PastOfWrite>;
-  /** By client, the numbers of its writes, and the latest version up to each. */
+  /** For each client, the sequence numbers of its writes, and the highest version up to each write. */
   readonly ofClients: Map<number, { readonly numbers: number[]; readonly latest: number[] }>;
 }
 
 /**
- * No causal read misses what came before something that its client had seen, whoever wrote that and in whatever group:
- * each write takes along what its client has seen, as a vector clock (Mattern, "Virtual Time and Global States", 1989),
- * to all who read it. Each client has one call at a time.
+ * Checks that no causal read misses a write that causally precedes something its client has seen, in any group. Each
+ * write carries its client's causal past as a vector clock, which its readers merge into their own (Mattern, "Virtual
+ * Time and Global States", 1989). Each client must make one call at a time.
  */
 export function checkCausal(entries: readonly Placed[]): readonly string[] {
   const isJudged = (call: LevelRead | LevelWrite): boolean =>
@@ -135,7 +141,10 @@ const noWrites = (): KeyWrites => ({ byVersion: new Map(), ofClients: new Map() 
 
 const isStart = (event: number): boolean => event % 2 === 1;
 
-/** In the order of time, twice the place of the call that ends, and one more for the start of a write. */
+/**
+ * The starts of writes and the ends of calls, in time order. For the call at index `i`, the end is encoded as `2i`, and
+ * the start as `2i + 1`.
+ */
 function eventsInOrder(entries: readonly Placed[]): Uint32Array {
   const events: number[] = [];
   for (const [place, { call }] of entries.entries()) {
@@ -146,17 +155,17 @@ function eventsInOrder(entries: readonly Placed[]): Uint32Array {
     const { invokedMs, returnedMs } = (entries[event >>> 1] as Placed).call;
     return isStart(event) ? invokedMs : returnedMs;
   });
-  // A client that goes on at once has its answer first.
+  // At equal times ends come first, because a client may start its next call as soon as it has a reply.
   const order = Uint32Array.from(events, (_, at) => at).sort(
     (a, b) => (times[a] as number) - (times[b] as number) || ((events[a] as number) % 2) - ((events[b] as number) % 2),
   );
   return order.map((at) => events[at] as number);
 }
 
-/** Whoever sees a write has what its client had seen. */
+/** Adds a write that a client has seen, and that write's own causal past, to the client's past. */
 function learn(past: Past, write: PastOfWrite, key: string, version: number): void {
   const { numbers } = past;
-  // Then it has been learnt with all that came before.
+  // The past already has this write, and therefore all writes that precede it.
   if (write.number > 0 && (numbers[write.client] as number) >= write.number) return;
   for (const [client, number] of write.numbers.entries())
     if (number > (numbers[client] as number)) numbers[client] = number;
@@ -175,7 +184,7 @@ function latestIn({ numbers, unanswered }: Past, key: string, { ofClients }: Key
   return latest;
 }
 
-/** The latest of both, by key. */
+/** Merges two maps, and keeps the higher version of each key. */
 function joined(a: ReadonlyMap<string, number>, b: ReadonlyMap<string, number>): ReadonlyMap<string, number> {
   if (a === b) return a;
   let both: Map<string, number> | undefined;
@@ -184,14 +193,14 @@ function joined(a: ReadonlyMap<string, number>, b: ReadonlyMap<string, number>):
     both ??= new Map(a);
     both.set(key, version);
   }
-  // Mostly nothing is new.
+  // Usually `b` adds nothing, and no copy is made.
   return both ?? a;
 }
 
 /**
- * All writes and all sequential reads have one order, which is that of each client and of the versions of each key, and
- * each read stands between the write that it saw and the next one of its key: what must come before what has no cycle
- * (Adya's serialization graph, of single operations).
+ * Checks that all writes and sequential reads have one total order. The order must respect each client's order of calls
+ * and each key's order of versions, and must put each read between the write that it saw and the key's next write. Such
+ * an order exists if the graph of these constraints has no cycle (Adya's serialization graph, for single operations).
  */
 export function checkSequential(entries: readonly Placed[]): readonly string[] {
   const judged = entries.filter(({ call }) => call.kind === 'write' || call.level === 'sequential');
@@ -201,7 +210,7 @@ export function checkSequential(entries: readonly Placed[]): readonly string[] {
   for (const entry of judged) {
     const { call } = entry;
     precedence.add(lastOf.get(call.client), entry);
-    // What nobody has answered may happen at any later time.
+    // A write of unknown outcome may take effect at any later time, so it need not precede the client's next call.
     if (call.returnedMs !== Infinity) lastOf.set(call.client, entry);
     if (call.kind === 'read') continue;
     addTo(writes, call.key, entry);

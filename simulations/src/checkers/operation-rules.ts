@@ -1,44 +1,55 @@
 /**
- * What any single operation must keep, whatever else happens: it ends by its deadline, by the clock of its own client,
- * and what it ends with is something that a correct client may tell its caller.
+ * The rules for every single operation, under any faults: it ends by its deadline, measured on its client's clock, and
+ * it ends with a result or an error that a correct client may report.
  */
 import type { KvorumError } from '@kvorum/common';
 
 /** How an operation ended. Times are those of its client's clock. */
 export interface EndedOperation {
-  /** For people: such as `put of key-3`. */
+  /** A description for messages, such as `put of key-3`. */
   readonly name: string;
   readonly timeoutMs: number;
   readonly tookMs: number;
-  /** How much of it the client stood still. */
+  /** The part of `tookMs` for which the client was paused. */
   readonly stoodStillMs: number;
-  /** What its process sent meanwhile, in frames, and for how many operations at most at a time. */
+  /**
+   * `sent` counts the frames that the client's process sent during the operation. `sharers` is the highest number of
+   * operations that the process had in flight at once.
+   */
   readonly sent: number;
   readonly sharers: number;
-  /** Its key or its value is longer than it may be. */
+  /** Whether the key or the value exceeds its size limit. */
   readonly tooLarge: boolean;
   readonly isRead: boolean;
-  /** Undefined: it was answered. */
+  /** Undefined if the operation succeeded. */
   readonly error: Pick<KvorumError, 'code' | 'outcome' | 'message'> | undefined;
 }
 
-/** A deadline is looked at every so often, and the turn in which it is takes time. */
+/**
+ * An operation may end this long after its deadline, because deadlines are checked periodically and a turn takes time.
+ */
 const LATE_MS_MAX = 50;
-/** Timers and clocks round. */
+/** An operation may end this long before its deadline, because timers and clocks round. */
 const EARLY_MS_MAX = 1;
 
-/** An operation is asked for again after pauses only, each followed by no more than a few hints. */
+/**
+ * The bounds on an operation's requests. A client retries only after a pause, and follows only a few leader hints in
+ * each attempt.
+ */
 const SENT_AT_ONCE_MAX = 8;
 const SENT_PER_MS_MAX = 0.25;
 
-/** What a caller may see, and what it then knows of its command. The rest is the client's business to get over. */
+/**
+ * The errors that a caller may see, each with its required outcome. The client must recover from all other errors
+ * itself.
+ */
 const errorsOfCorrectClients: Readonly<Record<string, KvorumError['outcome']>> = {
   unavailable: 'not-applied',
   timeout: 'unknown',
   'outcome-unknown': 'unknown',
 };
 
-/** Undefined when it kept all of it. */
+/** Describes the first rule that the operation broke. Returns undefined if it broke none. */
 export function operationComplaint({
   name,
   timeoutMs,

@@ -1,13 +1,16 @@
 /**
- * What must come before what: there is an order of all if nothing comes before itself.
+ * A graph of "must precede" constraints. The items have a total order that satisfies them if the graph has no cycle.
  */
 export class Precedence<T> {
   readonly #places = new Map<T, number>();
-  /** Both by place, a pair for each that was added. */
+  /** The edges, as two parallel arrays of item indexes. */
   readonly #earlier: number[] = [];
   readonly #later: number[] = [];
 
-  /** Where one of the two is missing, nothing is said. */
+  /**
+   * Adds the constraint that `earlier` precedes `later`. Does nothing if either is undefined, or if both are the same
+   * item.
+   */
   add(earlier: T | undefined, later: T | undefined): void {
     if (earlier === undefined || later === undefined || earlier === later) return;
     this.#earlier.push(this.#placeOf(earlier));
@@ -21,8 +24,8 @@ export class Precedence<T> {
   }
 
   /**
-   * Some that each come before the next, and the last before the first. By depth first; the stack is a list, because a
-   * history is long.
+   * Returns the items of a cycle in order, or undefined if there is none. The depth-first search keeps its own stack,
+   * because a long history would overflow the call stack.
    */
   cycle(): readonly T[] | undefined {
     const { ends, after } = this.#sorted();
@@ -50,7 +53,8 @@ export class Precedence<T> {
   }
 
   /**
-   * What comes after each place: those of the first place, then those of the second one; and where those of each end.
+   * The adjacency lists in one array: `after` holds the successors of item 0, then those of item 1, and so on. `ends`
+   * holds the offset at which each item's successors end.
    */
   #sorted(): { readonly ends: Int32Array; readonly after: Int32Array } {
     const ends = new Int32Array(this.#places.size);

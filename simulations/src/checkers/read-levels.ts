@@ -1,7 +1,7 @@
 /**
- * Whether reads kept the level that they asked for, each among all others. The versions of a group's keys are places in
- * one order of all its commands, so that each question about a read is one about the write that follows the one it saw:
- * O(n log n).
+ * Checks that each read satisfies the consistency level that it asked for, in a history that mixes levels. The versions
+ * of a group's keys are positions in the total order of its commands. So a read is checked against the write that
+ * follows the one it saw, and the whole check takes O(n log n).
  */
 import { addTo } from './add-to.ts';
 import { Complaints } from './complaints.ts';
@@ -11,13 +11,16 @@ import type { LevelRead, LevelWrite } from './level-calls.ts';
 
 export interface LevelFigures {
   readonly complaints: readonly string[];
-  /** Reads that saw less than a linearizable one would have, by level: without any, weak levels were not tested. */
+  /**
+   * For each level, the number of reads that missed an acknowledged write. Without such reads, a weak level was not
+   * tested.
+   */
   readonly stale: Readonly<Record<LevelRead['level'], number>>;
-  /** Eventual reads that lack what their client had seen before. */
+  /** The number of eventual reads that missed a write which their client had already seen. */
   readonly wentBack: number;
 }
 
-/** Levels that promise what `session` does, and may promise more. */
+/** The levels that are at least as strong as `session`. */
 const keepsSession: ReadonlySet<LevelRead['level']> = new Set(['session', 'causal', 'sequential']);
 
 /** Each client's calls are in the order in which it made them, one at a time. */
@@ -84,7 +87,10 @@ function writeOrders(
   return new Map([...byKey].map(([key, writes]) => [key, new WriteOrder(writes)]));
 }
 
-/** By key: what one linearizable read has seen, none that begins later may lack. */
+/**
+ * Collects each key's linearizable reads. Once such a read has returned a version, no later one may return an older
+ * version.
+ */
 function linearizableReads(
   calls: readonly (LevelRead | LevelWrite)[],
   orders: ReadonlyMap<string, WriteOrder>,
@@ -107,7 +113,7 @@ interface Acknowledged {
 
 class ReadsInTime {
   readonly #reads: readonly Acknowledged[];
-  /** Of those up to each one. */
+  /** For each read, the highest version that it or an earlier read returned. */
   readonly #latest: readonly number[];
 
   constructor(reads: Acknowledged[]) {
@@ -116,7 +122,7 @@ class ReadsInTime {
     this.#latest = reads.map(({ version }) => (latest = Math.max(latest, version)));
   }
 
-  /** Undefined where none had returned. */
+  /** The highest version that a read had returned before `beforeMs`. Undefined if no read had returned. */
   latest(beforeMs: number): number | undefined {
     const place = firstPlace(this.#reads.length, (at) => (this.#reads[at]?.returnedMs ?? 0) >= beforeMs);
     return this.#latest[place - 1];
@@ -126,13 +132,16 @@ class ReadsInTime {
 /** The writes of a key. */
 class WriteOrder {
   readonly #byValue: ReadonlyMap<string | undefined, LevelWrite>;
-  /** Those whose version is known, by version; and of all from there on the one that was acknowledged first. */
+  /**
+   * Three parallel arrays over the writes with known versions, in the order of versions. `#firstFrom` holds the write
+   * that was acknowledged first among those from that index on.
+   */
   readonly #versions: readonly number[];
   readonly #isDelete: readonly boolean[];
   readonly #firstFrom: readonly Acknowledged[];
   /**
-   * By invocation, the latest version that a delete up to this one may have; Infinity from one on whose outcome is not
-   * known.
+   * The deletes in the order of their invocation, each with the highest version of a delete so far. That version is
+   * Infinity from the first delete of unknown outcome on.
    */
   readonly #deletes: readonly { readonly invokedMs: number; readonly latest: number }[];
 
@@ -157,7 +166,7 @@ class WriteOrder {
       .map(({ invokedMs, version = Infinity }) => ({ invokedMs, latest: (latest = Math.max(latest, version)) }));
   }
 
-  /** Whether what was read is what a write gave, which had begun by then. */
+  /** Whether the read's value and version come from a write that began before the read returned. */
   hasWritten({ value, version, returnedMs }: LevelRead): boolean {
     if (value === undefined) return true;
     const write = this.#byValue.get(value);
@@ -170,22 +179,20 @@ class WriteOrder {
   }
 
   /**
-   * Of the write that a read shows, at least: an absent key is what the last delete left. Undefined where its outcome
-   * is not known.
+   * A lower bound on the version that the read saw. For an absent key, that is the version of the last delete, or
+   * undefined if a delete's outcome is unknown.
    */
   versionShown({ value, version, revision }: LevelRead): number | undefined {
     if (value !== undefined) return version;
     return this.#hasUnknownDelete ? undefined : (this.latestUpTo(revision)?.version ?? 0);
   }
 
-  /** Of the write that a read has seen, at most. */
+  /** An upper bound on the version that the read saw. */
   versionSeen(read: LevelRead): number {
     return this.versionShown(read) ?? this.#latestDelete(read.returnedMs);
   }
 
-  /**
-   * The last write that a state of that revision has; undefined where none is known, or the outcome of a delete is not.
-   */
+  /** The last write up to the revision. Undefined if none is known, or if a delete's outcome is unknown. */
   latestUpTo(revision: number): { readonly version: number; readonly isDelete: boolean } | undefined {
     const place = this.#placeAfter(revision) - 1;
     const version = this.#versions[place];
@@ -197,13 +204,13 @@ class WriteOrder {
     return this.#deletes.at(-1)?.latest === Infinity;
   }
 
-  /** A write above that version that was acknowledged before that time; undefined for none. */
+  /** A write newer than `version` that was acknowledged before `beforeMs`, if there is one. */
   returnedAfter(version: number, beforeMs: number): Acknowledged | undefined {
     const first = this.#firstFrom[this.#placeAfter(version)];
     return first !== undefined && first.returnedMs < beforeMs ? first : undefined;
   }
 
-  /** The latest version of an absent key that somebody may have seen by then. */
+  /** The highest possible version of a delete that was invoked by `beforeMs`. */
   #latestDelete(beforeMs: number): number {
     const place = firstPlace(this.#deletes.length, (at) => (this.#deletes[at]?.invokedMs ?? 0) > beforeMs);
     return this.#deletes[place - 1]?.latest ?? 0;

@@ -1,21 +1,21 @@
 /**
  * Sequential consistency (Lamport, "How to Make a Multiprocessor Computer That Correctly Executes Multiprocess
- * Programs", 1979): all operations have one order that explains what each saw, and in which those of a process come as
- * it made them. Checked for all keys at once: a history can be in order key by key and have none as a whole.
+ * Programs", 1979): all operations have one total order that explains every result and respects each process's own
+ * order. All keys are checked together, because a history can be sequential for each key but not as a whole.
  *
- * Finding such an order is NP-complete. Versions make it a graph: an operation comes before the next one of its
- * process, a write before its reads and before the next version of its key, and a read before that, too. There is an
- * order if nothing comes before itself (Adya, "Weak Consistency", 1999; Kingsbury and Alvaro, "Elle", VLDB 2020).
+ * Finding such an order is NP-complete, but versions reduce it to a graph. An operation precedes the next one of its
+ * process. A write precedes its reads and the key's next write, and a read also precedes that next write. The order
+ * exists if the graph has no cycle (Adya, "Weak Consistency", 1999; Kingsbury and Alvaro, "Elle", VLDB 2020).
  *
- * Failed calls are left out, and so are writes of unknown outcome that nobody saw. Of keys that were deleted, reads
- * that found nothing say nothing, since they have no version.
+ * Failed calls are ignored, and so are writes of unknown outcome that no read saw. If a key was ever deleted, reads
+ * that found it absent are not ordered against its writes, because they have no version.
  */
 import type { Call } from '@kvorum/linearizability';
 import { describeCall } from '@kvorum/linearizability';
 import { firstPlace } from './first-place.ts';
 import { Precedence } from './precedence.ts';
 
-/** `calls` in the order in which each process made them; `processOf`: whose call it is. */
+/** `calls` must be in the order in which each process made them. `processOf` names the process that made a call. */
 export function sequentialComplaints(calls: readonly Call[], processOf: (call: Call) => string): string[] {
   const writes = writesByKey(calls);
   const complaints: string[] = [];
@@ -71,7 +71,7 @@ function writesByKey(calls: readonly Call[]): ReadonlyMap<string, KeyWrites> {
     const version = versionWritten(call);
     if (version !== undefined) keyOf(call.key).byVersion.set(version, call);
   }
-  // Whoever saw a value tells that it was written, and its version.
+  // A read of a value proves that its write of unknown outcome took effect, and gives that write's version.
   for (const call of calls) {
     const { result } = call;
     if (typeof result !== 'object' || !('value' in result) || result.value === undefined) continue;
@@ -87,7 +87,7 @@ function versionWritten({ result }: Call): number | undefined {
   return 'existed' in result && !result.existed ? undefined : result.version;
 }
 
-/** 0: there was nothing; undefined: the call does not tell. */
+/** The version that the call saw: 0 for an absent key, or undefined if its result does not say. */
 function versionSeen({ result }: Call): number | undefined {
   if (typeof result !== 'object' || !('value' in result)) return undefined;
   return result.value === undefined ? 0 : result.version;

@@ -14,7 +14,7 @@ import type { Transaction, TransactionRead } from './transaction-history.ts';
 import type { DecidedChange } from './watch-events.ts';
 
 type Span = Pick<Transaction, 'name' | 'invokedMs' | 'returnedMs'>;
-/** A number is a moment at which a transaction returned. */
+/** A vertex is a transaction, or a number: the time at which a transaction returned. */
 type Order = Precedence<Span | number>;
 
 /** `changes` are in the order of revisions within each key. */
@@ -48,7 +48,7 @@ export function serializabilityComplaints(
   return names === undefined ? [] : [`not serializable: each of ${names.join(', ')} must precede the next`];
 }
 
-/** Rule 1. Returns who made each change. */
+/** Checks rule 1, and returns the transaction that made each change. */
 function writersOf(
   history: readonly Transaction[],
   changesByKey: ReadonlyMap<string, readonly DecidedChange[]>,
@@ -76,8 +76,8 @@ function writersOf(
 }
 
 /**
- * The changes whose result the read can have seen, by their place; -1 is the start. A value has one. An absent key can
- * stem from any removal that was current while the reader ran.
+ * The indexes of the changes whose result the read can have seen; -1 is the initial state. A value matches one change.
+ * An absent key can stem from any removal that was current while the reader ran.
  */
 function placesOf({ value, version }: TransactionRead, reader: Span, changes: readonly DecidedChange[]): number[] {
   return [-1, ...changes.keys()].filter((place) => {
@@ -97,8 +97,8 @@ function impossible({ key, value, version }: TransactionRead): string {
 }
 
 /**
- * A chain of the moments at which transactions returned keeps the number of edges linear. Simultaneous events are not
- * ordered.
+ * Adds the real-time dependencies. They pass through a chain of the transactions' return times, which keeps the number
+ * of edges linear. Simultaneous events are not ordered.
  */
 function addRealTime(order: Order, spans: readonly Span[]): void {
   const events = [

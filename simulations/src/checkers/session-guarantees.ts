@@ -1,21 +1,21 @@
 /**
- * The four session guarantees of Terry et al. ("Session Guarantees for Weakly Consistent Replicated Data", 1994), for
- * each client and key, by the versions in the results. Versions number the writes of a key in the one order they take
- * effect in, so "sees the effect of" is a comparison:
+ * The four session guarantees of Terry et al. ("Session Guarantees for Weakly Consistent Replicated Data", 1994),
+ * checked for each client and key. Versions number a key's writes in the order in which they take effect, so each
+ * guarantee is a comparison of versions:
  *
- * - read your writes: a read does not see an earlier version than the client has written;
- * - monotonic reads: nor an earlier one than the client has read;
- * - monotonic writes: a write gets a later version than every write of the client before it;
- * - writes follow reads: and a later one than whatever the client has read before it.
+ * - Read your writes: a read sees no earlier version than the client has written.
+ * - Monotonic reads: a read sees no earlier version than the client has read.
+ * - Monotonic writes: a write gets a later version than the client's earlier writes.
+ * - Writes follow reads: a write gets a later version than the client's earlier reads.
  *
- * A linearizable history has all four, and linearizability says more; but these take one pass, hold for consistency
- * levels that are weaker, and name the two operations that do not fit together.
+ * Linearizability implies all four. But this check takes one pass, also applies to weaker consistency levels, and names
+ * the two operations that conflict.
  *
- * Nothing is guessed: calls that failed or whose outcome is unknown have no version and say nothing. A read of an
- * absent key has none either; it counts as the latest delete that may have come before it, which is the most it can
- * have seen.
- * Invariant: a client's calls are recorded in the order it made them; a client that is found to overlap with itself is
- * complained about, because its session has no order.
+ * Calls that failed or whose outcome is unknown have no version, and are ignored. A read of an absent key has no
+ * version either. It gets that of the latest delete that may precede it, which is the most that it can have seen.
+ *
+ * Invariant: a client's calls are recorded in the order in which it made them. Overlapping calls of one client are a
+ * violation, because its session then has no order.
  */
 
 import type { Call, DeleteCall } from '@kvorum/linearizability';
@@ -26,7 +26,7 @@ import { firstPlace } from './first-place.ts';
 
 type Guarantee = 'read your writes' | 'monotonic reads' | 'monotonic writes' | 'writes follow reads';
 
-/** The version an operation saw or gave, and the operation. */
+/** An operation, and the version that it read or wrote. */
 interface Mark {
   readonly call: Call;
   readonly version: number;
@@ -38,7 +38,7 @@ interface Session {
   read: Mark | undefined;
 }
 
-/** What a definite call tells; `read` comes before `written` where it has both. */
+/** The versions that a call with a known result read and wrote. If it has both, the read came first. */
 interface Effects {
   readonly read: number | undefined;
   readonly sawAbsent: boolean;
@@ -101,7 +101,7 @@ function effectsOf(call: Call): Effects {
   const { result } = call;
   if (typeof result === 'string') return NOTHING;
   if ('existed' in result) {
-    // One that found nothing changed nothing: it saw the absent key at a version that it tells.
+    // A delete that found no key is a read of the absent key, at the version in its result.
     return result.existed ? { ...NOTHING, written: result.version } : { ...NOTHING, read: result.version };
   }
   if ('value' in result) return { ...NOTHING, read: result.version, sawAbsent: result.value === undefined };
@@ -129,7 +129,7 @@ function isOutOfOrder(previous: Call, call: Call): boolean {
 /** The deletes of a key, by invocation. */
 class Deletes {
   readonly #invokedAt: number[] = [];
-  /** The latest version that the deletes up to this one gave; Infinity from an indeterminate one on. */
+  /** For each delete, the highest version of a delete so far. Infinity from the first delete of unknown outcome on. */
   readonly #latest: number[] = [];
 
   constructor(deletes: readonly DeleteCall[]) {
@@ -141,7 +141,7 @@ class Deletes {
     }
   }
 
-  /** The latest version a delete can have given that took effect before this time; 0 when there was none. */
+  /** The highest possible version of a delete that took effect before this time. 0 if there was none. */
   latestBefore(time: number): number {
     const later = firstPlace(this.#invokedAt.length, (place) => this.#invokedAt[place]! > time);
     return this.#latest[later - 1] ?? 0;

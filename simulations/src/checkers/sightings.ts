@@ -1,12 +1,12 @@
 /**
- * What clients saw of keys, leases and locks that got one deadline each, against true time. Nothing is absent before
- * its deadline, nothing is seen 100 ms after it while the cluster is healthy, and nothing returns.
+ * Checks, against true time, what clients saw of keys, leases and locks that have one deadline each. None is absent
+ * before its deadline, none is seen 100 ms after its deadline while the cluster is healthy, and none reappears.
  */
 import { Complaints } from './complaints.ts';
 import type { CalmPeriod, Countdown } from './expiry.ts';
 import { isEarly, latenessMs } from './expiry.ts';
 
-/** The outcome of a linearizable read or of a write, which began after the countdown. */
+/** The outcome of a linearizable read or of a write that began after the countdown had started. */
 export interface Sighting {
   readonly countdown: Countdown;
   /** The name of the operation. */

@@ -1,6 +1,6 @@
 /**
- * Replicas that have applied the same entries are in the same state: the state machine is deterministic, so whatever
- * the time and whoever reports, an applied index of a group belongs to one state.
+ * Replicas that have applied the same entries are in the same state. The state machine is deterministic, so a group's
+ * applied index determines the state, on every replica and at all times.
  */
 
 import { processName } from '../world/process-name.ts';
@@ -11,12 +11,12 @@ import { Complaints } from './complaints.ts';
 export interface ReplicaState {
   readonly group: number;
   readonly process: number;
-  /** How many entries of the group's log this state is the outcome of. */
+  /** The number of log entries that this state has applied. */
   readonly appliedIndex: number;
   readonly stateHash: string | number;
 }
 
-/** Reports that contradict each other; they may be of different times. */
+/** Finds states that differ at the same applied index. They may have been reported at different times. */
 export function stateComplaints(states: readonly ReplicaState[]): string[] {
   const complaints = new Complaints();
   const groups = new Map<number, Map<number, ReplicaState>>();
@@ -38,9 +38,9 @@ export function stateComplaints(states: readonly ReplicaState[]): string[] {
 }
 
 /**
- * The groups whose replicas are not all in the same state, ascending: once nothing moves any more there must be none.
- * Applied indexes may differ, because there are entries without an effect. With `replicasMin`, a group that shows fewer
- * replicas differs too, for nothing was compared.
+ * The groups whose replicas are not all in the same state, in ascending order. An idle cluster must have none. Applied
+ * indexes may differ, because some entries have no effect. A group with fewer than `replicasMin` replicas also counts
+ * as differing, because too little was compared.
  */
 export function differingGroups(states: readonly ReplicaState[], replicasMin = 1): number[] {
   const groups = new Map<number, ReplicaState[]>();

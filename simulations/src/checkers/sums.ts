@@ -1,21 +1,26 @@
 /**
- * Counters that clients only add 1 to and read: whatever was answered must fit one order of all operations, in which
- * real time is kept. Each addition gives the counter one more than before, so its value is its place in that order, and
- * the check needs no search: values are never given twice, nobody sees a later state before an earlier one, and values
- * that nobody was told of are explained by additions of unknown outcome, each by one that was there in time.
+ * Linearizability of counters that clients only read and add 1 to. The general checker has no model of `add`.
  *
- * That covers `add` as the linearizability search covers the other commands, which has no states for sums.
+ * Each addition returns one more than the previous one, so its result is its position in the order, and the check needs
+ * no search:
+ *
+ * - No two additions return the same value.
+ * - The order of the results respects real time.
+ * - Each value that no addition returned is explained by its own addition of unknown outcome, which began early enough.
  */
 
 export interface SumCall {
   readonly key: string;
   readonly kind: 'add' | 'read';
   /**
-   * What it returned: the counter after the addition, or as it was read. An addition that certainly did nothing is left
-   * out.
+   * The counter's value after the addition, or the value that was read. Additions that certainly failed are not
+   * recorded.
    */
   readonly value: number | 'unknown';
-  /** Places in the order of all invocations and returns. A return that never came is Infinity. */
+  /**
+   * The positions of the invocation and the return in the sequence of all such events. `returned` is Infinity if the
+   * outcome is unknown.
+   */
   readonly invoked: number;
   readonly returned: number;
 }
@@ -24,7 +29,7 @@ interface Told extends SumCall {
   readonly value: number;
 }
 
-/** What contradicts one order of all operations on a key; `final` was read when none was under way. */
+/** Checks that the operations on a key are linearizable. `final` was read when no operation was in flight. */
 export function sumComplaints(key: string, calls: readonly SumCall[], final: number): string[] {
   const name = `sum ${JSON.stringify(key)}`;
   const last: SumCall = { key, kind: 'read', value: final, invoked: Infinity, returned: Infinity };
@@ -44,12 +49,12 @@ function twice(name: string, told: readonly Told[]): string[] {
   return [];
 }
 
-/** A read of n stands behind the addition that made it n, and before the next one. */
+/** A call's position in the order: a read of n comes after the addition that returned n, and before the next one. */
 function placeOf({ kind, value }: Told): number {
   return kind === 'add' ? value : value + 0.5;
 }
 
-/** Nobody is told of a place before somebody asked who is told of an earlier one. */
+/** Checks the real-time order: no call returns before a call with an earlier position is invoked. */
 function backwards(name: string, told: readonly Told[]): string[] {
   const descending = [...told].sort((a, b) => placeOf(b) - placeOf(a));
   let earliest: Told | undefined;
@@ -68,12 +73,15 @@ function backwards(name: string, told: readonly Told[]): string[] {
   return [];
 }
 
-/** The k-th value that nobody was told of needs k additions of unknown outcome that were asked before it was passed. */
+/**
+ * Checks the values that no addition returned. The k-th of them needs k additions of unknown outcome that were invoked
+ * before any call returned that value or a higher one.
+ */
 function unexplained(name: string, told: readonly Told[], unknown: readonly SumCall[]): string[] {
   const given = new Set(told.filter(({ kind }) => kind === 'add').map(({ value }) => value));
   const highest = Math.max(...told.map(({ value }) => value));
   const asked = unknown.map(({ invoked }) => invoked).sort((a, b) => a - b);
-  // For each value, when somebody was first told of it or of a higher one.
+  // For each value, the earliest return of a call with that value.
   const passed = new Map<number, number>();
   for (const { value, returned } of told) passed.set(value, Math.min(passed.get(value) ?? Infinity, returned));
   const missing: { value: number; before: number }[] = [];

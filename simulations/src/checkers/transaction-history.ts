@@ -22,7 +22,7 @@ export interface Transaction {
   /** True time. `returnedMs` is Infinity if the outcome is unknown. */
   readonly invokedMs: number;
   readonly returnedMs: number;
-  /** What it saw before its own writes, including the versions that its checks required. */
+  /** What the transaction read before its own writes, including the versions that its checks required. */
   readonly reads: readonly TransactionRead[];
   /** Its puts, at most one for each key. */
   readonly writes: readonly TransactionWrite[];

@@ -15,7 +15,7 @@ export interface KeyChange {
   /** Only a put has one. */
   readonly value: string | undefined;
   readonly revision: number;
-  /** Only a received change has it. */
+  /** Only a change that a watcher received has this flag. */
   readonly hasMore?: boolean;
 }
 
