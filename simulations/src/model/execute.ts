@@ -20,7 +20,7 @@ export function execute(model: GroupModel, command: Command): boolean {
   if (command.type === 'distributed' || isBlocked(model, command)) return false;
   if (command.type === 'decide' && command.base < model.intents.watermark) return false;
   apply(model, command);
-  // A backlog of expiries may have refused a purge, so each repeat may be the one that is executed.
+  // A backlog of expiries can make the server refuse a purge, so any retry may be the one that is executed.
   return command.type !== 'purge';
 }
 

@@ -25,7 +25,7 @@ interface Timer {
   /** Log time for a key, lease time for a lease. */
   readonly deadlineMs: number;
   readonly countdown: Mutable<Countdown>;
-  /** It has fired, and the expiry waits for an intent. */
+  /** Whether the timer has fired, and the expiry waits for an intent. */
   isDeferred?: boolean;
 }
 
@@ -42,7 +42,7 @@ export interface Value {
 
 interface Part {
   readonly ttlMs: number;
-  /** At home: the revision that created each part in another group. */
+  /** In the lease's home group: for each other group, the revision that created the lease's part there. */
   readonly links: Map<GroupId, Version>;
 }
 
@@ -61,7 +61,7 @@ export interface LeaseEnd {
 export class GroupModel {
   readonly values = new Map<string, Value>();
   readonly parts = new Map<LeaseId, Part>();
-  /** They never expire here: a load repeats a request at once. */
+  /** Idempotency keys never expire in the model, because the workloads repeat a request at once. */
   readonly idempotencyKeys = new Set<string>();
   readonly intents = new Intents();
   readonly retention = new Retention();
@@ -83,7 +83,7 @@ export class GroupModel {
   #logMs = 0;
   #leaseMs = 0;
   #at: LogMoment = { proposedMs: 0, decidedMs: 0 };
-  /** That of its prepare, while an intent is being applied. */
+  /** While an intent is being applied: the origin of its prepare. */
   #intentOrigin: Origin | undefined;
   /** The time of each open intent: that of its prepare, and then that of its transaction. */
   readonly #intentTimes = new Map<Version, number>();
@@ -151,7 +151,7 @@ export class GroupModel {
       this.nextRevision();
       return this.remove(resource as string, 'expired');
     }
-    // Its timer has not fired, and still counts against the limit of an entry.
+    // The timer has not fired, so it still counts against an entry's limit on expiries.
     const timer = this.#dueTimerOf(resource);
     const isDeferred = timer?.isDeferred === true;
     this.#expireIfDue(resource);
@@ -173,7 +173,7 @@ export class GroupModel {
     }
   }
 
-  /** The countdown ends now, even if the expiry has to wait for an intent. */
+  /** Expires the key or lease if it is due. Its countdown ends now, even if the expiry has to wait for an intent. */
   #expireIfDue(resource: Resource): void {
     const timer = this.#dueTimerOf(resource);
     if (timer === undefined) return;
@@ -189,8 +189,8 @@ export class GroupModel {
   // ---- intents ----
 
   /**
-   * If the intent commits, `write` runs at the revision and the log time of this prepare. Its changes take space in the
-   * history either way.
+   * Opens an intent. If it commits, `write` runs at the revision and the log time of this prepare. Its changes take
+   * space in the history even if it aborts.
    */
   prepare(locks: Locks, write: () => void): void {
     const [revision, logMs, { proposedMs }] = [this.#revision, this.#logMs, this.#at];
@@ -231,13 +231,16 @@ export class GroupModel {
 
   // ---- keys ----
 
-  /** The key keeps its lifetime. */
+  /** Sets the value, and keeps the key's lifetime. */
   put(key: string, value: string): void {
     this.#record('put', key, value);
     this.values.set(key, { value, version: this.#revision });
   }
 
-  /** Ends the key's lifetime without reading it, and so leaves its timer behind. */
+  /**
+   * Sets the value and removes the key's lifetime. The server does that without reading the key, so the old timer stays
+   * behind.
+   */
   putPlain(key: string, value: string): void {
     const timer = this.#keyTimers.get(key) ?? this.#staleTimers.get(key);
     this.put(key, value);
@@ -299,7 +302,9 @@ export class GroupModel {
 
   // ---- leases ----
 
-  /** Creates the part if need be. Never brings its deadline forward. */
+  /**
+   * Creates this group's part of the lease if necessary, and extends its deadline. The deadline never moves earlier.
+   */
   grant(lease: LeaseId, ttlMs: number, remainingMs: number): void {
     if (!this.parts.has(lease)) this.parts.set(lease, { ttlMs, links: new Map() });
     if ((this.#leaseTimers.get(lease)?.deadlineMs ?? -1) >= this.#leaseMs + remainingMs) return;

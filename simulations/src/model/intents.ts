@@ -1,5 +1,5 @@
 /**
- * A group's part in two-phase commit: its intents as a participant, and its decisions as a home.
+ * A group's part in two-phase commit: its intents as a participant, and its decisions as a coordinator.
  *
  * State: the open intents with their locks, the commit records and the watermark. For the checker, also every fate and
  * every commit.
@@ -18,7 +18,7 @@ export interface Locks {
 
 interface Intent extends Locks {
   readonly write: () => void;
-  /** The expiries that wait for it. They count as exclusive locks. */
+  /** The keys and leases whose expiry waits for this intent. They count as exclusive locks. */
   readonly overdue: Set<Resource>;
 }
 
@@ -33,7 +33,7 @@ export class Intents implements GroupIntents {
   /** The base of every part so far, by its revision. The parts of one transaction share a base. */
   readonly partBases = new Map<Version, Version>();
   deferredExpiries = 0;
-  /** The oldest first. */
+  /** The open intents by revision, the oldest first. */
   readonly #open = new Map<Version, Intent>();
 
   /** Everything that an open intent has locked. */
@@ -69,7 +69,7 @@ export class Intents implements GroupIntents {
     return intent.overdue;
   }
 
-  /** Returns false if no intent has locked the resource. */
+  /** Makes the resource's expiry wait for the intent that has locked it. Returns false if there is no such intent. */
   deferExpiry(resource: Resource): boolean {
     return this.blockerOf({ shared: [], exclusive: [resource] })?.overdue.add(resource) !== undefined;
   }

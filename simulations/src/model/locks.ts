@@ -17,8 +17,8 @@ export function isBlocked(model: GroupModel, command: Command): boolean {
 }
 
 /**
- * Steps also lock the leases of their keys, those that they name, and those of their guards. After a failed check no
- * operation counts.
+ * The locks that a transaction needs: on its keys, and on the leases that those keys have, that its operations name, or
+ * that its guards depend on. If a check fails, the operations lock nothing.
  */
 export function locksOf(model: GroupModel, { checks, operations }: Steps): Locks {
   const shared: (Resource | undefined)[] = [];

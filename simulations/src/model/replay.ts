@@ -47,7 +47,7 @@ export function replay(entries: readonly DecidedEntry[], { sessionWindowMax }: L
           expireNamed(model, command);
           model.nextRevision(logged.after);
           const session = sessions.get(logged.session);
-          // Session 0 is that of the nodes, and deduplicates nothing.
+          // Nodes send their own commands in session 0, which deduplicates nothing.
           if (logged.session !== 0 && !admits(session, sequence, logged.floor)) continue;
           if (execute(model, command)) session?.executed.add(sequence);
         }

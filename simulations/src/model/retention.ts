@@ -27,7 +27,7 @@ export interface Origin {
   readonly keeps: 'none' | 'all-but-plain-puts' | 'all-but-leased' | 'all';
 }
 
-/** The bounds on the step that trims a change. */
+/** A change, with bounds on the trimming step that removes it. */
 interface Step {
   readonly revision: Version;
   /** The start of the change and the earliest start of its step, in the count of `#bytes`. */
@@ -51,10 +51,10 @@ export class Retention {
   };
   /** The oldest first, without those that must be gone. */
   #steps: Step[] = [];
-  /** At least the size of all changes so far. */
+  /** An upper bound on the size of all changes so far. */
   #bytes = 0;
   #ownBytes = 0;
-  /** 0 until an entry has had a header. */
+  /** The number of groups that share the policy's size. 0 until an entry has had a header. */
   #shares = 0;
   #logMs = 0;
   #at: LogMoment = { proposedMs: 0, decidedMs: 0 };
@@ -106,7 +106,7 @@ export class Retention {
     const old = this.#policy;
     const { isEnabled = old.isEnabled, ageMs = old.ageMs, bytes = old.bytes, prefixes = old.prefixes } = command;
     this.#policy = { isEnabled, ageMs, bytes, prefixes };
-    // The newest step can go on under a higher age.
+    // If the age limit has grown, the newest step may cover a longer time.
     const newestMs = this.#steps.at(-1)?.logMs ?? 0;
     this.#steps = this.#steps.map((step) =>
       step.latestLogMs < newestMs

@@ -17,18 +17,20 @@ export type AskedLevel = LevelRead['level'] | 'linearizable:any';
 export interface LevelLoadOptions {
   readonly clients: number;
   /**
-   * So many of them write, the others only read; default: all. Who writes a key leaves a member that has not heard of
-   * it.
+   * The number of clients that write; the others only read. Default: all. A client that writes a key leaves a member
+   * that has not applied the write yet.
    */
   readonly writers?: number;
   readonly keys: number;
-  /** So many take turns of their own with one client, each of whom must see what it has seen; default: 1. */
+  /**
+   * The number of concurrent users of each client. Each user must see everything that the client has seen. Default: 1.
+   */
   readonly users?: number;
   /** The share of writes that delete their key. */
   readonly deletes?: number;
   /** The share of writes that put two keys in one transaction; default: none. It requires `deletes: 0`. */
   readonly transactions?: number;
-  /** After so many calls a client is replaced by another one, which has seen nothing; default: never. */
+  /** The number of calls after which a client is replaced by a new one, which has seen nothing. Default: never. */
   readonly callsPerClient?: number;
   /** The longest pause of a client between two operations, milliseconds. */
   readonly pauseMsMax: number;
@@ -36,24 +38,24 @@ export interface LevelLoadOptions {
   readonly pages?: number;
   /** The share of reads that export a whole group instead; default: none. */
   readonly exports?: number;
-  /** Picked from for each read; one that stands here twice is read at twice as often. */
+  /** Each read picks one of these levels. A level that is listed twice is picked twice as often. */
   readonly levels: readonly AskedLevel[];
 }
 
 const TIMEOUT_MS = 1000;
-/** Little at a time, so that others write in between. */
+/** An export proceeds in small steps, so that other clients write in between. */
 const EXPORT_CREDIT_BYTES = 50;
 const EXPORT_PAUSE_US = 3000;
-/** Mostly the default. */
+/** Most reads use the default fallback, `leader`. */
 const FALLBACKS = ['leader', 'leader', 'leader', 'weaker', 'refuse'] as const;
 const AGES_MS: readonly number[] = [0, 50, 300, 2000];
 
 export class LevelLoad {
   readonly calls: (LevelRead | LevelWrite)[] = [];
   readsAsked = 0;
-  /** Those that were answered by another member than the leader. */
+  /** The number of reads that a member other than the leader answered. */
   byFollowers = 0;
-  /** Groups that were exported whole. */
+  /** The number of exports that completed. */
   exported = 0;
   readonly #world: World;
   readonly #random: RandomStream;
@@ -103,7 +105,7 @@ export class LevelLoad {
     else this.#write(client, id, key, next);
   }
 
-  /** The checkers take it for two writes, one after the other. */
+  /** Puts two keys in one transaction. The checkers treat it as two consecutive writes. */
   #transact(client: SimulatedClient, id: number, next: () => void): void {
     const names = this.#random.shuffle(this.#names).slice(0, 2);
     const value = `v${(this.#nextValue += 1)}`;
@@ -184,7 +186,7 @@ export class LevelLoad {
     client.core.submit(query, TIMEOUT_MS, done, freshness && { ...freshness, fallback }, group);
   }
 
-  /** All that the group of the key has: a read of each of its keys. */
+  /** Exports the key's whole group, and records a read of each key in that group. */
   #export(client: SimulatedClient, id: number, keyText: string, next: () => void): void {
     const group = groupOf(client, encodeUtf8(keyText));
     const invokedMs = this.#nowMs;
@@ -232,20 +234,21 @@ export class LevelLoad {
   }
 
   /**
-   * An eventual read does not wait for intents, nor an export for later ones. So they may lack a write below their
-   * revision.
+   * The revision to record for a read. Eventual reads do not wait for intents, and exports do not wait for later ones.
+   * With transactions, both may therefore miss a write below their revision, and only the version that they saw is
+   * certain.
    */
   #revisionPastIntents(revision: number, version: number): number {
     return this.#options.transactions === undefined ? revision : version;
   }
 
-  /** From a key on, or back to it. */
+  /** A scan of the keys from `key` on, forward or in reverse. */
   #scan(key: Uint8Array): ScanQuery {
     const keysMax = this.#random.int(1, this.#options.keys);
     return { type: 'scan', key, end: undefined, reverse: this.#random.chance(0.5), detail: 'values', keysMax };
   }
 
-  /** A page is a read of every key between its ends, also of those that it does not have. */
+  /** The keys in a page's range. The page counts as a read of each of them, including the absent ones. */
   #keysOn({ next }: Page, { key, reverse }: ScanQuery, client: SimulatedClient, group: number): string[] {
     const start = decodeUtf8(reverse && next !== undefined ? next : key);
     const end = reverse || next === undefined ? undefined : decodeUtf8(next);
@@ -254,7 +257,7 @@ export class LevelLoad {
     );
   }
 
-  /** Of all keys. */
+  /** The names of all keys. */
   get #names(): string[] {
     return Array.from({ length: this.#options.keys }, (_, place) => `level-${place + 1}`);
   }
@@ -264,7 +267,10 @@ export class LevelLoad {
   }
 }
 
-/** What a read asks of any member; undefined for one that the leader answers. `ageMsMax` counts for `bounded`. */
+/**
+ * The freshness that a read requires of any member. Undefined for a read that the leader answers. `ageMsMax` applies
+ * only to `bounded`.
+ */
 export function freshnessOf(level: AskedLevel, ageMsMax: number): Freshness | undefined {
   if (level === 'linearizable') return undefined;
   if (level === 'linearizable:any') return { level: 'linearizable', ageMsMax: 0 };

@@ -1,9 +1,10 @@
 /**
- * The load on a simulated cluster: logical clients that read, write, compare-and-swap and delete a few keys, increment
- * counters or add to sums, one operation at a time each, and the history of all they did.
+ * The workload of a simulated cluster, and its history. Logical clients read, write, compare-and-swap and delete a few
+ * keys, increment counters and add to sums. Each client runs one operation at a time.
  *
- * Written values are unique, so that a read tells which write it saw. Invariant: a client whose operation has an
- * unknown outcome goes on under a new id, because the operation may still take effect next to what follows.
+ * Written values are unique, so that a read identifies the write that it saw. Invariant: after an operation with an
+ * unknown outcome, the client continues under a new id, because that operation may still take effect concurrently with
+ * later ones.
  */
 import type { CommandResult, Limits, NodeId, OperationType } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, KvorumError, operationTypes } from '@kvorum/common';
@@ -17,26 +18,27 @@ import type { World } from '../world/world.ts';
 
 export interface WorkloadOptions {
   readonly clients: number;
-  /** Clients that share a connection and its sessions. */
+  /** The number of clients that share one connection and its sessions. */
   readonly clientsPerConnection: number;
-  /** How many of them, the first ones, only read. */
+  /** The number of clients, counted from the first, that only read. */
   readonly readers: number;
   readonly keys: number;
   readonly counters: number;
-  /** Counters that are added to in one operation. */
+  /** The number of counters that are incremented with `add` instead of a read and a cas. */
   readonly sums: number;
   /** Pause of a client between two operations, milliseconds. */
   readonly pauseMs: readonly [min: number, max: number];
   readonly timeoutMs: number;
-  /** After so many operations it starts no more. */
+  /** The workload starts at most this many operations. */
   readonly operationsMax: number;
-  /** What the protocol of the groups can do; the rest is left out. */
+  /** The operations that the partitions' protocol supports. The workload omits all others. */
   readonly asked: ReadonlySet<OperationType>;
   /**
-   * Instead of the usual mix: gets and puts only, this share of them gets, and this share of all on one key, 0 to 1.
+   * Replaces the usual mix with gets and puts only. `reads` is the fraction of gets, and `conflicts` the fraction of
+   * operations that go to one shared key.
    */
   readonly simple?: { readonly reads: number; readonly conflicts: number };
-  /** Every second key and value is as long as it may be, and some are longer by a byte. */
+  /** Pads every second key and value to these limits, and makes a few exceed them by one byte. */
   readonly longest?: Pick<Limits, 'keyBytesMax' | 'valueBytesMax'>;
 }
 
@@ -53,14 +55,17 @@ export const defaultWorkload: WorkloadOptions = {
   asked: operationTypes,
 };
 
-/** What an operation takes when nothing is in its way, milliseconds. */
+/** The typical duration of an operation without faults, in milliseconds. */
 const OPERATION_MS = 4;
-/** Of the operations in turn: an increment is two, and additions to sums have histories of their own. */
+/**
+ * The average number of recorded calls per step of a client. An increment records two, and an operation on a sum
+ * records none, because sums have their own histories.
+ */
 const RECORDED_SHARE = 1.19;
-/** So many that a burst does not make the check of one key costly. */
+/** A burst is spread over this many keys, so that checking any one key stays cheap. */
 const BURST_KEYS = 12;
 
-/** Of the operations, where keys and values are as long as they may be. */
+/** The fraction of operations that exceed a size limit when `longest` is set. */
 const TOO_LARGE_RATE = 0.03;
 
 /** A key's last observed state, from which a client forms its expectations. */
@@ -73,13 +78,13 @@ type Outcome = OperationResult | KvorumError;
 
 export class Workload {
   readonly calls: Call[] = [];
-  /** Which node answered: where reads need no other, it is what a client's order holds for. */
+  /** The node that answered each call. If a protocol reads locally, it keeps a client's order only at one node. */
   readonly servedBy = new Map<Call, NodeId>();
-  /** What was done to the sums, which have histories of their own. */
+  /** The operations on sums, which are checked separately from `calls`. */
   readonly sums: SumCall[] = [];
   /** Virtual times at which a write was acknowledged, milliseconds. */
   readonly acknowledgedMs: number[] = [];
-  /** What operations did that no single one may, whatever happens. */
+  /** The violations of the rules for single operations (operation-rules.ts). */
   readonly complaints = new Complaints();
   readonly #world: World;
   readonly #options: WorkloadOptions;
@@ -121,7 +126,7 @@ export class Workload {
     return [...this.#connections.keys()];
   }
 
-  /** Many operations at once, on keys of their own; returns how many. */
+  /** Starts many operations at once, on separate keys. Returns the number started. */
   burst(operations: number): number {
     let started = 0;
     for (; started < operations && this.#mayStart; started += 1) {
@@ -140,7 +145,7 @@ export class Workload {
     return connection;
   }
 
-  /** The process of some clients dies and is started again: nobody hears what became of their operations. */
+  /** Crashes a client process, and restarts it after `downMs`. Its operations in flight end with an unknown outcome. */
   crash(process: ProcessId, downMs: number): void {
     const connection = this.#connections.get(process);
     if (connection === undefined || !connection.isUp) return;
@@ -154,15 +159,15 @@ export class Workload {
     });
   }
 
-  /** No new operations; `idle` tells when the last one ended. */
+  /** Starts no more operations. `idle` becomes true when the last one has ended. */
   stop(): void {
     if (this.#running) this.#stoppedMs = this.#world.nowMs;
     this.#running = false;
   }
 
   /**
-   * About so many operations it begins in that part of its time, if each is answered as soon as it can be: bursts, and
-   * the rest.
+   * Estimates how many operations the workload would start in the period, bursts included, if all were answered
+   * promptly.
    */
   possible(fromMs = 0, untilMs = Infinity): number {
     const { clients, pauseMs, operationsMax } = this.#options;
@@ -176,7 +181,7 @@ export class Workload {
     );
   }
 
-  /** Operations that ended before their time, because nobody could tell any more what became of them. */
+  /** The number of operations that ended before their deadline with the error `outcome-unknown`. */
   get endedUnknown(): number {
     return this.#endedUnknown;
   }
@@ -218,7 +223,7 @@ export class Workload {
     else this.#operate(client, id, this.#keyOf('key', this.#random.int(0, this.#options.keys - 1)), next);
   }
 
-  /** Reads a counter and swaps it for one more. */
+  /** Increments a counter with a read and a cas. */
   #increment(client: LoadClient, id: number, key: string, next: (unknown: boolean) => void): void {
     this.#perform(client, id, { type: 'get', key: encodeUtf8(key) }, (read) => {
       if (!(read instanceof KvorumError) && read.type === 'value') {
@@ -233,7 +238,7 @@ export class Workload {
     });
   }
 
-  /** Adds 1, or looks at what there is. */
+  /** Adds 1 to a sum, or reads it. */
   #sum(client: LoadClient, keyText: string, next: (unknown: boolean) => void): void {
     const key = encodeUtf8(keyText);
     const reads = client.onlyReads || this.#random.chance(0.3);
@@ -262,7 +267,7 @@ export class Workload {
     return longest === undefined || place % 2 === 0 ? key : key.padEnd(longest.keyBytesMax, '.');
   }
 
-  /** Not written yet. */
+  /** A value that no client has written yet. */
   #freshValue(): Uint8Array {
     const { longest } = this.#options;
     this.#nextValue += 1;
@@ -305,7 +310,7 @@ export class Workload {
     return { type: 'delete', key };
   }
 
-  /** `done` is called once; how the operation ended is judged. */
+  /** Submits the operation, and checks how it ends against operation-rules.ts. `done` is called once. */
   #submit({ connection }: LoadClient, operation: Operation, done: (outcome: Outcome) => void): void {
     const { timeoutMs } = this.#options;
     const { core, clock, process } = connection.client;
@@ -375,18 +380,18 @@ export class Workload {
   }
 }
 
-/** Why an operation ends that its client does not live to see the end of. */
+/** The outcome of an operation whose client crashed while it was in flight. */
 const crashed = new KvorumError('outcome-unknown', 'the client crashed', { outcome: 'unknown' });
 
-/** A client process, which some clients share. */
+/** A client process, which several logical clients may share. */
 class LoadConnection {
   client: SimulatedClient;
   isUp = true;
-  /** Operations under way at a time, at most. */
+  /** The highest number of operations that were in flight at once. */
   sharers = 0;
-  /** Ends each operation under way with an unknown outcome. */
+  /** For each operation in flight, a function that ends it with an unknown outcome. */
   readonly underWay = new Set<() => void>();
-  /** What starts once it is up again. */
+  /** The callbacks that run when the process has restarted. */
   readonly waiting: (() => void)[] = [];
 
   constructor(client: SimulatedClient) {
@@ -399,7 +404,7 @@ class LoadConnection {
   }
 }
 
-/** A client and what it remembers. */
+/** A logical client, and the last state that it saw of each key. */
 class LoadClient {
   readonly connection: LoadConnection;
   readonly onlyReads: boolean;
@@ -434,7 +439,7 @@ function isUnknown(outcome: Outcome): boolean {
   return outcome instanceof KvorumError && outcome.outcome === 'unknown';
 }
 
-/** The counter that a get found or an addition made; undefined when there was no such answer. */
+/** The counter's value in the reply to a get or an addition. Undefined for any other outcome. */
 export function sumOf(outcome: Outcome): number | undefined {
   if (outcome instanceof KvorumError) return undefined;
   if (outcome.type === 'value') return outcome.found === undefined ? 0 : Number(decodeUtf8(outcome.found.value));
@@ -444,7 +449,7 @@ export function sumOf(outcome: Outcome): number | undefined {
 type CallFields = Pick<Call, 'client' | 'key' | 'invokedAt' | 'returnedAt' | 'order'>;
 
 export function toCall(fields: CallFields, operation: Operation, outcome: Outcome): Call {
-  // The fields stand last: V8 takes ten times as long for an object that grows after it was copied.
+  // `fields` is spread last, because V8 takes ten times as long to add properties to an object after a spread.
   const failure = isUnknown(outcome) ? 'unknown' : 'failed';
   const result = outcome instanceof KvorumError ? undefined : outcome;
   const applied = result?.type === 'result' ? result.result : undefined;
@@ -471,7 +476,7 @@ export function toCall(fields: CallFields, operation: Operation, outcome: Outcom
       return { kind: 'casVersion', expectedVersion, next, result: swapped(written) ?? failure, ...fields };
     }
     case 'delete':
-      // One that found nothing changed nothing and has no version: as good as a read of an absent key.
+      // A delete that found no key changed nothing and has no version, so it is recorded as a read of an absent key.
       if (written?.type === 'deleted' && !written.existed)
         return { kind: 'get', result: observed(undefined), ...fields };
       return { kind: 'delete', result: written?.type === 'deleted' ? written : failure, ...fields };

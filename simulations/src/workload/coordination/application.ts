@@ -20,7 +20,7 @@ export interface ApplicationHost {
   readonly random: RandomStream;
   readonly timeoutMs: number;
   readonly pauseMsMax: number;
-  /** Whether transactions and guards name keys of any groups. Otherwise the keys of each share a tag. */
+  /** Whether transactions and guards may span groups. Otherwise the keys of one transaction share a tag. */
   readonly spansGroups: boolean;
   readonly isStopping: boolean;
   /** A value that nobody has written yet. */

@@ -19,7 +19,7 @@ export interface Program {
 interface ApplicationOptions {
   readonly timings: ClientTimings;
   readonly spansGroups: boolean;
-  /** Both by the seed, unless they are given. */
+  /** The seed chooses both by default. */
   readonly timeoutMs?: number;
   readonly pauseMsMax?: number;
 }

@@ -22,7 +22,7 @@ const selections: readonly Selection[] = [
   { type: 'prefix', text: 'txn/' },
   { type: 'key', text: 'ttl/{b}0' },
 ];
-/** A few events fill them, so that a stalled consumer stops the servers. */
+/** A few events fill these buffers, so that a stalled consumer makes the servers stop sending. */
 const smallBuffers = { watchBufferBytes: 2000, watchCreditBytes: 300 };
 
 export class CoordinationLoad {

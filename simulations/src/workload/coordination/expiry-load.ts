@@ -14,7 +14,9 @@ import type { Program } from './applications.ts';
 
 const TTL_MS_MAX = 1200;
 const KEYS_PER_BATCH = 30;
-/** How many of the latest creations the operations look at. Those are around their deadlines. */
+/**
+ * The number of most recently created subjects that the operations examine. Those subjects are near their deadlines.
+ */
 const RECENT = 24;
 
 interface Subject {
@@ -34,7 +36,7 @@ export class ExpiryLoad implements Program {
     for (let readers = 0; readers < 3; readers += 1) app.repeat((done) => this.#look(app, done));
   }
 
-  /** The sightings of leases and of what hangs on them, or those of keys with a TTL. */
+  /** The sightings either of leases with their keys and locks, or of keys with a TTL. */
   sightingsOf(kind: 'lease' | 'ttl'): Sighting[] {
     const subjects = this.#subjects.filter(({ lease }) => (lease === undefined ? 'ttl' : 'lease') === kind);
     const countdowns = new Set(subjects.map(({ countdown }) => countdown));

@@ -1,7 +1,7 @@
 /**
  * Pages through the history of keys and prefixes. In some runs it also changes the groups' retention, and in some it
- * writes large values, which fill segments and push other changes out of the rings. In some it overwrites secrets, and
- * purges them and other keys.
+ * writes large values, which fill segments and push other changes out of the in-memory history. In some it overwrites
+ * secrets, and purges them and other keys.
  *
  * State: the acknowledged purges, every read, and the changes that were returned, from which later reads take versions
  * and times.
@@ -91,7 +91,7 @@ export class HistoryLoad implements Program {
     app.submit({ type: 'purge', ...rangeOf(selection) }, onReply, group);
   }
 
-  /** A page that fails is asked for again, so a read can continue at another member. */
+  /** Reads the history page by page. A failed page is requested again, so the read can continue at another member. */
   #read(app: Application, done: () => void, inGroup?: GroupId): void {
     const { random, world } = app.host;
     const earlier = this.reads.length > 0 && random.chance(0.6) ? random.pick(this.reads) : undefined;

@@ -39,7 +39,7 @@ export class LeaseLoad implements Program {
   }
 }
 
-/** Goes on after the lease has ended, as a careless application would. */
+/** Puts keys with the lease. It continues after the lease has ended, as a careless application would. */
 function putKeys(app: Application, lease: KeptLease, count: number, done: () => void): void {
   const { host } = app;
   const { layout } = app.core;

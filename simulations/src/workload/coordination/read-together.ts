@@ -8,10 +8,10 @@ import type { Application } from './application.ts';
 import { atomic, readOf } from './application.ts';
 import { runTransaction } from './run-transaction.ts';
 
-/** Between the reads of a snapshot, so that others write meanwhile. */
+/** The longest pause between the reads of a snapshot, which lets other clients write in between. */
 const PAUSE_MS_MAX = 20;
 
-/** Gets no reads after an error. */
+/** `reads` is undefined after an error. */
 type Done = (reads: readonly TransactionRead[] | undefined) => void;
 export type Way = (app: Application, keys: readonly string[], done: Done) => void;
 
@@ -39,7 +39,7 @@ const inTransaction: Way = (app, readKeys, done) => {
   runTransaction(app, { readKeys, write: () => [] }, ({ reads }) => done(reads));
 };
 
-/** As `getMany` with `snapshot: true`. */
+/** Reads the keys as `getMany` does with `snapshot: true`. */
 export const inRounds: Way = (app, keys, done) => {
   function* steps(): Steps<TransactionRead[]> {
     const reads = yield* readSnapshot(readHost(app.core), keys.map(encodeUtf8));

@@ -10,7 +10,7 @@ import type { TransactionRead } from '../../checkers/index.ts';
 import type { Application } from './application.ts';
 import { readOf } from './application.ts';
 
-/** One more than it takes a body that only reads to turn to a snapshot of the cluster. */
+/** One more than the attempts that a read-only body needs to switch to a cluster snapshot. */
 const ATTEMPTS_MAX = 5;
 /** The longest pause before each read of a body, which lets others interfere. */
 const THINK_MS_MAX = 300;
@@ -24,7 +24,7 @@ export interface Body {
 }
 
 export interface TransactionEnd {
-  /** Those of the last attempt, if the application may rely on them. */
+  /** The reads of the last attempt, if the application may rely on them. */
   readonly reads: readonly TransactionRead[] | undefined;
   readonly committed: Committed | undefined;
   readonly isUnknown: boolean;
@@ -64,7 +64,8 @@ export function runTransaction(app: Application, body: Body, done: (end: Transac
   const reservation = new Reservation(requests, app.core);
   const transactionHost: TransactionHost = {
     reservation,
-    // The application runs one transaction at a time. A wrong belief in a rival of its own must cost only one attempt.
+    // The application runs one transaction at a time, so it never conflicts with itself. Wrongly assuming such a
+    // conflict must cost only one attempt.
     hasOwnRival: () => host.random.int(0, 3) === 0,
     queue: () => requests.pause(0),
     reserve: () => reservation.acquire(),
@@ -98,7 +99,7 @@ export function runTransaction(app: Application, body: Body, done: (end: Transac
 
   requests.run(transact(transactionHost, begin), Infinity, (outcome) => {
     const error = outcome instanceof KvorumError ? outcome : undefined;
-    // If the reads cannot be validated, the body's exception is passed on all the same.
+    // If the reads cannot be validated, the body's exception is still passed on.
     const areReadsPromised = error === undefined || (error === exception && !hasFailedRequest);
     done({ reads: areReadsPromised ? seen : undefined, committed, isUnknown: error?.outcome === 'unknown' });
   });

@@ -1,6 +1,6 @@
 /**
- * Sends a transaction twice under one idempotency key. Each request has its own sequence number, so only the key keeps
- * it from executing.
+ * Sends a transaction twice under one idempotency key. Each request has its own sequence number, so only the key
+ * prevents a second execution.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AtomicCommand } from '@kvorum/common';
@@ -8,8 +8,8 @@ import { encodeUtf8, IDEMPOTENCY_DIGEST_BYTES, withIdempotency } from '@kvorum/c
 import type { Application, Reply } from './application.ts';
 
 /**
- * The second request follows the first one's reply or, across groups, may run beside it. `done` gets the reply that
- * says most.
+ * The second request follows the first one's reply or, across groups, may run beside it. `done` gets the most definite
+ * reply.
  */
 export function submitTwice(app: Application, transaction: AtomicCommand, done: (reply: Reply) => void): void {
   const { host } = app;

@@ -25,7 +25,7 @@ const UNTAGGED = ['txn/1', 'txn/2', 'txn/3', 'txn/4', 'txn/5'];
 
 type Ending = Pick<Transaction, 'outcome'> & Partial<Pick<Transaction, 'reads' | 'writes'>>;
 
-/** A transaction's place in the history. */
+/** A handle that updates a transaction's record in the history. */
 interface Entry {
   update(changes: Pick<Transaction, 'reads' | 'writes'>): void;
   end(ending: Ending): void;
@@ -130,8 +130,8 @@ export class TransactionLoad implements Program {
   }
 
   /**
-   * The history has the reads and writes of the body's last run. A write of an earlier run would be a value that nobody
-   * committed.
+   * Runs a transaction with a body. The history gets the reads and writes of the body's last run, so a write of an
+   * earlier run would show as a value that nobody committed.
    */
   transact(
     app: Application,
@@ -144,7 +144,7 @@ export class TransactionLoad implements Program {
     let operations: readonly TransactionOperation[] = [];
     const write = (reads: readonly TransactionRead[]): typeof operations | 'throw' => {
       if (written === 'throw') return written;
-      // An earlier run has ended without a write.
+      // The previous run of the body must not have written anything.
       if (operations.length > 0) this.#begin(app, 'retried transaction', [], writesOf(operations)).end(NOT_APPLIED);
       operations = written.map((key) => randomWrite(app, key));
       entry.update({ reads, writes: writesOf(operations) });

@@ -36,7 +36,7 @@ export class WatchLoad implements Program {
   readonly #start: 'now' | 'state';
   readonly #steps: { readonly group: GroupId; readonly step: KeyChange | WatchedState }[] = [];
   #cursor: Cursor | undefined;
-  /** By key, until `synced`. */
+  /** The state that is being loaded, by key. It is complete at the event `synced`. */
   #loading: Map<string, { readonly group: GroupId; readonly put: KeyChange }> | undefined;
   #readyMs = Infinity;
 
@@ -125,7 +125,10 @@ export class WatchLoad implements Program {
     this.#loading = undefined;
   }
 
-  /** Precedes the move of the cursor. A cursor without a starting point in the group always resumes with a reset. */
+  /**
+   * Must be called before the cursor advances. A cursor without a position in the group always resumes with a reset, so
+   * that reset is not recorded.
+   */
   #recordReset(app: Application, group: GroupId): void {
     const revision = this.#cursor?.groups.find((position) => position.group === group)?.revision;
     if (revision === undefined) return;
