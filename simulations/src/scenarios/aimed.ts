@@ -1,7 +1,6 @@
 /**
- * Faults that strike at the moment when they hurt most, under heavy load: while a leader is being replaced, while a
- * snapshot is on its way, while entries are sent and not decided, while some clients still reach the old leader and
- * others do not.
+ * Faults that are timed to do the most harm, under heavy load: during an election, during a snapshot transfer, while
+ * entries are sent but not yet decided, and while only some clients still reach the old leader.
  */
 import type { Run, Scenario } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
@@ -9,22 +8,22 @@ import { processName } from '../world/process-name.ts';
 import type { Stroke } from './strokes.ts';
 import { GROUP, leaveBehind, strikeAgainAndAgain } from './strokes.ts';
 
-/** So often a moment is looked for, milliseconds. */
+/** The interval at which the condition for a fault is tested, in milliseconds. */
 const LOOK_MS = 0.2;
 const MOMENT_MS_MAX = 1500;
-/** Elections are over when nothing has changed for so long. */
+/** Elections count as over once no leader or ballot has changed for this long. */
 const SETTLE_MS = 400;
-/** A member that was cut off and returns may cause no election for so long. */
+/** How long the leader is watched after an isolated member returns. The return must cause no election. */
 const RETURN_MS = 600;
-/** What a request for a snapshot takes, so that there may be an election meanwhile. */
+/** The delay of a request for a snapshot, which is long enough for an election in between. */
 const REQUEST_MS = 700;
-/** Clients that only read: the first ones of the load. */
+/** The number of clients that only read. They are the workload's first clients. */
 const READERS = 4;
-/** Operations that are under way when a leader is cut off. */
+/** The number of operations in flight when a leader is isolated. */
 const BURST = 24;
 
 const strokes: readonly Stroke[] = [
-  /** Readers know only the old leader, writers only its successor: a stale read is seen at once. */
+  /** Readers reach only the old leader and writers only its successor, so that a stale read shows at once. */
   function splitClients(run, leader) {
     const { nemesis, world, random } = run;
     const readers = run.load.processes.slice(0, READERS);
@@ -37,7 +36,7 @@ const strokes: readonly Stroke[] = [
     world.runFor(random.int(300, 800));
   },
 
-  /** Another one dies right when the new leader's first promises and accepts are on their way. */
+  /** A second node crashes while the new leader's first promises and accepts are in flight. */
   function crashDuringElection(run, leader) {
     const { nemesis, world, random } = run;
     const others = random.shuffle(world.processes.filter((process) => process !== leader));
@@ -54,7 +53,7 @@ const strokes: readonly Stroke[] = [
     world.startAll();
   },
 
-  /** The successor of a leader decides what it inherited slowly. */
+  /** Slow disks make the new leader take long to decide the entries that it inherited. */
   function slowSuccessor(run, leader) {
     const { nemesis, world, random } = run;
     run.load.burst(BURST);
@@ -65,7 +64,7 @@ const strokes: readonly Stroke[] = [
     world.runFor(random.int(300, 900));
   },
 
-  /** A leader has sent some entries to some, and is gone for a while. */
+  /** A leader is isolated for a while after it has sent entries to only some followers. */
   function cutInBurst(run, leader) {
     const { nemesis, world, random } = run;
     const [other = 0] = random.shuffle(world.processes.filter((process) => process !== leader));
@@ -84,7 +83,7 @@ const strokes: readonly Stroke[] = [
 
   powerLossAfterCut,
 
-  /** Somebody dies, or the leader changes, while a state is moved to a replica that was away. */
+  /** A node crashes, or the leader is isolated, during a snapshot transfer to a replica that was down. */
   function strikeAtSnapshot(run, leader) {
     const { nemesis, world, random } = run;
     const { away } = leaveBehind(run, leader, MOMENT_MS_MAX);
@@ -100,10 +99,13 @@ const strokes: readonly Stroke[] = [
     world.startAll();
   },
 
-  /** A leader offers its state, and has promised its successor's ballot by the time it is asked for it. */
+  /**
+   * A leader offers a snapshot, but has promised its successor's ballot by the time the request for the snapshot
+   * arrives.
+   */
   function snapshotOfDeposedLeader(run, leader) {
     const { nemesis, world } = run;
-    // Of three, nobody but these two would be left to elect a successor.
+    // With three nodes, no majority would be left to elect a successor without the leader and the lagging member.
     if (world.processes.length < 5) return;
     const { away } = leaveBehind(run, leader, MOMENT_MS_MAX);
     const ofLeader = (a: ProcessId, b: ProcessId): boolean => a === leader || b === leader;
@@ -118,7 +120,7 @@ const strokes: readonly Stroke[] = [
     world.runFor(2 * REQUEST_MS);
   },
 
-  /** Clients do not reach the leader: what they ask is passed on, while nodes on the way are started again. */
+  /** Clients cannot reach the leader, so their requests are forwarded, while a node restarts repeatedly. */
   function forward(run, leader) {
     const { nemesis, world, random } = run;
     nemesis.cutClients(run.load.processes, (_, process) => process !== leader);
@@ -129,7 +131,10 @@ const strokes: readonly Stroke[] = [
     world.runFor(random.int(200, 800));
   },
 
-  /** One link is cut: the leader keeps its majority, and what the cut-off member is asked goes by way of another. */
+  /**
+   * One link of the leader is cut. The leader keeps its majority, and the member at the other end forwards requests
+   * through a third node.
+   */
   function cutOneLink(run) {
     const { nemesis, world, random } = run;
     const leader = settledLeader(run);
@@ -162,7 +167,7 @@ const strokes: readonly Stroke[] = [
  */
 function powerLossAfterCut(run: Run, leader: ProcessId): void {
   const { nemesis, world, random } = run;
-  // Of three, nobody but these two would be left to elect a successor.
+  // With three nodes, no majority would be left to elect a successor without the leader and the lagging member.
   if (world.processes.length < 5) return;
   const away = random.pick(world.processes.filter((process) => process !== leader));
   const isOfPair = (process: ProcessId): boolean => process === leader || process === away;
@@ -217,7 +222,7 @@ const truncatedAppend: Scenario = {
 
 export const aimed: readonly Scenario[] = [aimedAt(3), aimedAt(5), truncatedAppend];
 
-/** Starts it, and runs until it asks for a snapshot. */
+/** Starts the lagging node, and runs until it requests a snapshot. */
 function startAndFetch({ world }: Run, away: ProcessId): void {
   let fetches = false;
   const stop = world.watch({
@@ -242,7 +247,7 @@ function highestBallot({ world }: Run): number {
   return Math.max(0, ...world.up.map((process) => world.node(process)?.group(GROUP)?.term.number ?? 0));
 }
 
-/** The leader, if all see the same one and still do a while later. */
+/** Returns the leader if all nodes agree on it, and still do after `SETTLE_MS`. */
 function settledLeader({ world }: Run): ProcessId | undefined {
   const seen = (): string => world.processes.map((process) => world.node(process)?.group(GROUP)?.leader).join();
   const ballot = (): string => world.processes.map((p) => world.node(p)?.group(GROUP)?.term.number).join();
@@ -255,8 +260,8 @@ function settledLeader({ world }: Run): ProcessId | undefined {
 }
 
 /**
- * Nobody has a reason to take over: the leader goes on, unless it makes room itself. Returns what ends the watch and
- * tells.
+ * Starts to watch a leader that no node has a reason to depose. The returned function ends the watch, and expects that
+ * the leader still leads, unless it has transferred leadership itself.
  */
 function watchLeader(run: Run, leader: ProcessId): (when: string) => void {
   const { world } = run;

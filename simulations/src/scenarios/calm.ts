@@ -1,6 +1,4 @@
-/**
- * Scenarios in which nothing fails: formation and steady load, also where answers take long.
- */
+/** Scenarios without lasting failures: bootstrap and steady load, also on a slow network. */
 import { defaultTimings } from '@kvorum/common';
 import type { Run, Scenario } from '../run/run.ts';
 import { calmNetwork } from '../world/network.ts';
@@ -37,7 +35,7 @@ export const formation: Scenario = {
   },
 };
 
-/** Of two heartbeat rounds one may end right before the other node's begins. */
+/** The longest gap between two heartbeats is two rounds, because the nodes' rounds are not aligned. */
 const HEARTBEAT_MS_MAX = 2 * defaultTimings.heartbeatRoundMs;
 
 export const steadyLoad: Scenario = {
@@ -63,8 +61,8 @@ export const steadyLoad: Scenario = {
 };
 
 /**
- * Of a node: what it asks six others of its groups, on average, and one of the rest, and what these ask it. All would
- * be two hundred.
+ * The frames that an idle node sends per round. It probes about six nodes that share its groups and one other node, and
+ * answers as many probes. Probing all nodes would take 200 frames.
  */
 const FRAMES_PER_ROUND_MAX = 15;
 
@@ -93,7 +91,10 @@ export const manyNodes: Scenario = {
   },
 };
 
-/** From now on; returns for how long at most a node has heard nothing of another one, milliseconds. */
+/**
+ * Starts to watch the links. The returned function gives the longest time so far for which a node received nothing from
+ * a peer, in milliseconds.
+ */
 function watchSilence({ network, processes, schedule }: World): () => number {
   const pairs = processes.flatMap((from) => processes.filter((to) => to !== from).map((to) => `${from}-${to}`));
   const heardUs = new Map(pairs.map((pair) => [pair, schedule.nowUs]));
@@ -114,7 +115,7 @@ function watchSilence({ network, processes, schedule }: World): () => number {
   };
 }
 
-/** Who leads each group, by ballot, according to the nodes themselves. */
+/** The leader of each group with its ballot number, as the leaders themselves report it. */
 function leaders(world: World): string[] {
   const names: string[] = [];
   for (let group = 0; group <= world.options.partitions; group += 1) {
@@ -141,10 +142,10 @@ export const littleUnflushed: Scenario = {
   },
 };
 
-/** The heartbeat rounds are as long as the answers by then. */
+/** Within this time, the heartbeat rounds have adapted to the slow replies. */
 const ADAPTED_MS = 10_000;
 
-/** After a while nobody is taken for dead any more, whatever `slow` does to the network. */
+/** A scenario in which `slow` delays the network. Once the nodes have adapted, none may be suspected any more. */
 function slowAnswers(name: string, summary: string, okShareMin: number, slow: (run: Run) => void): Scenario {
   return {
     name,
@@ -161,7 +162,7 @@ function slowAnswers(name: string, summary: string, okShareMin: number, slow: (r
       run.world.runFor(run.durationMs);
       run.expect(leaders(run.world).join() === before.join(), 'a leader changed though all nodes are up');
       run.heal();
-      // New clients have to learn how long answers take, too.
+      // A few operations may fail, because new clients must also learn how long replies take.
       run.finish({ okShareMin, okRateMin: 0.95 });
     },
   };

@@ -14,12 +14,15 @@ import { processName } from '../world/process-name.ts';
 
 export const DEAD_AFTER_MS = 6000;
 const LEADER_TRANSFER_PAUSE_MS = 2000;
-/** A healthy cluster accepts a change within this time, and completes it within the next. */
+/** A healthy cluster accepts a change within this time, and completes it within `COMPLETE_MS_MAX`. */
 const ACCEPTED_MS_MAX = 8000;
 export const COMPLETE_MS_MAX = 30_000;
-/** Removed replicas are deleted, and leadership returns to the preferred leaders. */
+/** Within this time, removed replicas are deleted and leadership returns to the preferred leaders. */
 const TIDY_MS_MAX = 10_000;
-/** A node ends a second of sync times, and later drops it, at a heartbeat round that may come a second late. */
+/**
+ * How long a node may remember a slow disk. It collects sync times per second. It closes each second, and later drops
+ * it, in heartbeat rounds that may each come a second late.
+ */
 const SLOW_DISK_MEMORY_MS_MAX = SYNC_WINDOW_MS + 4000;
 const LOOK_MS = 10;
 
@@ -69,7 +72,7 @@ export function awaitSettled(run: Run): void {
   const startMs = run.world.nowMs;
   awaitLayout(run, 'the end of the change', isSettled, COMPLETE_MS_MAX);
   run.longest('change complete after ms', run.world.nowMs - startMs);
-  // A group may end one move and make another. Each is planned, started and established.
+  // A group may finish one move and make another. Each move takes three layouts: planned, started and established.
   const layoutsMax = 6 * groups.length + nodes.length;
   const layouts = run.roster.layout.epoch - epoch;
   run.expect(layouts <= layoutsMax, `placement: the change took ${layouts} layouts, more than ${layoutsMax}`);
@@ -115,7 +118,7 @@ function expectNoneBy(run: Run, untilMs: number, complaintsOf: (run: Run) => str
   for (const complaint of complaintsOf(run)) run.expect(false, complaint);
 }
 
-/** Where the members' replicas and disks differ from the layout. */
+/** Lists the differences between the layout and the members' replicas and disks. */
 function misplacedReplicas({ world, roster }: Run): string[] {
   return roster.members.flatMap((process) =>
     roster.layout.groups.flatMap(({ id, members, configuration = 0 }) => {

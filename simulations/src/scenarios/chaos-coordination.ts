@@ -27,11 +27,11 @@ import { everyLevel, judgeLevels } from './levels.ts';
 import { setHistory } from './set-history.ts';
 
 const RECOVERY_MS_MAX = 5000;
-/** Every contender that waits gets its lock within this time. */
+/** Every waiting contender gets its lock within this time. */
 const IDLE_MS_MAX = 30_000;
 /** After the last deadline, watchers have this long to catch up. */
 const CATCH_UP_MS = 1500;
-/** Every run has these, because the features depend on time and on rings in memory. */
+/** Every run has these faults, because the features depend on time and on buffers in memory. */
 const constantStrikes: readonly Strike[] = ['crash', 'crash-all', 'pause', 'clock-jump', 'client-pause'];
 
 const transactionsAtLevels: LevelLoadOptions = {
@@ -106,13 +106,16 @@ function coordinate(run: Run, spansGroups: boolean): void {
   run.require(isIdle, `no progress of an application within ${IDLE_MS_MAX} ms`);
   settle(run, TTL_MS_MAX + CATCH_UP_MS);
   judgeCoordination(run, load, logs, [...calm, { fromMs, toMs: world.nowMs }]);
-  // With a short age a group keeps ticking, and its replicas are seldom stored at the same index.
+  // Restore the default age limit. With a short one, a group keeps appending ticks, so its replicas are seldom flushed
+  // at the same index.
   setHistory(run, { ageMs: HISTORY_AGE_MS_DEFAULT });
   run.finish({ okShareMin: 0.2, faultyShareMin: 0.05, okRateMin: 0.35 });
   judgeErasure(run, load, logs);
 }
 
-/** A short run has few faults. If none of them has had an effect, it goes on. */
+/**
+ * Whether faults were injected and none has had an effect. A short run has few faults, so it continues in that case.
+ */
 function haveAllMissed({ nemesis }: Run): boolean {
   const inflicted = nemesis.deeds.filter(({ spared }) => !spared);
   return inflicted.length > 0 && !inflicted.some(({ fired }) => fired);

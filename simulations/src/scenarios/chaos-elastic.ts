@@ -103,7 +103,7 @@ function runChaos(run: Run, startFurtherLoad?: () => { finish(): void }): void {
 
   run.heal();
   restore(run);
-  // Faults may have kept the first burst from being answered.
+  // Faults may have kept the first burst from being answered, so send another.
   run.load.burst(BURST_OPERATIONS);
   if (levels !== undefined) {
     // The replication factor may have been 1 for the whole run.
@@ -115,7 +115,7 @@ function runChaos(run: Run, startFurtherLoad?: () => { finish(): void }): void {
   run.finish({ okShareMin: 0.2, faultyShareMin: 0.05, okRateMin: 0.35 });
 }
 
-/** The cluster may refuse it. */
+/** A random membership change, which the cluster may refuse. */
 export function randomChange(run: Run, factors: readonly number[]): RoutineChange {
   const { world, roster, random } = run;
   const some = (processes: readonly ProcessId[]): ProcessId[] =>
@@ -139,13 +139,16 @@ function lostNodes({ world, roster }: Run): NodeId[] {
     .map(({ id }) => id);
 }
 
-/** Whether the cluster has not got over the last loss of data. A damaged node that is outside could still be added. */
+/**
+ * Whether the cluster has yet to recover from the last loss of data. A damaged node outside the cluster counts too,
+ * because it could still be added.
+ */
 function hasLoss(run: Run, victim: ProcessId): boolean {
   const { world } = run;
   return lostNodes(run).length > 0 || world.disk(victim).tearsOnce || world.up.some((up) => world.disk(up).damaged);
 }
 
-/** Makes a member lose data, unless the cluster has not got over the last loss yet. Returns the victim. */
+/** Makes a member lose data, unless the cluster has yet to recover from the last loss. Returns the victim. */
 export function loseData(run: Run, last: ProcessId): ProcessId {
   const { world, roster, nemesis, random } = run;
   const loss = random.pick(losses);
@@ -180,7 +183,10 @@ function restartStale(run: Run, victim: ProcessId): void {
   awaitLearnt(run, victim);
 }
 
-/** A server whose -s node was lost before it ever answered knows no member, until the operator names another one. */
+/**
+ * Points stranded spares at a running member, as an operator would. A spare knows no member if its `-s` node was lost
+ * before it answered.
+ */
 function redirectStrays({ world, roster }: Run): void {
   const member = roster.members.find((each) => world.up.includes(each));
   if (member === undefined) return;

@@ -1,7 +1,9 @@
 /**
- * Everything at once: each seed picks its own mix of faults, its own limits and its own load. Three phases: faults
- * under load; everything heals, and the cluster must serve again; then a partial partition stays, and clients must
- * hardly notice.
+ * All faults at once. Each seed picks its own mix of faults, limits and workload. A run has three phases:
+ *
+ * 1. Faults occur under load.
+ * 2. All faults heal, and the cluster must serve again.
+ * 3. A partial partition persists, and clients must hardly notice it.
  */
 import type { Limits } from '@kvorum/common';
 import { METADATA_PROTOCOL } from '@kvorum/common';
@@ -14,14 +16,16 @@ import { defaultWorkload } from '../workload/workload.ts';
 import { calmNetwork } from '../world/network.ts';
 import type { RandomStream } from '../world/random-stream.ts';
 
-/** While a partial partition stays, after the time that an election may take: no operation takes longer. */
+/** The longest that an operation may take during the partial partition, once the time for elections has passed. */
 const LATENCY_MS_MAX = 500;
 const ELECTIONS_MS = 1000;
-/** Of heartbeats: an election takes no more, where rounds are still long for links that were slow a moment ago. */
+/**
+ * The most heartbeat rounds that an election takes. This bound matters while rounds are still long after slow links.
+ */
 const ELECTION_ROUNDS = 4;
 const PARTIAL_MS = 4000;
 const ASKED_MIN = 4;
-/** Even the laziest load has operations that overlap. */
+/** The size of a burst, which gives even the lightest workload some overlapping operations. */
 export const BURST_OPERATIONS = 48;
 
 function chaosOf(shape: Pick<Scenario, 'name' | 'nodes' | 'replication' | 'partitions'>): Scenario {
@@ -40,13 +44,13 @@ function chaosOf(shape: Pick<Scenario, 'name' | 'nodes' | 'replication' | 'parti
       const phase = stayPartial(run);
       run.heal();
       run.finish({ okShareMin: 0.2, faultyShareMin: 0.08, okRateMin: 0.35 });
-      // Others stand still in some partial partitions, or go on electing: docs/lab/comparison.md has which.
+      // Other protocols stall or keep electing in some partial partitions; see docs/lab/comparison.md.
       if (run.protocol === METADATA_PROTOCOL) requireLatency(run, phase);
     },
   };
 }
 
-/** Faults under load, as each seed mixes them; then all heals. */
+/** Injects the seed's mix of faults under load, and then heals the cluster. */
 export function strikeAtRandom(
   run: Run,
   kinds: readonly Strike[],
@@ -54,11 +58,11 @@ export function strikeAtRandom(
 ): void {
   driftClocks(run);
   run.form();
-  // Swarm: a run without some faults reaches states that a run with all of them hides.
+  // Swarm testing: a run that omits some faults reaches states that a run with all of them does not.
   const mix = kinds.filter(() => run.random.chance(0.4));
-  // At most one node for good: the others of its groups still are a majority.
+  // Only this node may be lost permanently, so that each group keeps a majority.
   const victim = run.random.pick(run.world.processes);
-  // Only one: a client that knows nothing but old addresses of all nodes would be lost.
+  // Only this node changes its address, because a client could not find the cluster if all addresses changed.
   const mover = run.random.pick(run.world.processes);
   run.startLoad(load(run.random));
   run.load.burst(BURST_OPERATIONS);
@@ -78,10 +82,10 @@ export const chaos: readonly Scenario[] = [
   chaosOf({ name: 'chaos-5-wide', nodes: 5, replication: 5, partitions: 2 }),
 ];
 
-/** Others notice that a node is away, and write down what they know of it, within this time. */
+/** Within this time, peers notice that a node is down, and persist what they know about it. */
 export const SILENCE_MS = 1000;
 
-/** Members forget what they have promised, one after the other, while everything else happens that passes. */
+/** One member after another loses its promises and must catch up as a learner, amid all transient faults. */
 export const chaosLearners: Scenario = {
   name: 'chaos-learners',
   summary:
@@ -104,11 +108,11 @@ export const chaosLearners: Scenario = {
       const disk = world.disk(victim);
       const copy = disk.copy(false);
       const copied = disk.commitCount;
-      // What is written now often only the leader and the victim have.
+      // In most rounds, only the leader and the victim get the next writes.
       const isAlone = random.chance(0.7);
       if (isAlone) nemesis.cut(leader, witness);
       run.load.burst(BURST_OPERATIONS);
-      // The witness must have heard of some of it: of what nobody has heard nobody can tell.
+      // The witness must learn that the victim has made further commits. Otherwise no node could detect their loss.
       const heardMs = 2 * run.longestRoundMs;
       const hasWritten = world.runUntil(() => disk.commitCount > copied, heardMs);
       world.runFor(heardMs + random.int(0, 800));
@@ -122,7 +126,7 @@ export const chaosLearners: Scenario = {
         inflict(run, random.pick(passingStrikes), victim, victim);
       }
       world.runFor(random.int(0, 1000));
-      // All must remember everything before the next one forgets something.
+      // Every node must have caught up before the next one loses data.
       run.heal();
       run.expect(
         world.runUntil(() => world.processes.every((process) => hasLearnt(run, process)), LEARNT_MS_MAX),
@@ -154,7 +158,7 @@ export function shrunkLimits(random: RandomStream): Partial<Limits> {
 }
 
 export function randomLoad(random: RandomStream): Partial<WorkloadOptions> {
-  // Mostly little load: what a fault does depends on when it strikes, and idle time is cheap to simulate.
+  // Most seeds have a light load, because a fault's effect depends on its timing, and idle time is cheap to simulate.
   const pauseMsMax = random.pick([400, 1000, 2000, 4000, 4000, 6000]);
   return {
     pauseMs: [0, pauseMsMax],
@@ -166,8 +170,8 @@ export function randomLoad(random: RandomStream): Partial<WorkloadOptions> {
 export type Strike = (typeof strikes)[number];
 
 /**
- * Clocks that drift do so from the beginning, and slow reads accompany any strike; the others have scenarios of their
- * own.
+ * The faults that `inflict` does not take. Clock drift is set at the start of a run, and slow reads accompany other
+ * faults. The rest have their own scenarios.
  */
 const elsewhere = [
   'clock-drift',
@@ -188,10 +192,10 @@ export const strikes = faultKinds.filter((kind) => !elsewhere.includes(kind as E
   Elsewhere
 >[];
 
-/** Without those that a node may never get over. */
+/** The transient faults: all but those from which a node may never recover. */
 export const passingStrikes = strikes.filter((kind) => !['wiped-disk', 'torn-write', 'bit-flip'].includes(kind));
 
-/** In half of the runs no two clocks run alike. */
+/** In half of the runs, gives each clock its own rate. */
 export function driftClocks(run: Run): void {
   if (run.random.chance(0.5)) run.nemesis.driftClocks(() => 1 + run.random.int(-50, 50) / 1000);
 }
@@ -200,7 +204,7 @@ export function driftClocks(run: Run): void {
 function maybeSlowReads({ world, nemesis, readFaults: random }: Run): void {
   if (random?.chance(0.5) !== true) return;
   const isEverywhere = random.chance(0.5);
-  // Only a single disk hangs.
+  // Reads hang for seconds only if a single disk is affected.
   const loadUsMax = 1000 * random.pick(isEverywhere ? [1, 10, 50] : [10, 200, 1000, 5000]);
   nemesis.slowReads(isEverywhere ? world.processes : [random.pick(world.processes)], {
     loadUs: [100, loadUsMax],
@@ -209,7 +213,10 @@ function maybeSlowReads({ world, nemesis, readFaults: random }: Run): void {
   });
 }
 
-/** Faults of clients strike `clients`. */
+/**
+ * Injects one fault. Loss of data affects `victim`, a change of address affects `mover`, and client faults affect
+ * `clients`.
+ */
 export function inflict(
   run: Run,
   fault: Strike,
@@ -257,7 +264,7 @@ export function inflict(
         clientDuplication: random.int(0, 5) / 100,
       });
     case 'slow-disk':
-      // From a busy disk to one that hangs for seconds.
+      // The factors range from a busy disk to one that hangs for seconds.
       return nemesis.slowDisk(a, random.pick([5, 50, 500, 3000]));
     case 'failed-commit':
       return nemesis.failCommit(a);
@@ -287,7 +294,7 @@ export function inflict(
   }
 }
 
-/** Ends some of the trouble. */
+/** Ends a random subset of the current faults. */
 export function endSomeFaults(run: Run): void {
   const { world, random } = run;
   const [nodes, disks, links, noise] = [0.7, 0.7, 0.7, 0.3].map((probability) => random.chance(probability));
@@ -303,8 +310,8 @@ export function endSomeFaults(run: Run): void {
 }
 
 /**
- * Cuts as many links as may be while every group still has a member that reaches a majority of it: clients must be
- * served, and soon. Returns the phase in which they must, by virtual time.
+ * Cuts as many links as possible while every group keeps a member that reaches a majority. Returns the period of
+ * virtual time in which clients must then be served promptly.
  */
 function stayPartial(run: Run): Phase {
   const { world } = run;
@@ -314,7 +321,7 @@ function stayPartial(run: Run): Phase {
   world.runFor(electionsMs);
   const fromUs = world.schedule.nowUs;
   world.runFor(PARTIAL_MS);
-  // A load with long pauses may have asked for nothing: that would prove nothing.
+  // A workload with long pauses may have started no operation, which would prove nothing.
   if (!run.load.calls.some(({ invokedAt }) => invokedAt >= fromUs)) {
     run.load.burst(ASKED_MIN);
     world.runFor(PARTIAL_MS);
@@ -346,7 +353,7 @@ function partialCut(run: Run): ReadonlySet<string> {
   return cut;
 }
 
-/** No operation that began in the phase took longer than it may. */
+/** Expects that every operation which began in the phase was answered within `LATENCY_MS_MAX`. */
 function requireLatency(run: Run, { fromUs, toUs }: Phase): void {
   const calls = run.load.calls.filter((call) => call.invokedAt >= fromUs && call.invokedAt <= toUs);
   run.expect(calls.length > 0, 'nothing was asked while a partial partition stayed');

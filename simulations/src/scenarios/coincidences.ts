@@ -111,7 +111,7 @@ const overwrittenProposals = repeating(
     // The pause keeps the leader from noticing that it has lost its quorum.
     const pauseMs = random.int(200, 400);
     nemesis.pause(leader, pauseMs);
-    // Its clients are paused too, or they would give up on it.
+    // The leader's clients are paused too, or they would give up on it.
     for (const client of waiting) nemesis.pauseClient(client, pauseMs + 50);
     world.network.healAll();
     world.runFor(pauseMs + 200);

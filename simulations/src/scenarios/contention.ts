@@ -15,7 +15,7 @@ const KEYS = ['txn/1', 'txn/2', 'txn/3'];
 const FUNCTION_MS = 480;
 const PUT_MS_MAX = 1000;
 const COMMIT_MS_MAX = 2000;
-/** The time that the leaders get to return home. */
+/** The time allowed for leadership to return to the preferred leaders. */
 const SETTLE_MS = 5000;
 const CALM_MS = 3000;
 
@@ -46,7 +46,7 @@ export const contention: Scenario = {
 type Step = (app: Application, done: () => void) => void;
 
 class Contenders {
-  /** Whether the operations that begin now are judged. */
+  /** Whether the operations that begin now must meet the time limits. */
   isCalm = false;
   /** The number of transactions in flight that must finish. */
   judged = 0;
@@ -102,7 +102,7 @@ class Contenders {
     this.#load.transact(app, keys, writes ? keys : [], onEnd, Math.floor(functionMs / keys.length));
   }
 
-  /** Reserves a key, and then does nothing, as a holder that has died. */
+  /** Reserves a key and then does nothing, like a holder that has crashed. */
   #squat({ requests, core, host }: Application, done: () => void): void {
     const reservation = new Reservation(requests, core);
     reservation.want([], [encodeUtf8(host.random.pick(KEYS))]);

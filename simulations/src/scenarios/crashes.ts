@@ -1,6 +1,4 @@
-/**
- * Scenarios in which nodes lose power: what was not on disk is gone, what was acknowledged is not.
- */
+/** Scenarios in which nodes lose power. Unpersisted data is lost, but no acknowledged write is. */
 import { defaultTimings, encodeUtf8 } from '@kvorum/common';
 import type { ReplicationProtocol } from '@kvorum/server/core';
 import { ELECTION_TIMEOUT_MS } from '../run/run.ts';
@@ -9,13 +7,13 @@ import type { Disk } from '../world/disk.ts';
 import type { ProcessId } from '../world/network.ts';
 import { processName } from '../world/process-name.ts';
 
-/** The bar: four election timeouts. */
+/** A new leader must be elected within four election timeouts. */
 const NEW_LEADER_MS_MAX = 4 * ELECTION_TIMEOUT_MS;
-/** Where nodes see that a leader has ended they need not miss it. */
+/** The bound is lower when only the leader's process dies, because its peers notice that without a timeout. */
 const SEEN_LEADER_CRASH_MS_MAX = 2 * ELECTION_TIMEOUT_MS;
 /** The longest time without an acknowledged write that the death of a leader may cause, milliseconds. */
 const LEADER_CRASH_OUTAGE_MS_MAX = 1000;
-/** A commit counts as hung after ten heartbeat rounds; then there is an election. */
+/** A commit counts as hung after ten heartbeat rounds, and an election follows. */
 const STALLED_DISK_OUTAGE_MS_MAX = 3000;
 
 export const leaderCrash: Scenario = {
@@ -115,7 +113,7 @@ export const snapshotCatchUp: Scenario = {
     const follower = run.random.pick(run.world.processes.filter((process) => process !== leader));
     run.nemesis.crash(follower);
     const away = run.world.node(leader)?.group(1)?.log?.decidedIndex ?? 0;
-    // Of both that stay: the lead may go home to the other one meanwhile, whose log is cut at another time.
+    // Both remaining nodes must have compacted their logs, because leadership may move from one to the other.
     const staying = run.world.processes.filter((process) => process !== follower);
     const compacted = (): boolean =>
       staying.every((process) => (run.world.node(process)?.group(1)?.log?.compactedIndex ?? 0) > away);
@@ -156,7 +154,7 @@ export const restartOfAll: Scenario = {
   },
 };
 
-/** How a read ends that is asked now: the code of its error, or `ok`. */
+/** Runs one read, and returns the code of its error, or `ok`. */
 function readOutcome(run: Run): string | undefined {
   let told: string | undefined;
   run.world.client().core.submit({ type: 'get', key: encodeUtf8('key') }, 1000, (outcome) => {
@@ -192,7 +190,7 @@ function loseMajority(run: Run, choose: (run: Run) => readonly ProcessId[]): voi
   run.world.runFor(run.durationMs / 4);
   const lost = choose(run);
   for (const process of lost) run.nemesis.crash(process);
-  // What was decided at that moment may still be on its way to a client.
+  // The reply to a write that was decided just before the crash may still be in flight.
   run.world.runFor(500);
   const acknowledged = run.load.acknowledgedMs.length;
   const told = readOutcome(run);
@@ -227,10 +225,11 @@ export const rollingRestart: Scenario = {
 };
 
 /**
- * A node that was given an older copy of its data notices within this time of meeting one that has heard more of it.
+ * A node with an older copy of its data detects that within this time of meeting a peer that has seen its later
+ * commits.
  */
 const NOTICED_MS_MAX = 500;
-/** A member that has forgotten something, and meets all the others, has caught up after so long. */
+/** A member that has lost data catches up within this time of reaching all other members. */
 export const LEARNT_MS_MAX = 3000;
 
 export const olderCopy: Scenario = {
@@ -248,11 +247,11 @@ export const olderCopy: Scenario = {
     const leader = run.leaderOf(1);
     const others = world.processes.filter((process) => process !== leader);
     const [victim, witness] = random.shuffle(others) as [number, number];
-    // What is written now only the leader and the victim have; the witness still hears the victim.
+    // Only the leader and the victim get the next writes. The witness still receives the victim's heartbeats.
     nemesis.cut(leader, witness);
     world.runFor(random.int(0, 600));
     const copy = world.disk(victim).copy(!run.hasLearners);
-    // So that it has written down what it heard of the first of it.
+    // Gives the witness time to persist that the victim has made commits after the copy.
     world.runFor(random.int(300, run.durationMs / 4));
     nemesis.crash(leader);
     nemesis.putBack(victim, copy);
@@ -357,7 +356,10 @@ export const twoReplacedNodes: Scenario = {
   },
 };
 
-/** Whom a learner learns from may fail it, and it may crash itself, or nothing happens. Then all are there. */
+/**
+ * In half of the cases, crashes a random node: the learner itself, or one that it catches up from. Then heals the
+ * cluster.
+ */
 function crashMeanwhile(run: Run, withinMs: number): void {
   const { world, nemesis, random } = run;
   if (random.chance(0.5)) {
@@ -368,12 +370,15 @@ function crashMeanwhile(run: Run, withinMs: number): void {
   run.heal();
 }
 
-/** With its old disk the process is no member: with one other there is no majority. */
+/**
+ * Restarts the process with the replaced node's disk while `other` is down. That disk no longer belongs to a member, so
+ * the group must have no majority.
+ */
 function returnOfTheLost(run: Run, process: ProcessId, other: ProcessId, lost: Disk): void {
   const { world, nemesis } = run;
   nemesis.crash(other);
   const disk = world.exchangeDisk(process, lost);
-  // What was decided at that moment may still be on its way to a client.
+  // The reply to a write that was decided just before the crash may still be in flight.
   world.runFor(500);
   const acknowledged = run.load.acknowledgedMs.length;
   world.start(process);
@@ -381,7 +386,7 @@ function returnOfTheLost(run: Run, process: ProcessId, other: ProcessId, lost: D
   run.expect(run.load.acknowledgedMs.length === acknowledged, 'a write was acknowledged without a majority');
   world.exchangeDisk(process, disk);
   run.heal();
-  // The power may have failed before the end of its recovery was durable.
+  // The power may have failed before the replacement node had persisted the end of its recovery.
   expectToLearn(run, process);
 }
 
@@ -390,7 +395,7 @@ export function isLearner(run: Run, process: ProcessId): boolean {
   return groups.some(({ learner }) => learner === true);
 }
 
-/** Whether the node is up, and remembers all that others count on. */
+/** Whether the node is healthy and is no longer a learner in any group. */
 export function hasLearnt(run: Run, process: ProcessId): boolean {
   return run.world.node(process)?.healthy === true && !isLearner(run, process);
 }

@@ -25,7 +25,7 @@ const growAndShrink: Scenario = {
   nodes: 1,
   spares: 5,
   seconds: 10,
-  // Newcomers need a snapshot.
+  // These limits make new members need a snapshot.
   limits: () => ({ retainedEntriesMax: 20, snapshotChunkBytes: 200 }),
   run(run) {
     const { world, nemesis, random } = run;
@@ -57,7 +57,8 @@ const growAndShrink: Scenario = {
     complete(run, { type: 'rebalance' });
     expectBalanced(run, 3);
     run.expect(run.roster.members.join() === '3,4,5', 'a drained node is still a member');
-    // An idle client needs one node of its layout, so it must hear of the new ones before the founders stop.
+    // An idle client must reach one node of the layout that it knows, so it must learn of the new nodes before the
+    // founders stop.
     run.requireProgress(1000, 'after the drain');
     for (const drained of [0, 1, 2]) world.retire(drained);
     world.runFor(run.durationMs / 10);
@@ -89,8 +90,8 @@ const twoDeaths: Scenario = {
     world.runFor(DEAD_AFTER_MS + 2000);
     run.expect(roster.layout.epoch === epoch, 'placement: the layout changed although healing has no target');
 
-    // The two dead founders were a majority of the first configuration. The second one is still a member, but has no
-    // quorum.
+    // The two dead founders were a majority of the first configuration. The second of them is still a member, but has
+    // no quorum.
     nemesis.crash(third);
     nemesis.crash(3);
     world.runFor(500);

@@ -1,11 +1,11 @@
-/** Nodes that are neither well nor dead. */
+/** Partial failures: nodes that still run, but lose packets, are slow, or keep failing and returning. */
 import { defaultTimings, METADATA_PROTOCOL } from '@kvorum/common';
 import type { Run, Scenario } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
 import { ledBy } from './leaders.ts';
 
 const LOSS = 0.35;
-/** Commits then take over 100 ms, but too little to count as stalled. */
+/** Commits then take over 100 ms, but not long enough to count as stalled. */
 const SLOW_DISK_FACTORS = [150, 300] as const;
 /** The time within which leaders and clients must leave a faulty node. They stay away while its fault lasts. */
 const LEFT_MS_MAX = 15_000;
@@ -35,7 +35,7 @@ export const halfDeadNode: Scenario = {
     const fault = random.pick(['inbound', 'outbound', 'both', 'creeping']);
     if (fault === 'inbound' || fault === 'both') nemesis.losePackets(others, [victim], LOSS);
     if (fault === 'outbound' || fault === 'both') nemesis.losePackets([victim], others, LOSS);
-    // The heartbeat rounds keep up with this delay, so the node is never suspected.
+    // The heartbeat rounds adapt to this growing delay, so the node is never suspected.
     for (let delayMs = 20; fault === 'creeping' && delayMs <= 300; delayMs += 20) {
       for (const peer of peers) nemesis.slowLink(victim, peer, delayMs);
       world.runFor(500);

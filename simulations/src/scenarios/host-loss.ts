@@ -3,7 +3,7 @@ import { hostComplaints } from '../checkers/hosts.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import { awaitSettled, complete, DEAD_AFTER_MS, elastic } from './changes.ts';
 
-/** One letter for each node, which names its host. */
+/** Each letter stands for one node, and names that node's host. */
 const TOPOLOGIES = [
   { letters: 'aabbcc', replication: 3 },
   { letters: 'abcccc', replication: 3 },
@@ -35,7 +35,7 @@ export const hostLoss: Scenario = {
 
     const victim = random.pick(world.processes);
     if (random.chance(0.5)) {
-      // The rest of the host fails at about the time when it takes over this node's replicas.
+      // The host fails at about the time when its other nodes take over the victim's replicas.
       nemesis.crash(victim);
       world.runFor(DEAD_AFTER_MS + random.int(0, 800));
     }

@@ -71,13 +71,13 @@ const clonedNodes: Scenario = {
 
 export const identity: readonly Scenario[] = [reusedAddresses, clonedNodes];
 
-/** Each copy asks its original. */
+/** Clones every node. Each clone reaches its original, and must stop. */
 function cloneAll(run: Run): void {
   const clones = run.world.processes.flatMap((process) => run.nemesis.clone(process) ?? []);
   requireRefused(run, clones);
 }
 
-/** The copy cannot reach its original, so the peers must refuse it. */
+/** Clones a node. The clone cannot reach its original, so the peers must refuse it. */
 function cloneOutOfSight(run: Run, original: ProcessId): void {
   const clone = run.nemesis.clone(original);
   if (clone === undefined) return;
@@ -94,7 +94,10 @@ function requireRefused(run: Run, clones: readonly ProcessId[]): void {
   run.expect(!clones.some((clone) => isInLayout(run, clone)), 'the layout has the address of a refused clone');
 }
 
-/** This looks like a move. Afterwards the node moves back, with the data of the copy. */
+/**
+ * Clones a paused node, which looks like a change of address to its peers. Afterwards the node moves back, with the
+ * clone's data.
+ */
 function cloneWhilePaused(run: Run, original: ProcessId): void {
   const { world, nemesis } = run;
   world.pause(original);

@@ -1,7 +1,7 @@
 /**
  * Large transactions compete for a slot and for a few keys, beside small ones and snapshots. After the faults, a client
- * dies in its slot, and the transactions that wait for it must all commit. Then home's leader is deposed during a
- * decision, of a large and of a small one.
+ * dies in its slot, and the transactions that wait for it must all commit. Then the coordinator partition's leader is
+ * deposed while it decides a large transaction, and again while it decides a small one.
  */
 import { encodeUtf8, groupOfKey } from '@kvorum/common';
 import { PARTS_HOME } from '@kvorum/common/internal';
@@ -69,13 +69,13 @@ function outlastDeadClient(run: Run, applications: Applications, load: Transacti
 }
 
 /**
- * Deposes home's leader after the last part. It hears no peer, so it does not learn that its `decide-parts` is
- * accepted.
+ * Deposes the coordinator partition's leader after the last part. The leader receives nothing from its peers, so it
+ * does not learn that they have accepted its `decide-parts`.
  */
 function deposeDuringLargeDecision(run: Run, app: Application, load: TransactionLoad): void {
   const { world } = run;
   const home = run.leaderOf(PARTS_HOME);
-  // One reply grants the slot.
+  // The leader sends one reply that grants the slot, and one for each part.
   let repliesLeft = 1 + KEYS.length;
   world.onPoint = (process, what) => {
     if (process === home && what === 'reply: sent' && (repliesLeft -= 1) === 0) deafen(run, home);
@@ -87,7 +87,10 @@ function deposeDuringLargeDecision(run: Run, app: Application, load: Transaction
   depose(run, home, PARTS_HOME, () => isDone);
 }
 
-/** Does the same to a transaction of one request, once home's leader has appended its `decide`. */
+/**
+ * Deposes the coordinator partition's leader during a transaction of one request, once the leader has appended its
+ * `decide`.
+ */
 function deposeDuringSmallDecision(run: Run, app: Application, load: TransactionLoad): void {
   const { world } = run;
   const group = groupOfKey(run.roster.layout, encodeUtf8(KEYS[0] as string));
@@ -110,7 +113,7 @@ function depose(run: Run, leader: number, group: number, isDone: () => boolean):
   const { world } = run;
   const peers = world.processes.filter((process) => process !== leader);
   world.runFor(run.random.int(1, 10));
-  // Otherwise it would suspect the participants, and send them nothing.
+  // Without the pause, the old leader would suspect the participants, and send them nothing.
   world.pause(leader);
   world.runUntil(() => peers.some((peer) => world.node(peer)?.group(group)?.serves), FINISH_MS_MAX, 1);
   world.resume(leader);

@@ -1,6 +1,6 @@
 /**
- * Where groups are led: after whatever happened to a node each one leads its share again, and nobody notices how it
- * came about.
+ * Leader balancing: after a node's failure, every node again leads its share of the groups, and clients do not notice
+ * the transfers.
  */
 import { defaultTimings } from '@kvorum/common';
 import { longestOutage } from '../run/longest-outage.ts';
@@ -8,19 +8,23 @@ import type { Run, Scenario } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
 import { processName } from '../world/process-name.ts';
 
-/** So soon after a node is well it leads its share. */
+/** A node leads its share of the groups within this time of becoming healthy. */
 const HOME_MS_MAX = 10_000;
 /**
- * What an operation may take while leaders move and nothing is wrong: a round trip more than usual, with its writes.
+ * The longest that an operation may take during a leadership transfer: one more round trip than usual, with its disk
+ * writes.
  */
 const LATENCY_MS_MAX = 15;
 
-/** What a node says that makes room. */
+/** The log line of a node that transfers leadership. */
 const MOVES = ': transfers leadership of group';
 const BURST_OPERATIONS = 12;
 /** Long enough for a node to be given its groups, if it could lead them. */
 const CUT_OFF_MS = defaultTimings.leaderWarmUpMs + 1000;
-/** Nodes that have just met elect leaders before all of them have links to each other, and again when they do. */
+/**
+ * Leader changes before this time are ignored. New nodes elect leaders before all their links are up, and again
+ * afterwards.
+ */
 const FIRST_ELECTIONS_MS = 1000;
 
 export const leadersComeHome: Scenario = {
@@ -30,14 +34,15 @@ export const leadersComeHome: Scenario = {
   partitions: 5,
   seconds: 20,
   turnUsMax: 100,
-  // Each crash stands for a single one. `flapping-leader` covers the growing wait.
+  // A short memory makes each crash count as the node's first. `flapping-leader` covers the growing wait after repeated
+  // ones.
   timings: { leaderFailureMemoryMs: defaultTimings.leaderWarmUpMs },
   run(run) {
     const { nemesis, random, world } = run;
     const moves = new Moves(run);
     run.form();
     run.startLoad({ keys: 24 });
-    // Asked right when a leader makes room, over connections that are there.
+    // Send a burst at each leadership transfer. The first burst opens the connections for the others.
     run.load.burst(BURST_OPERATIONS);
     world.watch({ onNote: (line) => (line.includes(MOVES) ? run.load.burst(BURST_OPERATIONS) : undefined) });
     const calm: [fromMs: number, toMs: number][] = [];
@@ -47,7 +52,7 @@ export const leadersComeHome: Scenario = {
       nemesis.crash(process);
       const downMs = random.pick([50, 500, 1500]);
       world.runFor(downMs);
-      // After a shorter time the others have not taken its groups over, and may elect it again.
+      // After a shorter outage the other nodes have not taken over the node's groups, and may elect it again.
       if (downMs >= 500 && random.chance(0.4)) returnCutOff(run, process, other);
       world.start(process);
       run.requireWithin(3000, () => run.allHealthy(), `${processName(process)} did not come back`);
@@ -74,11 +79,11 @@ export const leadersComeHome: Scenario = {
 };
 
 /**
- * What an operation may take while a node shuts down, far less than an election: a read may wait for the word of the
- * node that is gone, and asks another one when the heartbeat round is over.
+ * The longest that an operation may take while a node shuts down, which is far less than an election. A read may wait
+ * for a confirmation from the stopped node, and asks another node after one heartbeat round.
  */
 const SHUTDOWN_LATENCY_MS_MAX = defaultTimings.heartbeatRoundMs + 10;
-/** So soon a node is gone, and all that it held up is answered. */
+/** Within this time a node has stopped, and all operations that it delayed are answered. */
 const SHUTDOWN_MS_MAX = 500;
 
 export const shutdown: Scenario = {
@@ -99,7 +104,7 @@ export const shutdown: Scenario = {
         world.runUntil(() => isEven(run), HOME_MS_MAX + defaultTimings.leaderTransferPauseMs),
         `before ${name} shuts down: ${sharesOf(run)}`,
       );
-      // All nodes have told each other whom they reach.
+      // Wait until all nodes have told each other which peers they reach.
       world.runFor(random.int(300, 500));
       const startMs = world.nowMs;
       const groups = ledBy(run).get(process);
@@ -126,7 +131,10 @@ export const shutdown: Scenario = {
   },
 };
 
-/** Without an acknowledged write, whoever stood still before: an election and its news. */
+/**
+ * The longest time without an acknowledged write after a leader is paused, even after earlier pauses. It covers an
+ * election, and the time for clients to learn the result.
+ */
 const STANDSTILL_OUTAGE_MS_MAX = 400;
 
 export const standstills: Scenario = {
@@ -162,7 +170,7 @@ export const standstills: Scenario = {
   },
 };
 
-/** A node that does not reach all the others gets nothing: it would leave somebody behind. */
+/** Restarts the node with its link to `other` cut. It must get no leadership, because `other` could not follow it. */
 function returnCutOff(run: Run, process: ProcessId, other: ProcessId): void {
   run.nemesis.cut(process, other);
   run.world.start(process);
@@ -194,7 +202,10 @@ function sharesOf(run: Run): string {
   return [...ledBy(run)].map(([process, led]) => `${processName(process)} leads ${led} groups`).join(', ');
 }
 
-/** Watches for leaders that lose a group though their node is up. */
+/**
+ * Counts the leader changes in which the old leader has not crashed, and checks that a group's changes are not too
+ * frequent.
+ */
 class Moves {
   count = 0;
   readonly complaints: string[] = [];
@@ -221,8 +232,8 @@ class Moves {
     const sinceMs = nowMs - (this.#movedMs.get(group) ?? -Infinity);
     this.#movedMs.set(group, nowMs);
     this.count += 1;
-    // A move is seen when the successor serves. Where the later one took less time than the earlier, so much is
-    // missing.
+    // A transfer is observed when the successor serves. Allow one round, because the second transfer may complete
+    // faster than the first.
     if (sinceMs < defaultTimings.leaderTransferPauseMs - defaultTimings.heartbeatRoundMs)
       this.complaints.push(`group ${group} was moved ${Math.round(sinceMs)} ms after it was moved before`);
   }

@@ -1,6 +1,6 @@
 /**
- * Reads at every consistency level, by any member, while faults are at work: each keeps its promise, and followers do
- * serve them.
+ * Reads at every consistency level, at any member, amid faults. Each read must satisfy its level, and followers must
+ * serve some reads.
  */
 import { encodeUtf8 } from '@kvorum/common';
 import type { Freshness } from '@kvorum/client/core';
@@ -46,7 +46,7 @@ function levelsOf(
   };
 }
 
-/** What a member knows of a leader is old, or becomes old. */
+/** A scenario in which `strike` makes followers lag behind their leaders. Some reads must then be stale. */
 function oldNews(
   shape: Pick<Scenario, 'name' | 'summary' | 'partitions' | 'limits'>,
   options: (run: Run) => LevelLoadOptions,
@@ -58,7 +58,7 @@ function oldNews(
     seconds: 20,
     run(run) {
       run.form();
-      // On few keys: some groups have much to tell, and others next to nothing.
+      // With few keys, some groups have many writes and others almost none.
       run.startLoad({ keys: 1, counters: 1, sums: 0 });
       const load = new LevelLoad(run.world, options(run));
       const endMs = run.world.nowMs + run.durationMs;
@@ -80,14 +80,17 @@ function slowLinks({ world, nemesis, random }: Run): void {
     for (const to of world.processes) if (from < to) nemesis.slowLink(from, to, random.int(5, 80));
 }
 
-/** Both still hear the third, so that each leader goes on, and one of them has a follower that learns nothing. */
+/**
+ * Cuts one link. Both ends still reach the third node, so every leader stays, but a follower of each end receives
+ * nothing.
+ */
 function cutOneLink({ world, nemesis, random }: Run): void {
   world.network.healAll();
   const [a, b] = random.shuffle(world.processes) as [number, number];
   nemesis.cut(a, b);
 }
 
-/** Nothing that is promised may hang on a clock on the wall. */
+/** Also makes a wall clock jump, because no guarantee may depend on wall clocks. */
 function cutOneLinkAndJump(run: Run): void {
   cutOneLink(run);
   run.nemesis.jumpClock(run.random.pick(run.world.processes), run.random.int(1, 20) * run.random.pick([-1000, 1000]));
@@ -102,8 +105,8 @@ function cutFollowerAndResetClients(run: Run): void {
 }
 
 /**
- * For groups that may have had no followers until now. A client learns of the new members with the next layout, and
- * tries each member again once it has forgotten that member's latency.
+ * Waits until a follower has served a read, for groups that may have had no followers until now. A client learns of the
+ * new members with the next layout, and tries each member again once it has forgotten that member's latency.
  */
 export function awaitFollowerRead({ world }: Run, load: LevelLoad): void {
   const { layoutAgeMsMax, latencyAgeMsMax, readerMsMax } = defaultClientTimings;
@@ -121,7 +124,7 @@ export function judgeLevels(run: Run, load: LevelLoad): LevelFigures {
   run.count('reads by followers', load.byFollowers);
   if (load.exported > 0) {
     run.count('groups exported', load.exported);
-    // Who exports to a client whose connection is dead learns it late.
+    // A node that exports to a client notices a dead connection only late.
     const isOpen = (process: number): boolean => (run.world.node(process)?.pendingRequests ?? 0) > 0;
     run.world.runUntil(() => !run.world.up.some(isOpen), HALF_OPEN_US[1] / 1000);
   }
@@ -133,7 +136,7 @@ export function judgeLevels(run: Run, load: LevelLoad): LevelFigures {
 
 const READ_TIMEOUT_MS = 2000;
 
-/** Of a client that reaches one node only, which reaches no other one: there is no leader to ask. */
+/** A client reaches only one node, and that node reaches no peer, so no leader is available. */
 const weakerAnswers: Scenario = {
   name: 'weaker-answers',
   summary:
@@ -162,7 +165,7 @@ const weakerAnswers: Scenario = {
     };
     const endMs = world.nowMs + run.durationMs;
     while (world.nowMs < endMs) {
-      // It knows the cluster, and has seen something.
+      // After this read, the client knows the layout and has seen a revision.
       run.expect(read(READ_TIMEOUT_MS) === 'served', 'a read was not answered, though nothing was wrong');
       const alone = random.pick(world.processes);
       for (const other of world.processes) {
@@ -184,7 +187,7 @@ const weakerAnswers: Scenario = {
   },
 };
 
-/** A page is a read of each key between its ends, at one revision. */
+/** A page counts as a read of every key in its range, at one revision. */
 const pages: Scenario = {
   ...levelsOf({ name: 'pages-3', nodes: 3, partitions: 2 }, { ...everyLevel, keys: 12, pages: 0.6 }),
   summary:
@@ -204,9 +207,9 @@ const ofLevels: readonly Scenario[] = [
   pages,
   exports,
   levelsOf({ name: 'read-levels-3', nodes: 3 }),
-  // With small limits: members that are behind get snapshots, and are refused now and then.
+  // Small limits make lagging members need snapshots, and cause some refusals.
   levelsOf({ name: 'read-levels-5', nodes: 5, replication: 5, partitions: 2, limits: shrunkLimits }),
-  // Few reads: so many more seeds can be run.
+  // Few reads make a run cheap, so that many more seeds can be run.
   levelsOf({ name: 'chaos-levels', nodes: 5, limits: shrunkLimits }, { ...everyLevel, keys: 3, pauseMsMax: 2000 }),
   oldNews(
     {
@@ -233,7 +236,7 @@ const ofLevels: readonly Scenario[] = [
       summary: 'a node receives the updates of only some groups; causal consistency holds across groups',
       partitions: 4,
     },
-    // One level in a run: a read at the other would take its client away from a member that is behind.
+    // Each run uses one level, because a read at the other level would move its client away from a lagging member.
     ({ random }) => ({
       clients: 12,
       writers: 6,
@@ -277,7 +280,7 @@ const ofLevels: readonly Scenario[] = [
       summary:
         'keys are created and deleted; a client that has seen a deletion never sees the key again at a lagging replica',
       partitions: 1,
-      // Clients take each other's sessions away, and remember what they have seen all the same.
+      // Clients evict each other's sessions, but must still remember what they have seen.
       limits: () => ({ sessionsPerGroupMax: 3 }),
     },
     ({ random }) => ({

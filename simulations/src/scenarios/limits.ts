@@ -1,6 +1,6 @@
 /**
- * Every limit at its smallest, and groups of every size: a random mix of faults as in chaos, where what is as long as
- * it may be meets room for hardly more than one of it.
+ * The random faults of `chaos`, with minimal limits and groups of one to five replicas. Keys and values have their
+ * maximum size, and buffers have room for hardly more than one of them.
  */
 import type { Limits } from '@kvorum/common';
 import { defaultLimits } from '@kvorum/common';
@@ -8,9 +8,9 @@ import type { Scenario } from '../run/run.ts';
 import type { RandomStream } from '../world/random-stream.ts';
 import { passingStrikes, randomLoad, strikeAtRandom, strikes } from './chaos.ts';
 
-/** Names of keys, and counters, are shorter. */
+/** The workload's key names and counter values are shorter than this. */
 const KEY_BYTES_MIN = 12;
-/** A command in an entry has so much besides its key and its values. */
+/** The overhead of a command in an entry, besides its key and values. */
 const COMMAND_BYTES = 64;
 
 export const limits: Scenario = {
@@ -27,16 +27,16 @@ export const limits: Scenario = {
   run(run) {
     const { replication } = run.world.options;
     const { keyBytesMax, valueBytesMax } = run.limits;
-    // A group of one or two cannot do without a node.
+    // A group of one or two replicas cannot survive the loss of a node.
     const kinds = replication > 2 ? strikes : passingStrikes;
     strikeAtRandom(run, kinds, (random) => ({ ...randomLoad(random), longest: { keyBytesMax, valueBytesMax } }));
-    // One node that is away stops a group of one or two.
+    // A group of one or two replicas is unavailable whenever a node is down.
     if (replication > 2) run.finish({ okShareMin: 0.15, faultyShareMin: 0.08, okRateMin: 0.15 });
     else run.finish({ okShareMin: 0.05, faultyShareMin: 0, okRateMin: 0.05 });
   },
 };
 
-/** They must fit each other, so they are chosen together. */
+/** These limits depend on each other, so they are always set together. */
 const related = new Set(['keyBytesMax', 'valueBytesMax', 'retainedBytesMax', 'retainedForSnapshotBytesMax']);
 
 type SocketLimit =
@@ -54,8 +54,8 @@ type MemoryLimit =
   | 'readerThreadsMax';
 
 /**
- * Each is at its smallest in half of the seeds. That of connections is in the scenario half-open-connections; the
- * simulator has no sockets.
+ * Sets each limit to a minimal value in half of the seeds. The simulator has no sockets, so their limits are omitted.
+ * The scenario `half-open-connections` covers the limit on connections.
  */
 function smallestLimits(random: RandomStream): Limits {
   const keyBytesMax = random.int(KEY_BYTES_MIN, 40);

@@ -6,7 +6,7 @@ import type { ProcessId } from '../world/network.ts';
 import { setHistory } from './set-history.ts';
 
 const BYTES_PER_SECOND = 50_000;
-/** Two seconds of a link: longer than a client's attempt, and than any heartbeat round. */
+/** A value takes two seconds to cross a link, which is longer than a client's attempt and than any heartbeat round. */
 const VALUE_BYTES = 100_000;
 const TIMEOUT_MS = 60_000;
 /** Heartbeats and framing add less than this. Sending anything twice adds more. */
@@ -24,7 +24,7 @@ export const lowBandwidth: Scenario = {
   run(run) {
     const { world, nemesis, random } = run;
     run.form();
-    // A snapshot would hold each value twice.
+    // With the history on, a snapshot would hold each value twice.
     setHistory(run, { isEnabled: false });
     run.awaitLeadersAtHome();
     const { core, process: client } = world.client();
@@ -52,7 +52,7 @@ export const lowBandwidth: Scenario = {
     expectSentOnce(run, 'a get', client, 1, () => serve(run, core, { type: 'get', key: encodeUtf8('e') }));
     run.expect(replicaAt(leader)?.term.number === ballot, 'a large value caused an election');
 
-    // Scans of the load would fetch the large values.
+    // Delete the large values, which the workload's scans would otherwise fetch.
     for (const key of ['a', 'b', 'c', 'd', 'e']) serve(run, core, { type: 'delete', key: encodeUtf8(key) });
     run.startLoad();
     world.runFor(run.durationMs);

@@ -1,6 +1,6 @@
 /**
- * One client with many callers, so that commands travel in blocks: they stay together, and each has an outcome of its
- * own.
+ * One client with many concurrent callers, whose commands are sent in batches. The callers must stay in the same
+ * batches, and each command must get its own outcome.
  */
 import type { ClientCore } from '@kvorum/client/core';
 import type { Clock } from '@kvorum/common';
@@ -13,11 +13,11 @@ const COUNTERS_EACH = 6;
 const TIMEOUT_MS = 5000;
 const CALM_MS = 100;
 /**
- * Callers who stay together share three frames, 20 in each, until a slow answer parts them for a while. Without
- * lingering a frame has about three.
+ * Callers that stay in step share three frames of 20 commands each, until a slow reply separates them for a while. If
+ * the client did not delay its sends, a frame would hold about three commands.
  */
 const COMMANDS_PER_FRAME_MIN = 10;
-/** Of the commands, those that are cancelled, and those beside which one is asked that no server takes. */
+/** The fraction of commands that are cancelled, and the fraction that are sent together with an invalid command. */
 const CANCELLED_SHARE = 0.02;
 const SPOILT_SHARE = 0.02;
 
@@ -64,11 +64,11 @@ export const manyCallers: Scenario = {
 interface Counter {
   readonly name: string;
   added: number;
-  /** Additions that may have been made, or may yet be. */
+  /** The number of additions with an unknown outcome. */
   unknown: number;
 }
 
-/** Adds to one of its own counters, again as soon as it has an answer. */
+/** Adds to one of its own counters, and repeats that as soon as it has the reply. */
 class Caller {
   mood: 'calm' | 'unruly' | 'tired' | 'gone' = 'calm';
   added = 0;

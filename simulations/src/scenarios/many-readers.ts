@@ -1,6 +1,6 @@
 /**
- * One client that reads many keys at once, so that gets travel in blocks, and again and again, so that nodes have them
- * in their caches.
+ * One client reads many keys at once, so that its gets are sent in batches. It reads them repeatedly, so that the nodes
+ * cache them.
  */
 import type { Call, ClientCore, Done, Freshness, OperationResult } from '@kvorum/client/core';
 import type { Served } from '@kvorum/common';
@@ -10,7 +10,7 @@ import type { Run, Scenario } from '../run/run.ts';
 const PARTITIONS = 3;
 const COUNTERS = 90;
 const TIMEOUT_MS = 10_000;
-/** All of them show a client its own writes. */
+/** The levels that guarantee read-your-writes. */
 const levels: readonly (Freshness | undefined)[] = [
   undefined,
   { level: 'linearizable', ageMsMax: 0 },
@@ -40,11 +40,11 @@ export const manyReaders: Scenario = {
     for (const endMs = world.nowMs + run.durationMs; world.nowMs < endMs;) {
       counters.addToSome(0.3);
       world.runFor(random.int(0, 300));
-      // Another member is asked, too, when one stands still.
+      // When a member is paused, the client also asks another one.
       if (random.chance(0.1)) nemesis.pause(random.pick(world.up), random.int(30, 150));
       const level = levels[random.int(0, levels.length - 1)];
       const calls = counters.readAll(level);
-      // No server takes it.
+      // Every server refuses this get of an empty key.
       if (random.chance(0.2))
         counters.core.submit({ type: 'get', key: new Uint8Array() }, TIMEOUT_MS, () => undefined, level);
       counters.core.cancel(random.pick(calls));
@@ -60,7 +60,7 @@ export const manyReaders: Scenario = {
   },
 };
 
-/** Nobody else writes them, so that each read has one right answer. */
+/** Counters that only one client writes, so that each read has exactly one correct result. */
 class Counters {
   readonly core: ClientCore;
   readonly replies = new Set<Served>();
@@ -73,7 +73,7 @@ class Counters {
     this.core = core;
   }
 
-  /** To the first one, and to such a share of the others. */
+  /** Adds to the first counter, and to each other one with the probability `share`. */
   addToSome(share: number): void {
     const { random } = this.#run;
     for (const counter of this.#all.filter((_, place) => place === 0 || random.chance(share))) {

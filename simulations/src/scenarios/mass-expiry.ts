@@ -1,6 +1,6 @@
 /**
- * A scenario in which deadlines pass much faster than groups may remove what is due, while leaders crash, stall and get
- * slow disks.
+ * A scenario in which keys and leases become due much faster than groups may remove them, while leaders crash, stall
+ * and get slow disks.
  */
 import { defaultClientTimings } from '@kvorum/client/core';
 import type { CalmPeriod } from '../checkers/index.ts';
@@ -36,7 +36,7 @@ export const massExpiry: Scenario = {
       const fromMs = world.nowMs;
       led.push({ fromMs, toMs: fromMs });
       runCalmly(run, random.int(1000, 2000), led);
-      // A slow disk delays the ticks, and is no excuse for a late expiry.
+      // A slow disk delays the ticks, but must not delay an expiry.
       if (random.chance(0.7)) for (const process of world.processes) nemesis.slowDisk(process, random.int(20, 100));
       runCalmly(run, random.int(1000, 2000), led);
       calm.push({ fromMs, toMs: world.nowMs });
@@ -69,7 +69,10 @@ export const massExpiry: Scenario = {
   },
 };
 
-/** Extends the last calm period. A change of leader ends it, because lease time stops until the new leader serves. */
+/**
+ * Runs for `durationMs`, and extends the last calm period. A leader change starts a new period, because lease time
+ * stops until the new leader serves.
+ */
 function runCalmly({ world }: Run, durationMs: number, calm: CalmPeriod[]): void {
   const terms = (): string =>
     world.up.flatMap((process) => [1, 2].map((group) => world.node(process)?.group(group)?.term.number)).join();

@@ -1,6 +1,4 @@
-/**
- * Scenarios in which the network loses, repeats and reorders, and connections of clients break.
- */
+/** Scenarios in which the network loses, duplicates and reorders messages, and client connections break. */
 import type { Scenario } from '../run/run.ts';
 import { calmNetwork } from '../world/network.ts';
 
@@ -27,8 +25,8 @@ export const exactlyOnce: Scenario = {
   nodes: 3,
   partitions: 2,
   seconds: 20,
-  // Most seeds have fewer sessions than clients, by count or by memory: one is forgotten while its client waits for an
-  // answer.
+  // Most seeds allow fewer sessions than there are clients, by count or by memory. A session is then evicted while its
+  // client waits for a reply.
   limits: (random) =>
     random.chance(0.5)
       ? { sessionsPerGroupMax: random.int(2, 5) }

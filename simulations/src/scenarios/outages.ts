@@ -14,7 +14,7 @@ const LOOK_MS = 10;
 const VERDICT_MS = DEAD_AFTER_MS + 3000;
 const LEARNT_MS_MAX = 15_000;
 
-/** Cuts the link between the leader of the metadata group and a member, which must stay one. */
+/** Cuts the link between the metadata group's leader and another member, which must not be evicted. */
 export function cutOneLink(run: Run): void {
   const { world, roster, nemesis, random } = run;
   if (!calmDown(run)) return;

@@ -7,9 +7,12 @@ import type { Run, Scenario } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
 import { processName } from '../world/process-name.ts';
 
-/** The bar: decisions resume within four election timeouts of the cut. */
+/** Decisions must resume within four election timeouts of the cut. */
 const RESUME_MS_MAX = 4 * ELECTION_TIMEOUT_MS;
-/** A heartbeat round, which late answers may have lengthened, and the time to notice what it said. */
+/**
+ * The time for one of two new leaders to yield: a heartbeat round, which late replies may have lengthened, and the time
+ * to act on its result.
+ */
 const YIELD_MS_MAX = 4 * ELECTION_TIMEOUT_MS;
 
 export const symmetricPartition: Scenario = {
@@ -43,7 +46,7 @@ export const symmetricPartition: Scenario = {
   },
 };
 
-/** The leader loses its majority while one node, the hub, still sees all. */
+/** The leader loses its majority, while one follower, the hub, still reaches all nodes. */
 function quorumLoss(nodes: number): Scenario {
   return {
     name: `quorum-loss-${nodes}`,
@@ -95,7 +98,8 @@ function chained(nodes: number): Scenario {
         run.nemesis.keepOnly((a, b) => Math.abs(line.indexOf(a) - line.indexOf(b)) === 1);
       });
       requireDecisions(run, target);
-      // Two that cannot see each other may have stood at the same time: one of them yields.
+      // Two nodes that cannot reach each other may have started elections at the same time. One of them must then
+      // yield.
       const first = newLeaders(run, leader, YIELD_MS_MAX);
       run.expect(first.size <= 2, `the group had ${first.size} new leaders at first: ${[...first].join(', ')}`);
       const leaders = newLeaders(run, leader, 5000);
@@ -105,7 +109,7 @@ function chained(nodes: number): Scenario {
   };
 }
 
-/** Who leads meanwhile, and with which ballots, besides the one that did. */
+/** Runs for `ms`, and returns the leaders other than `former` in that time, with their ballots. */
 function newLeaders(run: Run, former: ProcessId, ms: number): ReadonlySet<string> {
   const leaders = new Set<string>();
   const endMs = run.world.nowMs + ms;
@@ -130,16 +134,18 @@ function partial(nodes: number): Pick<Scenario, 'nodes' | 'replication' | 'parti
   return { nodes, replication: nodes, partitions: 1, seconds: 10 };
 }
 
-/** A cluster under load, at a random moment of its heartbeat rounds; returns the leader of group 1. */
+/**
+ * Forms the cluster, and runs a workload until a random point in the heartbeat rounds. Returns the leader of group 1.
+ */
 function begin(run: Run): ProcessId {
   run.form();
   run.startLoad({ clients: 8, pauseMs: [0, 10] });
-  // By then whoever should lead does, though another one was quicker at first.
+  // By then the preferred leader leads, even if another node won the first election.
   run.world.runFor(2500 + run.random.int(0, 1000));
   return run.leaderOf(1);
 }
 
-/** Cuts, and returns the position that is decided only if something proposed after the cut is. */
+/** Makes the cut, and returns a decided index that only an entry proposed after the cut can reach. */
 function cutAndTarget(run: Run, cut: () => void): number {
   cut();
   run.count('cuts');
@@ -158,7 +164,7 @@ function requireDecisions(run: Run, target: number): void {
   run.expect(inTime, `decisions resumed ${tookMs} ms after the cut, the bar is ${RESUME_MS_MAX} ms`);
 }
 
-/** The partition stays for a while: clients are served meanwhile. Then it heals. */
+/** Expects that clients are served while the partition lasts, and then heals it. */
 function stayAndHeal(run: Run): void {
   const before = run.load.acknowledgedMs.length;
   run.world.runFor(run.durationMs / 2);

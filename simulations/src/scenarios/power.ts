@@ -1,7 +1,7 @@
 /**
- * The power goes at the moment when something that others rely on is being written: an acceptance that completes a
- * majority, a log that is cut, a state that is flushed or fetched. The moments are the crash points of the node, and
- * what surrounds them is drawn anew each time: slow disks, repeated frames, a leader with a bare majority.
+ * The power fails while a node writes something that others rely on: an entry that completes a majority, a log
+ * truncation, a flush or a snapshot. The failures occur at the node's crash points. Their circumstances are drawn anew
+ * each time: slow disks, duplicated frames, or a leader with a bare majority.
  */
 import type { Run, Scenario } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
@@ -9,9 +9,9 @@ import { calmNetwork } from '../world/network.ts';
 import type { Stroke } from './strokes.ts';
 import { leaveBehind, strikeAgainAndAgain } from './strokes.ts';
 
-/** Operations that are under way when the power goes. */
+/** The number of operations in flight when the power fails. */
 const BURST = 24;
-/** So long the moment is waited for. */
+/** The longest wait for the condition at which a fault is aimed. */
 const MOMENT_MS_MAX = 600;
 
 const points = [
@@ -36,7 +36,7 @@ const snapshotPoints = [
 ] as const;
 
 const strokes: readonly Stroke[] = [
-  /** Somebody whose acceptance counts forgets it, and the leader that counted it is gone. */
+  /** A member of a bare majority crashes while it persists entries, and the leader then fails too. */
   function bareMajority(run, leader) {
     const { nemesis, world, random } = run;
     const others = random.shuffle(world.processes.filter((process) => process !== leader));
@@ -57,7 +57,7 @@ const strokes: readonly Stroke[] = [
     world.runFor(random.int(300, 800));
   },
 
-  /** A log is cut by the successor of a leader, and read again soon. */
+  /** A new leader truncates a log, and a crash soon afterwards makes the node read that log from disk. */
   function afterCut(run, leader) {
     const { nemesis, world, random } = run;
     const others = random.shuffle(world.processes.filter((process) => process !== leader));
@@ -80,13 +80,14 @@ const strokes: readonly Stroke[] = [
   },
 
   /**
-   * The successor lacks what was decided last, and learns that it is decided long before its own disk has written it.
+   * The new leader lacks the last decided entries, and learns that they are decided long before its slow disk has
+   * written them.
    */
   function slowSuccessor(run, leader) {
     const { nemesis, world, random } = run;
     const others = random.shuffle(world.processes.filter((process) => process !== leader));
     const [successor = 0] = others;
-    // Of three, the other two would be a majority only with its disk.
+    // With three nodes, the remaining two could form no majority without the successor's slow disk.
     if (others.length < 4) return;
     nemesis.cut(leader, successor);
     world.runFor(random.int(5, 60));
@@ -95,14 +96,14 @@ const strokes: readonly Stroke[] = [
     world.runFor(random.int(300, 900));
   },
 
-  /** While it writes down what it applied. */
+  /** A node crashes while it commits to its log or flushes its applied state. */
   function atFlush(run) {
     const { nemesis, world, random } = run;
     const victim = random.pick(world.processes);
     nemesis.slowDisk(victim, random.int(1, 300));
     if (random.chance(0.5)) run.load.burst(BURST);
     nemesis.crashAt(victim, random.pick(points), random.chance(0.5) ? 0 : random.int(1, 150));
-    // On the slowest disk, the commit of a state takes longer than any other moment.
+    // On the slowest disk, the next flush takes longer to arrive than any other crash point.
     world.runUntil(() => world.node(victim) === undefined, 4 * MOMENT_MS_MAX);
     if (random.chance(0.3)) nemesis.crashAll(random.int(1, 20));
     world.runFor(random.int(10, 100));
@@ -110,7 +111,7 @@ const strokes: readonly Stroke[] = [
     world.runFor(random.int(0, 300));
   },
 
-  /** While a fetched state takes the place of its own. */
+  /** A node crashes while it installs a snapshot. */
   function atSnapshot(run, leader) {
     const { nemesis, world, random } = run;
     const { away, needsSnapshot } = leaveBehind(run, leader, 2 * MOMENT_MS_MAX);
@@ -142,7 +143,7 @@ function powerAt(nodes: number): Scenario {
       entryCommandsMax: random.int(1, 4),
       messageEntryBytesMax: random.int(100, 2000),
       acceptsInFlightMax: random.int(1, 8),
-      // States are flushed all the time, so that the power can go meanwhile.
+      // States are flushed constantly, so that the power can fail during a flush.
       flushBytes: random.int(1, 1000),
     }),
     run(run) {
@@ -154,13 +155,13 @@ function powerAt(nodes: number): Scenario {
 
 export const power: readonly Scenario[] = [powerAt(3), powerAt(5)];
 
-/** All links are whole again but those of the former leader. */
+/** Heals all links except those of the former leader. */
 function meetWithout({ nemesis, world }: Run, leader: ProcessId): void {
   world.network.healAll();
   nemesis.isolate(leader);
 }
 
-/** Many repeated frames. */
+/** Adds network noise with many duplicated frames. */
 function noisy({ nemesis, random }: Run): void {
   nemesis.noise({
     ...calmNetwork,

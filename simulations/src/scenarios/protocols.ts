@@ -1,7 +1,7 @@
 /**
- * Groups whose protocol keeps each key by itself: clients at every node want the same few keys at the same time. One
- * scenario of each protocol has a random mix of faults; in the other one writes reach some members only, and the power
- * goes meanwhile.
+ * Scenarios for protocols that replicate each key separately. Clients at every node compete for the same few keys. Each
+ * protocol has one scenario with a random mix of faults, and one in which the power fails while writes have reached
+ * only some members.
  */
 import { METADATA_GROUP } from '@kvorum/common';
 import { ELECTION_TIMEOUT_MS } from '../run/run.ts';
@@ -41,9 +41,7 @@ function registersOf(name: string, protocol: string): Scenario[] {
   ];
 }
 
-/**
- * All members take part in every write: one that is away stops them, and one that is gone for good does so for ever.
- */
+/** A broadcast protocol needs every member for every write, so its scenario has only transient faults. */
 function broadcastOf(protocol: string): Scenario {
   return {
     name: `registers-${protocol}`,
@@ -61,8 +59,8 @@ function broadcastOf(protocol: string): Scenario {
 }
 
 /**
- * Those that no leader asked for, and how many asked: where one did, frames may overtake each other, and another member
- * stands, too.
+ * Counts leadership transfers, and the elections that no transfer has caused. During a transfer, reordered frames may
+ * make another member start an election too.
  */
 function electionsIn(world: World): { readonly unasked: number; readonly transfers: number } {
   const sumOf = (name: 'elections_started_total' | 'leader_transfers_total', cause?: string): number =>
@@ -73,7 +71,9 @@ function electionsIn(world: World): { readonly unasked: number; readonly transfe
   return { unasked: causes.reduce((sum, started) => sum + started, 0), transfers: sumOf('leader_transfers_total') };
 }
 
-/** After so many heartbeat rounds without a majority a leader of Raft leads no more; and one that was under way. */
+/**
+ * The heartbeat rounds after which a Raft leader without a majority has stepped down, including the round in progress.
+ */
 const CUT_OFF_ROUNDS_MAX = 4;
 
 const returningMember: Scenario = {
@@ -87,7 +87,7 @@ const returningMember: Scenario = {
     'Raft nodes are partitioned and rejoin; a returning follower causes no election, and an isolated leader steps down',
   run(run) {
     run.form();
-    // Seldom enough that a member may be away and miss nothing.
+    // Writes are so rare that an isolated member may miss none.
     run.startLoad({ clients: 3, keys: 1, counters: 1, pauseMs: [0, 800] });
     const { nemesis, world, random } = run;
     const endMs = world.nowMs + run.durationMs;
@@ -136,7 +136,7 @@ function contendedLoad(random: RandomStream): Partial<WorkloadOptions> {
 }
 
 const strokes: readonly Stroke[] = [
-  /** What was told and is not on disk is gone everywhere. */
+  /** All nodes lose power, and with it everything that they have sent but not persisted. */
   function powerLoss(run) {
     const { nemesis, world, random } = run;
     hinder(run);
@@ -145,7 +145,7 @@ const strokes: readonly Stroke[] = [
     world.runFor(random.int(200, 500));
   },
 
-  /** Who was in the middle of something is back before the others have finished it. */
+  /** A node restarts in the middle of an operation, before the other nodes have finished that operation. */
   function quickRestarts(run) {
     const { nemesis, world, random } = run;
     hinder(run);
@@ -155,7 +155,7 @@ const strokes: readonly Stroke[] = [
     world.runFor(random.int(200, 500));
   },
 
-  /** What one member has to say comes late, or to one of the others only. */
+  /** One member's messages reach only one of its two peers, and with a delay. */
   function halfWritten(run) {
     const { nemesis, world, random } = run;
     const [a, b, c] = random.shuffle(world.processes) as [number, number, number];
@@ -165,7 +165,7 @@ const strokes: readonly Stroke[] = [
   },
 ];
 
-/** A network that loses, repeats and reorders, and disks that take their time. */
+/** Makes the network lose, duplicate and reorder frames, and slows some disks. */
 function hinder({ nemesis, world, random }: Run): void {
   nemesis.noise({ ...calmNetwork, delayUs: [100, random.int(1000, 20_000)], loss: 0.1, duplication: 0.1 });
   for (const process of world.processes) nemesis.slowDisk(process, random.pick([1, 5, 50]));

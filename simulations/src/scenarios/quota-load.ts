@@ -30,7 +30,7 @@ const ROOM_MS_MAX = 10_000;
 export class QuotaLoad {
   readonly #run: Run;
   readonly #random: RandomStream;
-  /** The keys whose put was acknowledged, and for which no delete was sent. */
+  /** The keys that are known to exist: their put was acknowledged, and no delete was sent. */
   readonly #live = new Set<string>();
   readonly #refused = new Set<string>();
   #renamed: string | undefined;

@@ -40,7 +40,7 @@ function recoveryOf(name: string, what: string, choose: (run: Run) => GroupLayou
       world.runFor(random.int(0, 500));
       if (random.chance(0.5)) nemesis.crashAll(random.int(0, 300));
       awaitSettled(run);
-      // The lost nodes are a quorum of their old configuration, and must find out that it is over.
+      // The lost nodes are a quorum of their old configuration, and must find out that the recovery has replaced it.
       for (const process of lost) world.bringBack(process);
       world.runFor(DEAD_AFTER_MS);
 
@@ -97,7 +97,7 @@ function putAll(run: Run, client: SimulatedClient, name: string): number[] {
   });
 }
 
-/** Requires an answer. */
+/** Runs the operation, and requires that it succeeds. */
 function ask(run: Run, { core }: SimulatedClient, operation: KeyOperation): OperationResult {
   const outcomes: (OperationResult | Error)[] = [];
   core.submit(operation, TIMEOUT_MS, (outcome) => outcomes.push(outcome));

@@ -1,7 +1,7 @@
 /**
- * The stale read at the seal. A drained leader decides its stop-sign but has not applied the entries before it, and one
- * follower misses the decision. The two are a quorum that still confirms the old ballot, while the other members of the
- * next configuration take writes.
+ * Checks for a stale read at the end of a configuration. A drained leader decides its stop-sign but has not applied the
+ * entries before it, and one follower misses the decision. The two are a quorum that still confirms the old ballot,
+ * while the other members of the next configuration accept writes.
  */
 import type { Command, GroupReply, Query } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
@@ -36,7 +36,8 @@ export const removedLeader: Scenario = {
     complete(run, add(run, [3]));
     expectBalanced(run, 3);
     const leader = run.leaderOf(GROUP);
-    // After reordered entries a follower needs a new prepare, which a stalled leader cannot send.
+    // A fixed delay prevents reordering. After reordered entries a follower needs a new prepare, which a stalled leader
+    // cannot send.
     world.network.faults = { ...calmNetwork, delayUs: [HOP_US, HOP_US] };
     put(run, leader, 'old');
 
@@ -78,7 +79,8 @@ export const removedLeader: Scenario = {
 };
 
 /**
- * Stalls the leader's disk once it copies to the newcomer, so that it cannot apply the entries before its stop-sign.
+ * Stalls the leader's disk once the leader copies its log to the new member, so that the leader cannot apply the
+ * entries before its stop-sign.
  */
 function stallBeforeSeal(run: Run, leader: ProcessId): void {
   const { world } = run;

@@ -1,6 +1,6 @@
 /**
- * Scenarios about the way of a request: it is passed on, it arrives twice and late, its nodes are started again or
- * move.
+ * Scenarios for the routing of requests: they are forwarded, duplicated and delayed, and nodes restart or change their
+ * addresses.
  */
 import { encodeUtf8 } from '@kvorum/common';
 import type { ClientCore } from '@kvorum/client/core';
@@ -9,25 +9,30 @@ import type { ProcessId } from '../world/network.ts';
 import { calmNetwork } from '../world/network.ts';
 import { processName } from '../world/process-name.ts';
 
-/** Clients find out by a timeout of 1 s that a connection is dead; then they ask the one node that they reach. */
+/** Clients detect a dead connection after a timeout of 1 s, and then use the one node that they reach. */
 const CUT_OFF_MS = [1100, 1500] as const;
-/** So long nobody can lead. */
+/** How long the group is left without a majority. */
 const LEADERLESS_MS = [300, 900] as const;
-/** Of all frames while nobody can lead: heartbeats, and clients that ask again and again. */
+/** The bound on all traffic while there is no leader: heartbeats and the clients' retries. */
 const LEADERLESS_FRAMES_PER_MS_MAX = 1;
-/** A client that reaches one node only may try each other one for 1 s before it is served by way of that one. */
+/** A client that reaches only one node may try each other node for 1 s before it sends its request through that one. */
 const SERVED_MS_MAX = 6000;
-/** A client at work asks for the layout every 5 s; one that has, knows where the last node to move is now. */
+/**
+ * An active client fetches the layout every 5 s, so by the next move it knows the address of the last node that moved.
+ */
 const BETWEEN_MOVES_MS = 7000;
-/** As in new-addresses: another node leads and serves within this time. */
+/** As in `new-addresses`: a new leader serves within this time. */
 const OUTAGE_MS_MAX = 1000;
-/** Operations at once. */
+/** The number of operations in a burst. */
 const BURST = 24;
-/** Reads at once of a client that is served already. It may try the leader itself once more, which takes a second. */
+/**
+ * The number of concurrent reads by a client that is already being served. The client may try the leader directly once
+ * more, which takes a second.
+ */
 const AT_ONCE = 8;
 const AT_ONCE_MS_MAX = 3000;
 
-/** A client of each node, which may reach that one only. */
+/** A client that may reach only the node `home`. Each node has one. */
 interface Neighbour {
   readonly home: ProcessId;
   readonly process: ProcessId;
@@ -59,7 +64,7 @@ export const forwarding: Scenario = {
       world.network.healAll();
       const healedMs = world.nowMs;
       world.runFor(random.int(500, 3000));
-      // Sees what came of the first one.
+      // This burst observes the effects of the one in `loseMajority`.
       burst(run);
       world.runFor(timeoutMs);
       calmMs += world.nowMs - healedMs;
@@ -68,8 +73,8 @@ export const forwarding: Scenario = {
     run.heal();
     requireServed(run, neighbours);
     run.heal();
-    // Of what is asked while nothing is cut, half may be lost on connections that a cut killed before: deadlines are
-    // short.
+    // Deadlines are short, so even while no link is cut, half of the operations may fail on connections that an earlier
+    // cut has killed.
     run.finish({ okShareMin: 0.4 * calmShare, faultyShareMin: 0.38 * calmShare, okRateMin: 0.45 * calmShare });
   },
 };
@@ -138,7 +143,7 @@ function openNeighbours(run: Run): readonly Neighbour[] {
   return neighbours;
 }
 
-/** Each client of the load reaches one node. */
+/** Lets each client of the workload reach only one random node. */
 function cutClients({ nemesis, load, world, random }: Run): void {
   const homes = new Map(load.processes.map((client) => [client, random.pick(world.processes)]));
   nemesis.cutClients(load.processes, (client, process) => homes.get(client) === process);
@@ -162,11 +167,11 @@ function burst({ nemesis, load }: Run): void {
   nemesis.overload(BURST, () => load.burst(BURST));
 }
 
-/** Two nodes see each other and nobody else: all they can do is refuse. */
+/** Leaves only the link between two of the five nodes, so that every request must be refused. */
 function loseMajority(run: Run): void {
   const { nemesis, world, random } = run;
   const [a = 0, b = 0, ...lost] = random.shuffle(world.processes);
-  // A node that is down refuses connections at once, so that its clients ask others to pass on.
+  // A node that is down refuses connections at once, so that its clients ask other nodes to forward their requests.
   for (const process of lost) if (random.chance(0.5)) nemesis.crash(process);
   nemesis.keepOnly((x, y) => (x === a || x === b) && (y === a || y === b));
   burst(run);
@@ -185,7 +190,7 @@ function loseMajority(run: Run): void {
   }
 }
 
-/** Whichever node a client reaches, it is served by way of it. */
+/** Requires that every client is served through the one node that it reaches. */
 function requireServed(run: Run, neighbours: readonly Neighbour[]): void {
   const { nemesis, world } = run;
   const homes = new Map(neighbours.map(({ process, home }) => [process, home]));
@@ -205,8 +210,8 @@ function requireServed(run: Run, neighbours: readonly Neighbour[]): void {
 }
 
 /**
- * Requires that all requests arrive that a node forwards in one frame. They are scans if possible, because a client
- * joins gets into one request.
+ * Requires that all requests succeed when a node forwards several in one frame. They are scans if possible, because a
+ * client combines gets into one request.
  */
 function requireAllAtOnce(run: Run, neighbours: readonly Neighbour[]): void {
   const { world } = run;

@@ -1,24 +1,22 @@
-/**
- * A cluster that forms by `--seeds`, with everything that can happen to it meanwhile.
- */
+/** A cluster bootstraps with `--seeds`, amid crashes, lost disks and partitions. */
 import { defaultTimings } from '@kvorum/common';
 import type { Run, Scenario } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
 import { processName } from '../world/process-name.ts';
 
 /**
- * A seed is counted for the two stages of a join request, the handshake and the reply. The rest is time to write the
- * layout.
+ * How long a dead seed may still count as present: the timeouts of a join request's two stages, the handshake and the
+ * reply, and the time to write the layout.
  */
 const SILENCE_MS_MAX = 2 * defaultTimings.checkInAnswerMsMax + 200;
 
-/** Where a cluster's data are: on the disks of the nodes that have entered it. */
+/** Tracks which cluster each node's disk belongs to, and requires that there is only one cluster. */
 class Homes {
   readonly #run: Run;
   readonly #clusters = new Map<ProcessId, string>();
-  /** They lost their disks, and are in no cluster since. */
+  /** The processes that have lost their disks and joined no cluster since. */
   readonly wiped = new Set<ProcessId>();
-  /** Since when nodes are down. */
+  /** When each node that is down went down. */
   readonly #downMs = new Map<ProcessId, number>();
 
   constructor(run: Run) {
@@ -40,7 +38,7 @@ class Homes {
     this.#run.require(clusters.size === 1, `there are ${clusters.size} clusters: ${[...clusters].join(', ')}`);
   }
 
-  /** A cluster has just been formed. */
+  /** Checks that a cluster that has just formed includes no node that has long been down. */
   #checkPresence(): void {
     for (const [process, sinceMs] of this.#downMs) {
       const goneMs = this.#run.world.nowMs - sinceMs;
@@ -51,7 +49,7 @@ class Homes {
     }
   }
 
-  /** Unless a cluster that has them all could lose its majority. */
+  /** Wipes the disk, unless a cluster of all nodes could lose its majority by that. */
   wipe(process: ProcessId): void {
     const { world, nemesis } = this.#run;
     if (!this.wiped.has(process) && this.wiped.size + 1 > (world.processes.length - 1) / 2) return;
@@ -83,10 +81,10 @@ export const seeds: Scenario = {
     if (world.random.stream('absent seed').chance(0.1)) loseSeedAfterCheckIn(run);
     for (let step = random.int(8, 30); step > 0; step -= 1) {
       const [process = 0, other = 0] = random.shuffle(world.processes);
-      // The first one matters most.
+      // Faults of the first seed matter most.
       const victim = random.chance(0.3) ? 0 : process;
       if (random.chance(0.1)) {
-        // The power fails, and the first one does not get over it.
+        // All nodes lose power, and the first seed also loses its disk.
         nemesis.crashAll(random.int(0, 20));
         homes.wipe(0);
       } else if (random.chance(0.5)) world.start(process);
@@ -97,7 +95,7 @@ export const seeds: Scenario = {
       world.runFor(random.int(0, random.chance(0.1) ? 5000 : 200));
     }
     nemesis.heal();
-    // One whose disk was lost may have been counted just before.
+    // A node may have been counted as a founder just before it lost its disk. It then ends up as a spare.
     const isBack = (process: ProcessId): boolean =>
       world.node(process)?.healthy === true || (homes.wiped.has(process) && world.node(process)?.state === 'spare');
     run.requireWithin(
@@ -111,7 +109,7 @@ export const seeds: Scenario = {
   },
 };
 
-/** A seed checks in and dies. The remaining seeds arrive once it must no longer be counted. */
+/** A seed checks in and crashes. The remaining seeds start only when it must no longer count as present. */
 function loseSeedAfterCheckIn({ world, nemesis }: Run): void {
   const [first = 0, lost = 0, ...others] = world.processes;
   world.start(first);

@@ -1,23 +1,26 @@
 /**
- * One kind of trouble at a time, again and again, under load. What is checked of every run holds here too: linearizable
- * histories, exactly once, equal logs and states, progress after healing.
+ * Scenarios that each repeat one kind of fault under load. The checks of every run apply: linearizability, exactly-once
+ * execution, equal logs and states, and progress after healing.
  */
 import type { Limits } from '@kvorum/common';
 import { defaultTimings, marked, nodeName } from '@kvorum/common';
 import { ELECTION_TIMEOUT_MS } from '../run/run.ts';
 import type { Run, Scenario } from '../run/run.ts';
 
-/** Another node leads and serves within this time, client retries included. */
+/** A new leader serves within this time, including the clients' retries. */
 const OUTAGE_MS_MAX = 1000;
-/** The connections of a client carry nothing any more, and the leader is well: it finds out by a second of silence. */
+/**
+ * The outage when a client's connections are half-open but the leader is healthy. The client notices after a second of
+ * silence.
+ */
 const SILENT_OUTAGE_MS_MAX = 1500;
-/** A leader that stands still is replaced as one that died, and its clients hear of it from the others. */
+/** A paused leader is replaced like a dead one, and its clients learn of the new leader from the other nodes. */
 const STANDSTILL_OUTAGE_MS_MAX = 600;
 
-/** After so long a silent link is given up. */
+/** A node replaces a link that has been silent for this long. */
 const PEER_SILENCE_MS_MAX = defaultTimings.peerSilenceRoundsMax * defaultTimings.heartbeatRoundMs;
 
-/** Operations at once; more would make the check costly. */
+/** The number of operations in a burst. More would make the linearizability check slow. */
 const BURST = 80;
 
 interface Trouble {
@@ -26,11 +29,11 @@ interface Trouble {
   readonly nodes?: number;
   /** Inflicts the fault once more. */
   readonly strike: (run: Run, leader: number) => void;
-  /** Ends it. */
+  /** Ends the fault. */
   readonly relieve?: (run: Run) => void;
-  /** An acknowledged write in every group within this time of each strike. */
+  /** Every partition must acknowledge a write within this time of each fault. */
   readonly outageMsMax: number;
-  /** Answered of what the load could do: 0.58 unless it is told. */
+  /** The minimum of answered operations, as a fraction of those that the workload could complete. Default: 0.58. */
   readonly okShareMin?: number;
   readonly limits?: Partial<Limits>;
 }
@@ -56,7 +59,7 @@ const troubles: readonly Trouble[] = [
     name: 'paused-leader',
     summary: "the leader's process is paused; a new leader is elected, and the old one's late timers do no harm",
     strike: (run, leader) => run.nemesis.pause(leader, run.random.int(3, 40) * ELECTION_TIMEOUT_MS),
-    // Two of three that stand still leave no majority that could serve.
+    // Resume before the next pause, because two paused nodes of three would leave no majority.
     relieve: (run) => {
       for (const process of run.world.processes) run.world.resume(process);
     },
@@ -94,7 +97,7 @@ const troubles: readonly Trouble[] = [
         else run.nemesis.silenceLink(other, leader);
       }
     },
-    // The nodes end it themselves.
+    // The nodes must end this fault themselves, by reconnecting.
     relieve: (run) => {
       const { network, processes } = run.world;
       const silent = (): boolean => processes.some((a) => processes.some((b) => network.isSilent(a, b)));
@@ -110,7 +113,7 @@ const troubles: readonly Trouble[] = [
     strike: (run, leader) => run.nemesis.halfOpen(leader),
     outageMsMax: SILENT_OUTAGE_MS_MAX,
     okShareMin: 0.29,
-    // One more than there are clients.
+    // The limit is one more than the number of clients.
     limits: { clientConnectionsMax: 9 },
   },
   {
@@ -144,7 +147,7 @@ const troubles: readonly Trouble[] = [
     summary: 'a disk has torn writes and bit flips; its node neither serves nor replicates corrupt data',
     nodes: 5,
     strike: (run) => {
-      // Always the same one: the others of each group are a majority.
+      // Always damage the same node, so that each group keeps a majority.
       if (run.random.chance(0.3)) run.nemesis.tearWrite(0);
       else run.nemesis.flipBit(0);
     },
@@ -201,7 +204,7 @@ export const singleFaults: readonly Scenario[] = troubles.map((trouble) => ({
   nodes: trouble.nodes ?? 3,
   partitions: 2,
   seconds: 20,
-  // A disk that is damaged already does not tear any more.
+  // Some of these faults have no effect, because a node whose disk is already damaged may write nothing more.
   mixed: trouble.name === 'damaged-disk',
   limits: () => ({ retainedEntriesMax: 20, snapshotChunkBytes: 400, ...trouble.limits }),
   run(run) {

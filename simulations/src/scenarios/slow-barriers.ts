@@ -62,7 +62,7 @@ function scanOf(keys: readonly string[]): Step {
   return (load, app, done) => load.read(app, keys, scanSnapshot, done);
 }
 
-/** `readFault` strikes the sender on each slow link. */
+/** `readFault` is applied to the disk of each slow link's sender. */
 function runBarriers(run: Run, steps: readonly Step[], readFault?: ReadFault): void {
   const { world, random, nemesis } = run;
   const logs = new LogRecorder(world);

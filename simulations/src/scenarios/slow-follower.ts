@@ -1,15 +1,18 @@
-/** A majority is enough: a group is as fast as its quicker follower. */
+/** A group needs only a majority, so it must be as fast as its faster follower. */
 import type { ClientCore, Operation } from '@kvorum/client/core';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import type { Run, Scenario } from '../run/run.ts';
 
 const AT_ONCE = 20;
-/** More than a leader sends to a follower without an answer. */
+/** More entries than a leader sends to a follower without an acknowledgement. */
 const ROUNDS = 200;
 const TIMEOUT_MS = 5000;
 const LINK_MS = 80;
 const DISK_FACTOR = 50;
-/** Of two quick followers the luckier one counted. To wait for the slow one would take fifty times as long. */
+/**
+ * Some slowdown is expected, because the leader could take the earlier of two fast replies before. Waiting for the slow
+ * follower would take fifty times as long.
+ */
 const SLOWER_MAX = 1.5;
 
 export const slowFollower: Scenario = {
@@ -37,7 +40,7 @@ export const slowFollower: Scenario = {
   },
 };
 
-/** Of some puts at once, then as many gets, again and again; milliseconds. */
+/** Times `ROUNDS` rounds of concurrent puts followed by as many gets, in milliseconds. */
 function timeOfRounds(run: Run, core: ClientCore): number {
   const { world } = run;
   const keys = Array.from({ length: AT_ONCE }, (_, place) => encodeUtf8(`timed-${place}`));

@@ -1,4 +1,4 @@
-/** The data does not fit in memory: clients of cold keys wait for the disk, and nobody else does. */
+/** The data does not fit in memory. Only clients of uncached keys may wait for the disk. */
 import type { ClientCore, Operation } from '@kvorum/client/core';
 import { encodeUtf8, KvorumError, marked } from '@kvorum/common';
 import type { Run, Scenario } from '../run/run.ts';
@@ -13,7 +13,7 @@ const HOT_KEY = encodeUtf8('hot');
  */
 const SLOW: ReadFault = { loadUs: [80_000, 120_000], cachedRecordsMax: 120, heldRecordsMax: Infinity };
 const HANGING: ReadFault = { ...SLOW, loadUs: [60_000_000, 60_000_000], cachedRecordsMax: 0 };
-/** Less than any load takes. */
+/** The bound on an operation on a cached key, which is less than any disk read takes. */
 const BYSTANDER_MS_MAX = 50;
 const TIMEOUT_MS = 5000;
 const FLUSH_MS = 1000;
@@ -67,7 +67,7 @@ export const slowReads: Scenario = {
   },
 };
 
-/** Each gets or increments one random key after another. Returns a function that stops them. */
+/** Starts clients that each get or increment one random key after another. Returns a function that stops them. */
 function startColdClients(run: Run): () => void {
   const { world, random } = run;
   let isStopped = false;

@@ -1,5 +1,6 @@
 /**
- * One stroke after the other against the leader of the only group, under heavy load: what `aimed` and `power` share.
+ * Runs one stroke after another against the leader of the only partition, under heavy load. A stroke is a short
+ * scripted sequence of faults. The scenarios `aimed` and `power` use this.
  */
 import type { Run } from '../run/run.ts';
 import type { WorkloadOptions } from '../workload/workload.ts';
@@ -12,12 +13,12 @@ export type Stroke = (run: Run, leader: ProcessId) => void;
 
 export interface Strokes {
   readonly load: Partial<WorkloadOptions>;
-  /** Before each stroke, milliseconds. */
+  /** The pause before each stroke, in milliseconds. */
   readonly quietMs: readonly [number, number];
   readonly strokes: readonly Stroke[];
-  /** Of what the load could do, 0 to 1; 0.29 unless it is told. */
+  /** The minimum of answered operations, as a fraction of those that the workload could complete. Default: 0.29. */
   readonly okShareMin?: number;
-  /** Of all calls, 0 to 1. */
+  /** The minimum of answered operations, as a fraction of those that were started. */
   readonly okRateMin: number;
 }
 
@@ -30,14 +31,14 @@ export function strikeAgainAndAgain(run: Run, { load, quietMs, strokes, okShareM
   while (world.nowMs < endMs) {
     world.runFor(random.int(...quietMs));
     random.pick(strokes)(run, run.leaderOf(GROUP));
-    // The next one meets a cluster that is whole.
+    // The next stroke starts with a healthy cluster.
     run.nemesis.heal();
   }
   run.heal();
   run.finish({ okShareMin, okRateMin });
 }
 
-/** A follower is away until the log no longer reaches back to where it stopped, or the time is over. */
+/** Crashes a follower, and runs until the leader has compacted entries that the follower needs, or for `withinMs`. */
 export function leaveBehind(
   { nemesis, world, random }: Run,
   leader: ProcessId,

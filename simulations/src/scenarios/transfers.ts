@@ -1,8 +1,10 @@
-/** A state that is fetched slowly, while those who send it come and go. */
+/** A slow snapshot transfer, whose senders crash or are cut off. */
 import type { Scenario } from '../run/run.ts';
 import { setHistory } from './set-history.ts';
 
-/** Keeps the state small enough for the throttled transfer, and makes the group trim during it. */
+/**
+ * Keeps the state small enough for the throttled transfer, and makes the group trim its history during the transfer.
+ */
 const HISTORY_BYTES = 1500;
 
 export const interruptedTransfer: Scenario = {
@@ -16,7 +18,7 @@ export const interruptedTransfer: Scenario = {
     const { world, nemesis, random } = run;
     run.form();
     setHistory(run, { bytes: HISTORY_BYTES });
-    // So many that what a transfer gets wrong is not written over before anybody looks.
+    // With this many keys, an error in the transfer is not overwritten before a check sees it.
     run.startLoad({ pauseMs: [0, 30], keys: 60 });
     for (const endMs = world.nowMs + run.durationMs; world.nowMs < endMs;) {
       const leader = run.leaderOf(1);

@@ -1,5 +1,5 @@
 /**
- * The run whose crash points cover whole moves: the request, the copy, the seal, the next configuration and the
+ * The run whose crash points cover whole moves: the request, the copy, the stop-sign, the next configuration and the
  * cleanup.
  */
 import type { Story } from '../run/crash-points.ts';
@@ -14,7 +14,7 @@ export const wholeMove: Story = {
     const { world } = run;
     run.form();
     run.startLoad({ clients: 3, keys: 1, counters: 1, pauseMs: [20, 150] });
-    // Long enough for the log to be trimmed, so that the newcomer needs a snapshot.
+    // Long enough for the log to be trimmed, so that the new member needs a snapshot.
     world.runFor(300);
     const leader = run.leaderOf(1);
     arm();

@@ -17,8 +17,8 @@ const GROUPS = [1, 2, 3];
 const CLEANUP_MS_MAX = 5000;
 
 /**
- * Each transaction reads and writes a key in each group, and has another home. With two, one of them takes the path of
- * conflicts.
+ * Each transaction reads and writes a key in each group. With two transactions, they have different coordinator
+ * partitions, and one of them meets a conflict.
  */
 export function wholeTransactions(count: 1 | 2): Story {
   return {
@@ -63,8 +63,8 @@ export function wholeTransactions(count: 1 | 2): Story {
 }
 
 /**
- * A large transaction with two parts in each group. With `moves`, home's leader is drained, and transactions follow
- * each other until its groups have moved. With `client`, the client crashes in place of a node.
+ * A large transaction with two parts in each group. With `moves`, the coordinator partition's leader is drained, and
+ * transactions follow each other until its groups have moved. With `client`, the client crashes instead of a node.
  */
 export function wholeLargeTransaction(variant: 'nodes' | 'moves' | 'client'): Story {
   return {
