@@ -1,46 +1,49 @@
-/**
- * Leader changes, found in the recorded messages: one for each ballot that somebody prepared.
- */
+/** Finds the elections in the recorded messages: one for each ballot that a node prepared. */
 import type { Leadership, Part, Recording, RecordedMessage } from './recording.ts';
 
 export interface Election {
   readonly group: number;
   readonly ballot: string;
-  /** Who wants to lead. */
+  /** The candidate. */
   readonly process: number;
   /** Whether the group had a leader before. */
   readonly isChange: boolean;
-  /** By votes in a term, as Raft has it; otherwise by promises. */
+  /** True for an election by votes in a term, as in Raft. False for one by promises. */
   readonly isVote: boolean;
-  /** The first prepare leaves. */
+  /** When the first prepare was sent. */
   readonly preparedUs: number;
-  /** A majority has promised, and the leader has what they had accepted. Undefined: it never came to that. */
+  /**
+   * When the candidate became leader, with the promises and accepted entries of a majority. Undefined if it never did.
+   */
   readonly ledUs: number | undefined;
-  /** The first accept-sync leaves. */
+  /** When the first accept-sync was sent. */
   readonly synchronizedUs: number | undefined;
-  /** By member: the promises that arrived until it led, and the accept-syncs that left until its first decision. */
+  /**
+   * One item per member: the promises that arrived until the candidate led, and the accept-syncs that were sent until
+   * its first decision.
+   */
   readonly promises: readonly Exchange[];
   readonly accepts: readonly Exchange[];
-  /** The new leader knows its first decision. */
+  /** When the new leader learned its first decision. */
   readonly decidedUs: number | undefined;
   readonly decidedIndex: number | undefined;
-  /** The last decision that anybody learned before that. */
+  /** When a node last learned a decision before the new leader took over. */
   readonly decidedBeforeUs: number | undefined;
 }
 
-/** What a member brings or gets. */
+/** The log entries that a member sends with its promise, or receives with an accept-sync. */
 export interface Exchange {
   readonly atUs: number;
   readonly member: number;
   readonly entries: Part['entries'];
 }
 
-/** Somebody asks who would vote for it, before it wants to lead. */
+/** A pre-vote round: a node asks who would vote for it, before it starts an election. */
 export interface Canvass {
   readonly group: number;
   readonly process: number;
   readonly atUs: number;
-  /** The members that were reached, and of those the ones that would. */
+  /** The members that the request reached, and those of them that granted a pre-vote. */
   readonly asked: readonly number[];
   readonly willing: readonly number[];
 }
@@ -57,7 +60,7 @@ interface Prepared {
   readonly accepts: Exchange[];
 }
 
-/** By the time of their first prepare. */
+/** The elections, ordered by the time of their first prepare. */
 export function electionsOf(recording: Recording): Election[] {
   const led = recording.leaderships.filter(({ leading }) => leading);
   return preparedBallots(recording.messages).map((prepared) => {
@@ -100,7 +103,7 @@ function preparedBallots(messages: readonly RecordedMessage[]): Prepared[] {
   return [...ballots.values()];
 }
 
-/** By time. */
+/** The pre-vote rounds, in time order. */
 export function canvassesOf({ messages }: Recording): Canvass[] {
   const canvasses: (Canvass & { readonly asked: number[]; readonly willing: number[] })[] = [];
   const lastOf = (process: number, group: number) =>
@@ -120,7 +123,7 @@ export function canvassesOf({ messages }: Recording): Canvass[] {
   return canvasses;
 }
 
-/** One for each member, with all it brings or gets up to the time: a long suffix comes in several messages. */
+/** Merges each member's exchanges up to `untilUs` into one, because a long log suffix takes several messages. */
 function byMember(exchanges: readonly Exchange[], untilUs = Infinity): Exchange[] {
   const members = new Map<number, Exchange>();
   for (const exchange of exchanges) {
@@ -144,7 +147,8 @@ function decisionsAround(
     (one) => !one.leading && one.group === group && one.process === process && one.atUs > atUs,
   );
   const untilUs = end?.atUs ?? Infinity;
-  // A leader may learn old decisions from the promises; those are at most at what somebody knew before.
+  // A leader may learn old decisions from the promises, so only an index above all that were known before counts as
+  // new.
   const known = decisions.filter((one) => one.group === group && one.atUs < atUs);
   const highest = known.reduce((most, { index }) => Math.max(most, index), 0);
   const first = decisions.find(

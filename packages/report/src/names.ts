@@ -1,6 +1,4 @@
-/**
- * What people read of a process: a node by its own name, clients by number.
- */
+/** The display names of processes. A node has its own name, and clients are numbered. */
 import type { Recording } from './recording.ts';
 
 /** Clients are numbered from here on. */
@@ -10,7 +8,7 @@ export function isClient(process: number): boolean {
   return process >= FIRST_CLIENT;
 }
 
-/** Puts what is written of a group's ballots into the words of its protocol: "ballot 3.n2" is "term 3" to Raft. */
+/** Translates a text about a group's ballots into its protocol's terms. In Raft, "ballot 3.n2" becomes "term 3". */
 export type WordsOf = (group: number, text: string) => string;
 
 export function wordsOf({ ledInTerms = [] }: Pick<Recording, 'ledInTerms'>): WordsOf {

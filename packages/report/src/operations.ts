@@ -1,6 +1,6 @@
 /**
- * The operations of each key as its timeline shows them: when each takes effect in the linearization that was found, or
- * how far the longest order goes and why none of the operations that could come next can.
+ * The timeline of each key's operations. It shows when each operation takes effect in the linearization that was found.
+ * If there is none, it shows the longest valid order, and why no remaining operation can come next.
  */
 import type { Call, KeyResult } from '@kvorum/linearizability';
 import { checkKey } from '@kvorum/linearizability';
@@ -16,17 +16,22 @@ export interface KeyTimeline {
   readonly verdict: KeyResult['verdict'];
   /** Indices of the key's calls, by invocation. */
   readonly calls: readonly number[];
-  /** Indices of calls in the order in which they take effect, and a point in time for each, within its interval. */
+  /**
+   * The indices of the calls in the order in which they take effect, and for each a point in time within its interval.
+   */
   readonly order: readonly number[];
   readonly pointsUs: readonly number[];
-  /** Where there is no linearization: those that could come next and cannot. */
+  /**
+   * If there is no linearization: the operations that real time allows to come next, each with the reason why it
+   * cannot.
+   */
   readonly stuck: readonly StuckOperation[];
   readonly explanation: string;
 }
 
 interface KeyState {
   readonly value: string | undefined;
-  /** Undefined: a write of unknown outcome came last. */
+  /** Undefined if the last write has an unknown outcome. */
   readonly version: number | undefined;
 }
 
@@ -57,8 +62,9 @@ export function keyTimelines(calls: readonly Call[], endUs: number): KeyTimeline
 }
 
 /**
- * Points for operations that take effect in this order. Each may stand anywhere between the earliest point that those
- * before it allow and the latest that those after it allow; both only grow along the order, so the middle does too.
+ * Chooses a point in time for each operation that takes effect in this order. Each gets the middle between the earliest
+ * point that its predecessors allow and the latest that its successors allow. Both bounds never decrease along the
+ * order, so the middles do not either.
  */
 export function effectPoints(order: readonly Call[], endUs: number): number[] {
   let earliest = 0;
@@ -71,7 +77,10 @@ export function effectPoints(order: readonly Call[], endUs: number): number[] {
   return order.map((_, i) => Math.round(((from[i] ?? 0) + (to[i] ?? 0)) / 2));
 }
 
-/** Those of the rest that were invoked before the first of them returned: one of them would have to come next. */
+/**
+ * The candidates for the next position: the operations outside `order` that were invoked before the first of them
+ * returned.
+ */
 function stuckOperations(
   calls: readonly Call[],
   indices: readonly number[],

@@ -1,6 +1,6 @@
 /**
- * What all pages have in common: the document, its style, and its data. All that comes from a run goes through
- * `escapeHtml`, or through `textContent` in the page's own code.
+ * The document, style and embedded data that all pages share. All text from a run must pass through `escapeHtml`, or
+ * through `textContent` in the page's own code.
  */
 import { gzipSync } from 'node:zlib';
 
@@ -15,20 +15,20 @@ export function escapeHtml(text: string): string {
   return text.replaceAll(/[&<>"']/g, (character) => names[character] ?? '');
 }
 
-/** What page/packed-data.ts reads. */
+/** Embeds the data in the format that page/packed-data.ts reads. */
 function embeddedData(value: unknown): string {
   const packed = gzipSync(JSON.stringify(value)).toString('base64');
   return `<script type="application/gzip" id="data">${packed}</script>`;
 }
 
-/** Nothing is fetched, whatever the data holds. */
+/** The content security policy. The page fetches nothing, whatever its data contains. */
 const POLICY = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:";
 
 export interface PageParts {
   readonly title: string;
-  /** Markup. */
+  /** The body as HTML. */
   readonly body: string;
-  /** For the script. */
+  /** The data for the page's script. */
   readonly data: unknown;
   readonly script: string;
 }

@@ -1,16 +1,16 @@
 /**
- * The page's code as one classic script: its compiled modules, each before those that import it, without their imports
- * and exports. That is all a bundler would do here, because the modules keep to a few rules: named imports of each
- * other without renaming, no default exports, no name twice at the top of two modules (the browser would refuse that).
+ * Joins the page's compiled modules into one classic script. Each module precedes those that import it, and imports and
+ * exports are removed. No bundler is needed, because the modules follow three rules: they use only named imports of
+ * each other without renaming, they have no default exports, and no two have the same top-level name.
  */
 import { readFileSync } from 'node:fs';
 
-/** The same place seen from the source and from what is compiled, because both are at one depth. */
+/** This path works from both `src` and `dist`, because they have the same depth. */
 const COMPILED = new URL('../dist/page/', import.meta.url);
 
 const IMPORT = /^import \{[^}]*\} from ['"]\.\/([\w-]+)\.js['"];$/gm;
 
-/** `main` is the module that begins. */
+/** `main` names the entry module. */
 export function pageScript(main: 'main' | 'comparison'): string {
   const modules = new Map<string, string>();
   addModule(main, modules);

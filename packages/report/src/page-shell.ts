@@ -1,6 +1,4 @@
-/**
- * The page around the pictures of a run.
- */
+/** The HTML around the pictures of a run. */
 import { escapeHtml, pageDocument } from './page-document.ts';
 import type { PageData } from './page/page-data.ts';
 
@@ -74,7 +72,7 @@ function seconds(us: number): string {
   return `${(us / 1e6).toFixed(1)} s`;
 }
 
-/** What a run has none of stays on the page, for its code, but is not seen. */
+/** Hides an element that does not apply to the run. It stays in the document, because the page's code refers to it. */
 function hidden(isShown: boolean): string {
   return isShown ? '' : ' hidden';
 }
@@ -85,7 +83,7 @@ function verdictRow({ name, passed, detail }: PageData['verdicts'][number]): str
   return `<li>${mark} ${escapeHtml(name)}${text}</li>`;
 }
 
-/** Clients are all there is to see of many a run without elections. */
+/** Client messages are shown by default in a run without elections, which often has no other messages. */
 function controls(hasElections: boolean, hasKeys: boolean, isWhole: boolean): string {
   const ofElections = hidden(hasElections);
   return `<nav>

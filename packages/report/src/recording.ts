@@ -1,10 +1,13 @@
 /**
- * What a run leaves behind for its pictures: plain data, in microseconds of simulated time. The recorder writes it
- * during the run; the report page and the ShiViz log are functions of it.
+ * The recording of a run: plain data, with times in microseconds of simulated time. The recorder writes it during the
+ * run. The report page and the ShiViz log are derived from it.
  */
 import type { Call } from '@kvorum/linearizability';
 
-/** What a message is about, as the pictures tell messages apart; `message` for protocols that they do not know. */
+/**
+ * The kinds of messages that the pictures distinguish. `message` stands for any message of a protocol that they do not
+ * know.
+ */
 export const partKinds = [
   'prepare',
   'promise',
@@ -43,27 +46,29 @@ export const partKinds = [
 
 export type PartKind = (typeof partKinds)[number];
 
-/** Concerns no group in particular. */
+/** The group of a message or event that concerns no particular group. */
 export const NO_GROUP = -1;
 
-/** One message of a frame. Equal parts are one object. */
+/** One message within a frame. Equal parts share one object. */
 export interface Part {
   readonly kind: PartKind;
   /** {@link NO_GROUP} for messages about the whole node. */
   readonly group: number;
   /** Such as "accept 17–19" or "prepare 3.n2". */
   readonly text: string;
-  /** Of consensus messages: "3.n2", ballot number 3 of node id 2. */
+  /** The ballot of a consensus message. "3.n2" is ballot number 3 of the node with id 2. */
   readonly ballot: string | undefined;
-  /** Log entries [from, end) that a promise or an accept-sync brings; undefined for other kinds, and for none. */
+  /**
+   * The log entries [from, end) in a promise or an accept-sync. Undefined for other kinds, and if there are no entries.
+   */
   readonly entries: readonly [from: number, end: number] | undefined;
 }
 
 export const fates = ['delivered', 'lost', 'cut', 'repeated', 'nobody'] as const;
 
 /**
- * `lost`: dropped by chance. `cut`: the link was cut when it would have arrived. `repeated`: delivered, but a second
- * copy. `nobody`: nobody was there to receive it.
+ * What happened to a message. `lost`: it was dropped at random. `cut`: the link was cut when it would have arrived.
+ * `repeated`: it was delivered as a duplicate. `nobody`: no process was there to receive it.
  */
 export type Fate = (typeof fates)[number];
 
@@ -80,8 +85,8 @@ export interface RecordedMessage {
 export const faultKinds = ['cut', 'crash', 'pause', 'disk', 'clock', 'network', 'other'] as const;
 
 /**
- * `cut`: links that carry nothing. `crash`: from power off to the next start. `pause`: the process stands still.
- * `network`: a period of loss, repetition or delay. The others say it in their text.
+ * `cut`: links drop all messages. `crash`: lasts from the power failure to the next start. `pause`: the process is
+ * paused. `network`: a period of loss, duplication or delay. A fault of another kind is explained by its text.
  */
 export type FaultKind = (typeof faultKinds)[number];
 
@@ -90,17 +95,17 @@ export type Link = readonly [from: number, to: number];
 export interface RecordedFault {
   readonly kind: FaultKind;
   readonly fromUs: number;
-  /** Undefined: until the end of the run. */
+  /** Undefined if the fault lasts until the end of the run. */
   readonly toUs: number | undefined;
-  /** Those it strikes; empty for all. */
+  /** The affected processes. Empty means all. */
   readonly processes: readonly number[];
-  /** Of a cut: which directions are cut. */
+  /** For a cut, the directions that are cut. */
   readonly links: readonly Link[];
-  /** For people, without the time: "n1 crashes". */
+  /** A description without the time, such as "n1 crashes". */
   readonly text: string;
 }
 
-/** A fault as it was counted when the run was asked to make it; what it did shows in faults, none or several. */
+/** A fault as it was injected and counted. Its effects appear as any number of `RecordedFault`s. */
 export interface InflictedFault {
   readonly atUs: number;
   readonly text: string;
@@ -111,7 +116,7 @@ export interface Leadership {
   readonly process: number;
   readonly group: number;
   readonly ballot: string;
-  /** True: from now on it can order proposals. False: not any more. */
+  /** True if the process can order proposals from now on, and false if it no longer can. */
   readonly leading: boolean;
 }
 
@@ -119,7 +124,7 @@ export interface Decision {
   readonly atUs: number;
   readonly process: number;
   readonly group: number;
-  /** The process knows the entries below it to be decided. */
+  /** The process knows that all entries below this index are decided. */
   readonly index: number;
 }
 
@@ -128,12 +133,12 @@ export interface Note {
   readonly line: string;
 }
 
-/** Something that had to hold. */
+/** The result of one check. */
 export interface ReportVerdict {
   readonly name: string;
-  /** Undefined: there was too little to judge, or too much. */
+  /** Undefined if the check reached no verdict, because it had too little or too much data. */
   readonly passed: boolean | undefined;
-  /** Why it failed, or what was measured; empty for nothing to add. */
+  /** Why the check failed, or what it measured. May be empty. */
   readonly detail: string;
 }
 
@@ -143,50 +148,53 @@ export interface RunFacts {
   /** What happens and what must hold, in a sentence. */
   readonly summary: string;
   readonly seed: number;
-  /** Empty where there is none to tell. */
+  /** The git commit. Empty if it is unknown. */
   readonly commit: string;
-  /** Shown as they are: { nodes: 3, replication: 3 }. */
+  /** The run's options, which are displayed verbatim, such as { nodes: 3, replication: 3 }. */
   readonly options: Readonly<Record<string, string | number | boolean>>;
-  /** The command that runs it again. */
+  /** The command that repeats the run. */
   readonly replay: string;
-  /** How long it took, in its own time. */
+  /** The run's duration on its own clock. */
   readonly simulatedUs: number;
-  /** Times in microseconds. */
+  /** The clients' calls, with times in microseconds. */
   readonly calls: readonly Call[];
   readonly verdicts: readonly ReportVerdict[];
 }
 
-/** What of a long run is recorded, besides its calls: those of a key are judged together. */
+/**
+ * The part of a long run that is recorded. All calls are recorded regardless, because a key's calls are checked
+ * together.
+ */
 export interface RecordedWindow {
   readonly fromUs: number;
   readonly toUs: number;
-  /** Where the page opens, and what is there: "the first problem". */
+  /** The time at which the page opens, and the reason, such as "the first problem". */
   readonly atUs: number;
   readonly why: string;
 }
 
 export interface Recording extends RunFacts {
-  /** False: its time is that of the wall. */
+  /** False if the run used real time. */
   readonly isSimulated: boolean;
-  /** Undefined: all of the run is recorded. */
+  /** Undefined if the whole run is recorded. */
   readonly window: RecordedWindow | undefined;
   /** By process. */
   readonly nodeNames: readonly string[];
-  /** Client 3 is called "client-3", or "c3". */
+  /** The prefix of the clients' names: client 3 is called "client-3" or "c3". */
   readonly clientPrefix: string;
-  /** Groups that are led in terms, as Raft's are: what is a ballot elsewhere is one of those. Default: none. */
+  /** The groups whose protocol has terms instead of ballots, as Raft does. Default: none. */
   readonly ledInTerms?: readonly number[];
-  /** By process: the id it has in ballots, where that became known. */
+  /** Each process's node id in ballots, if it is known. */
   readonly nodeIds: ReadonlyMap<number, number>;
-  /** By `sentUs`. */
+  /** Ordered by `sentUs`. */
   readonly messages: readonly RecordedMessage[];
-  /** Messages, decisions and notes that came after the recorder was full. */
+  /** The number of messages, decisions and notes that were dropped because the recorder was full. */
   readonly droppedEvents: number;
-  /** By `fromUs`. */
+  /** Ordered by `fromUs`. */
   readonly faults: readonly RecordedFault[];
   /** In the order in which they were inflicted. */
   readonly inflicted: readonly InflictedFault[];
-  /** These three by `atUs`. */
+  /** These three lists are ordered by `atUs`. */
   readonly leaderships: readonly Leadership[];
   readonly decisions: readonly Decision[];
   readonly notes: readonly Note[];

@@ -1,6 +1,4 @@
-/**
- * From a recording to what the page is given.
- */
+/** Converts a recording to the page's data. */
 import type { Call } from '@kvorum/linearizability';
 import { describeCall } from '@kvorum/linearizability';
 import type { Election } from './elections.ts';
@@ -75,7 +73,7 @@ export function reportData(recording: Recording): PageData {
   };
 }
 
-/** Where the first of the keys that have no linearization ends; undefined when all have one. */
+/** The earliest time beyond which some key's history cannot be linearized. Undefined if no key has a violation. */
 export function firstViolationUs(calls: readonly Call[], endUs: number): number | undefined {
   const violated = keyTimelines(calls, endUs).filter(({ verdict }) => verdict === 'violation');
   return violated.length === 0 ? undefined : Math.min(...violated.map((timeline) => stuckPoint(calls, timeline)));
@@ -117,7 +115,8 @@ function messageColumns({ messages }: Recording): { columns: MessageColumns; par
 }
 
 /**
- * A fault of a moment that puts a node down, such as a power-off that breaks the disk, is one with the time it is down.
+ * Merges an instantaneous fault that stops a node, such as a power failure that damages the disk, with the node's time
+ * down.
  */
 function withoutDoubles(faults: readonly RecordedFault[]): RecordedFault[] {
   const nameOf = ({ fromUs, processes }: RecordedFault): string => `${fromUs} ${processes.join()}`;
@@ -130,7 +129,7 @@ function withoutDoubles(faults: readonly RecordedFault[]): RecordedFault[] {
     .map((fault) => (fault.kind === 'crash' ? { ...fault, text: causes.get(nameOf(fault)) ?? fault.text } : fault));
 }
 
-/** Faults of one kind that begin and end together are one band: a partition cuts many links at once. */
+/** Merges the cuts that begin and end together into one band, because a partition cuts many links at once. */
 function mergedFaults(recording: Recording): PageFault[] {
   const { faults: recorded, simulatedUs } = recording;
   const merged = new Map<string, PageFault & { readonly texts: string[] }>();
@@ -151,7 +150,7 @@ function mergedFaults(recording: Recording): PageFault[] {
   }));
 }
 
-/** One by one, unless a single fault cuts so many that its own words tell more. */
+/** Whether a band's label lists its links. A single fault that cuts many links keeps its own text instead. */
 function areLinksNamed({ kind, links }: PageFault, texts: readonly string[]): boolean {
   return kind === 'cut' && links.length > 0 && (texts.length > 1 || links.length <= LINKS_NAMED_MAX);
 }
@@ -200,7 +199,7 @@ function overlaps({ invokedUs, returnedUs, effectUs }: PageOperation, { fromUs, 
   return invokedUs <= toUs && Math.max(invokedUs, returnedUs, effectUs) >= fromUs;
 }
 
-/** One of the stuck operations has returned here at the latest: no order can put off all of them any further. */
+/** The earliest return of a stuck operation. Any linearization would have to place one of them by then. */
 function stuckPoint(calls: readonly Call[], { stuck, pointsUs }: KeyTimeline): number {
   const returns = stuck.map(({ call }) => calls[call]?.returnedAt ?? Infinity);
   const earliest = Math.min(...returns, Infinity);
@@ -213,7 +212,7 @@ function pageOperation(call: Call, place: number, effectUs: number, stuck: strin
   return {
     client,
     label: operationLabel(call),
-    // Without the interval, which the page writes in its own units.
+    // Remove the interval, which the page shows in its own units.
     text: describeCall(call).replace(/ \[[^\]]*\]$/, ''),
     kind: call.kind === 'get' ? 'read' : 'write',
     outcome: isUnknown ? 'unknown' : result === 'failed' ? 'failed' : 'ok',

@@ -1,10 +1,10 @@
 /**
- * The recording as a log for ShiViz (https://bestchai.bitbucket.io/shiviz/): the first line is the expression that
- * parses it, the second one would separate executions and is empty, and then come two lines for each event, with its
- * vector clock.
+ * Converts the recording to a log for ShiViz (https://bestchai.bitbucket.io/shiviz/). The first line is the regular
+ * expression that parses the log. The second line, which would separate executions, is empty. Each event then takes two
+ * lines, with its vector clock.
  *
  * Invariant: an event's clock is at least that of every event that happened before it, along a process or along a
- * message. Messages that are left out of the log leave no order behind.
+ * message. Messages that the log omits add no ordering.
  */
 import { isClient, namesOf } from './names.ts';
 import type { Recording } from './recording.ts';
@@ -13,9 +13,9 @@ import { NO_GROUP } from './recording.ts';
 export const SHIVIZ_PARSER = '(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})';
 
 export interface ShivizOptions {
-  /** Also heartbeats: most of the messages, and seldom what one looks for. */
+  /** Includes heartbeats, which are most of the messages and seldom of interest. */
   readonly heartbeats?: boolean;
-  /** Also clients and their messages. */
+  /** Includes clients and their messages. */
   readonly clients?: boolean;
   /** Only messages and events of this group. */
   readonly group?: number;
@@ -25,7 +25,7 @@ interface LogEvent {
   readonly atUs: number;
   readonly process: number;
   readonly text: string;
-  /** Of a send and its receive. */
+  /** The message's index, which links a send to its receive. */
   readonly message: number | undefined;
   readonly isReceive: boolean;
 }
@@ -55,7 +55,7 @@ export function shiviz(recording: Recording, options: ShivizOptions = {}): strin
   return `${lines.join('\n')}\n`;
 }
 
-/** By time; at one time what a process receives before what it sends, as it happens in a turn. */
+/** The events in time order. At equal times, receives precede sends, as they do in a turn. */
 function eventsOf(recording: Recording, options: ShivizOptions): LogEvent[] {
   const events: LogEvent[] = [];
   const nameOf = namesOf(recording);
@@ -71,7 +71,7 @@ function eventsOf(recording: Recording, options: ShivizOptions): LogEvent[] {
     const arrives = fate === 'delivered' || fate === 'repeated';
     const ending = arrives ? (fate === 'repeated' ? ' (second copy)' : '') : ` (${fate})`;
     const sendText = `send to ${nameOf(to)}: ${what}${ending}`;
-    // A message that arrives nowhere has no receive to hand its clock to.
+    // An undelivered message has no receive event, so its clock need not be kept.
     events.push({
       atUs: sentUs,
       process: from,

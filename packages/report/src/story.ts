@@ -1,5 +1,6 @@
 /**
- * The run in sentences: faults, leader changes step by step, violations, notes; and where the page opens.
+ * Describes the run in sentences: faults, the steps of each election, violations and notes. Also chooses the page's
+ * initial view.
  */
 import type { Canvass, Election, Exchange } from './elections.ts';
 import { canvassesOf, electionsOf } from './elections.ts';
@@ -61,7 +62,7 @@ export function electionStory(recording: Recording): StoryItem[] {
   return storyOf(recording, [], electionsOf(recording), []);
 }
 
-/** A line about several groups, as one line about each. */
+/** Splits a log line about several groups into one line per group. */
 function perGroup({ atUs, line }: Note): Note[] {
   const [, who, what, groups = '', ballots = '', rest] =
     /^([\w-]+: )(leads) groups ([\d, ]+) with ballots ([\d.n, ]+?)((?:: |, but ).*)$/.exec(line) ?? [];
@@ -78,7 +79,10 @@ function endText({ kind, processes, text }: PageFault, nameOf: NameOf): string {
   return text.includes(' cut: ') && kind === 'cut' ? text.replace(' cut: ', ' whole again: ') : `over: ${text}`;
 }
 
-/** What the new leader says of the former one, such as "n2, the previous leader, does not respond"; or nothing. */
+/**
+ * The new leader's logged reason for the election, such as "n2, the previous leader, does not respond". Empty if there
+ * is none.
+ */
 function reasonOf({ process, group, ballot, isChange }: Election, notes: readonly Note[], nameOf: NameOf): string {
   const begin = `${nameOf(process)}: leads group ${group} with ballot ${ballot}: `;
   const note = isChange
@@ -87,7 +91,10 @@ function reasonOf({ process, group, ballot, isChange }: Election, notes: readonl
   return note === undefined ? '' : `, because ${note.line.slice(begin.length)}`;
 }
 
-/** Each only if its answer is another one than before, or there was a fault since. */
+/**
+ * Describes the pre-vote rounds. A node's round is omitted if its result is unchanged and no fault has begun since the
+ * last one.
+ */
 function tellCanvasses(
   canvasses: readonly Canvass[],
   faults: readonly PageFault[],
@@ -154,7 +161,7 @@ function entriesText({ entries: [from, end] = [0, 0] }: Exchange): string {
   return end === from + 1 ? `entry ${from}` : `entries ${from}–${end - 1}`;
 }
 
-/** What a node logs at one moment is one item; beyond a few lines it is counted. */
+/** Merges the lines that a node logs at one instant into one note. Lines beyond the first few are only counted. */
 function mergedNotes(notes: readonly Note[]): Note[] {
   const merged = new Map<string, { readonly atUs: number; readonly who: string; readonly lines: string[] }>();
   for (const { atUs, line } of notes) {
@@ -170,7 +177,7 @@ function mergedNotes(notes: readonly Note[]): Note[] {
   });
 }
 
-/** What a node writes of others, by the names that the page has for them; ballots such as "3.n2" stay what they are. */
+/** Replaces the node ids in a log line with the page's names for those nodes. Ballots such as "3.n2" are unchanged. */
 function withNames(line: string, nodeIds: Recording['nodeIds'], nameOf: NameOf): string {
   const [who] = /^n\d+: /.exec(line) ?? [];
   if (who === undefined) return line;
@@ -187,8 +194,8 @@ function milliseconds(us: number): string {
 }
 
 /**
- * What the window is about; else a violation first, then the first leader change under load, then the first fault, then
- * the beginning of the load.
+ * Chooses the initial view. It is the first of these that exists: the recorded window's point of interest, a violation,
+ * the first leader change under load, the first fault, and the start of the load.
  */
 export function openingOf(
   recording: Recording,
@@ -215,7 +222,7 @@ export function openingOf(
   const opening = (fromUs: number, toUs: number, why: string): Opening => {
     const margin = Math.max(2000, (toUs - fromUs) * 0.15);
     const from = Math.max(0, fromUs - margin);
-    // More room after it: that is where one sees that things go on.
+    // The margin after the event is wider, to show how the run continues.
     const to = Math.min(simulatedUs, toUs + 3 * margin, from + OPENING_US_MAX);
     return { fromUs: from, toUs: Math.max(to, from + 1), group: Number.isFinite(group) ? group : -1, key, why };
   };
@@ -230,7 +237,7 @@ export function openingOf(
     );
     const beginUs = cause?.fromUs ?? change.preparedUs;
     const endUs = change.decidedUs ?? change.ledUs ?? change.preparedUs;
-    // Up to the moment at which clients are served again, unless that squeezes the election too much.
+    // Extend the view to the first answer after the election, unless that leaves too little room for the election.
     const servedUs = calls.reduce(
       (first, { returnedAt }) => (returnedAt > endUs && returnedAt < first ? returnedAt : first),
       Infinity,
@@ -244,7 +251,7 @@ export function openingOf(
   return opening(beginUs, Math.min(simulatedUs, beginUs + 500_000), 'the beginning of the load');
 }
 
-/** As many messages around the place as can be told apart, most of them after it. */
+/** A span around `atUs` with few enough messages to be legible, most of them after `atUs`. */
 function legibleSpan(
   { messages }: Recording,
   { fromUs, toUs, atUs, why }: RecordedWindow,

@@ -1,6 +1,6 @@
 /**
- * Runs side by side on one self-contained page, at one time: what differs between them is what happens, not when one
- * looks.
+ * One self-contained page that shows runs side by side. All columns show the same window of time, so the runs can be
+ * compared directly.
  */
 import { escapeHtml, pageDocument } from './page-document.ts';
 import { pageScript } from './page-script.ts';
@@ -11,7 +11,7 @@ import { reportData } from './report-data.ts';
 
 export interface ComparedRun {
   readonly name: string;
-  /** What came of it, in a few words. */
+  /** The run's result, in a few words. */
   readonly outcome: string;
   readonly isBad: boolean;
   readonly recording: Recording;
@@ -19,9 +19,9 @@ export interface ComparedRun {
 
 export interface Comparison {
   readonly title: string;
-  /** Sentences. */
+  /** A description, in full sentences. */
   readonly summary: string;
-  /** The command that makes it again. */
+  /** The command that regenerates the page. */
   readonly replay: string;
   /** What the page shows first. */
   readonly opening: Moment;

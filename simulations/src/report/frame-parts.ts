@@ -1,6 +1,4 @@
-/**
- * Frames as people read them: which messages a frame carries, about which groups.
- */
+/** Decodes a frame into readable parts: the messages that it carries, and their groups. */
 import type {
   Command,
   CommandOutcome,
@@ -28,10 +26,10 @@ import { decodePeerFrame } from '@kvorum/server/core';
 import { isClient } from '../world/process-name.ts';
 import { protocolPart } from './protocol-parts.ts';
 
-/** Which protocol a frame speaks. Nodes that join speak the clients' protocol to each other. */
+/** The protocol of a frame. A joining node uses the client protocol to contact a member. */
 export type Channel = 'peer' | 'request' | 'reply';
 
-/** Between which processes, and what groups with keys run there. */
+/** A frame's sender, receiver and channel, and the partitions' replication protocol. */
 export interface Where {
   readonly from: number;
   readonly to: number;
@@ -39,7 +37,10 @@ export interface Where {
   readonly protocol: string;
 }
 
-/** Without a channel it is told from the ends; between nodes it is what the frame decodes as. */
+/**
+ * Without a channel, a client's frames are recognized by their direction. For frames between nodes, each protocol is
+ * tried in turn.
+ */
 export function framePartsOf(frame: Uint8Array, where: Where): Part[] {
   const { from, to, channel } = where;
   if (channel !== undefined) return decoded(channel, frame, where);
@@ -52,12 +53,12 @@ export function framePartsOf(frame: Uint8Array, where: Where): Part[] {
   return decoded('peer', frame, where);
 }
 
-/** A frame that does not decode becomes one part that says so: it may be what a fault made of it. */
+/** A frame that does not decode, perhaps because of a fault, becomes one `unreadable` part. */
 function decoded(channel: Channel, frame: Uint8Array, where: Where): Part[] {
   try {
     if (channel === 'request') return decodeRequests(frame).map(({ body }) => requestPart(body));
     if (channel === 'reply') return decodeReplies(frame).map(({ body }) => replyPart(body));
-    // Every frame says how many commits there are.
+    // Omit the `commits` message, which every frame has.
     return decodePeerFrame(frame).flatMap((message) => (message.type === 'commits' ? [] : [peerPart(message, where)]));
   } catch {
     return [part('unreadable', NO_GROUP, `${frame.length} bytes that do not decode`)];
@@ -215,7 +216,7 @@ function resultText(result: CommandOutcome): string {
   return 'version' in result && result.type !== 'deleted' ? `${result.type}, version ${result.version}` : result.type;
 }
 
-/** The first, and how many more there are. */
+/** The first text, and the number of further ones. */
 function several([first = '', ...others]: readonly string[]): string {
   return others.length === 0 ? first : `${first}, and ${others.length} more`;
 }

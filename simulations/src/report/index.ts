@@ -1,4 +1,4 @@
-/** Pictures of a run: what records it here, and what @kvorum/report makes of the recording. */
+/** Records simulated runs, and re-exports the functions of @kvorum/report that draw a recording. */
 
 export { shiviz, SHIVIZ_PARSER, writeReport } from '@kvorum/report';
 export type { Fate, FaultKind, Recording, ReportVerdict, RunFacts, ShivizOptions } from '@kvorum/report';

@@ -1,6 +1,4 @@
-/**
- * What the members of a group say to each other, in the words of their protocol.
- */
+/** Describes the messages between a group's members, in the terms of their protocol. */
 import type { ProtocolName, Reader } from '@kvorum/common';
 import { decodeAll, decodeUtf8 } from '@kvorum/common';
 import type { ChainMessage, MultiPaxosMessage, RaftMessage, TermLogMessage } from '@kvorum/consensus';
@@ -18,7 +16,7 @@ import {
 import type { Part } from '@kvorum/report';
 
 type Told = Omit<Part, 'group'>;
-/** `from` and `to`: ids of nodes. */
+/** `from` and `to` are node ids. */
 type Tell = (body: Uint8Array, from: number, to: number) => Told;
 
 const tellers: Readonly<Record<ProtocolName, Tell>> = {
@@ -36,7 +34,7 @@ const tellers: Readonly<Record<ProtocolName, Tell>> = {
   'last-writer-wins': tellRegister(lastWriterWinsCodec.readMessage),
 };
 
-/** Throws a DecodeError for what is none of its messages. */
+/** Throws a DecodeError if the body is not a message of the protocol. */
 export function protocolPart(protocol: string, group: number, body: Uint8Array, from: number, to: number): Part {
   const tell = tellers[protocol as ProtocolName] as Tell | undefined;
   if (tell === undefined) return { ...told('message', `${body.length} bytes of ${protocol}`), group };
@@ -125,7 +123,7 @@ function tellMultiPaxos(message: MultiPaxosMessage, from: number, to: number): T
   }
 }
 
-/** `term`: what the protocol calls it. */
+/** `term` is the protocol's word for a term. */
 function tellTermLog(message: TermLogMessage, term: 'term' | 'ballot'): Told {
   switch (message.type) {
     case 'outdated':
@@ -171,7 +169,7 @@ function tellRegister(read: (reader: Reader) => RegisterMessage): Tell {
       case 'query':
         return told('query', `what is ${key}?`);
       case 'found':
-        // Who writes asks for no more.
+        // A writer queries only the tag, not the value.
         if ('cell' in message && message.cell.tag > 0 && value === undefined) return told('found', 'my tag');
         return told('found', `I have ${shown(value)}`);
       case 'prepare':
@@ -197,7 +195,7 @@ function tellRegister(read: (reader: Reader) => RegisterMessage): Tell {
 
 const SHOWN_BYTES_MAX = 20;
 
-/** A key or a value, where it is short. */
+/** A key or a value as text, or its length if it is long. */
 function shown(bytes: Uint8Array | undefined): string {
   if (bytes === undefined) return 'nothing';
   return bytes.length > SHOWN_BYTES_MAX ? `${bytes.length} bytes` : decodeUtf8(bytes);

@@ -1,6 +1,5 @@
 /**
- * Lets a recorder watch a world and its nemesis, through what they tell any watcher. Call it before the first node
- * starts:
+ * Connects a recorder to the watcher callbacks of a world and its nemesis. Call it before the first node starts:
  *
  *     const recorder = new Recorder(world.processes.length);
  *     recordRun(recorder, world, nemesis);
@@ -8,8 +7,8 @@
  *     const recording = recorder.finish({ scenario, summary, seed, ..., simulatedUs: world.schedule.nowUs });
  *     writeFileSync(file, writeReport(recording));
  *
- * A fault begins when the nemesis says so and ends when the world no longer shows it, looked at after each turn of a
- * node.
+ * A fault begins when the nemesis injects it. It ends when the world's state no longer shows it, which is checked after
+ * each turn of a node.
  */
 import type { FaultKind } from '@kvorum/report';
 import type { Deed, Nemesis, FaultKind as NemesisKind } from '../faults/nemesis.ts';
@@ -19,7 +18,7 @@ import { isOutsider, processName, processNames } from '../world/process-name.ts'
 import type { World } from '../world/world.ts';
 import type { FaultHandle, Recorder } from './recorder.ts';
 
-/** A lost frame would have taken about so long. */
+/** The assumed delay of a lost frame, for drawing it. */
 const TYPICAL_DELAY_US = 300;
 
 export function recordRun(recorder: Recorder, world: World, nemesis: Nemesis): void {
@@ -37,7 +36,7 @@ class RunRecording {
   readonly #links = new Map<string, FaultHandle>();
   #open: OpenFault[] = [];
   readonly #standing = new Set<ProcessId>();
-  /** When the last deed was done that the world has not been looked at since. */
+  /** The time of the last fault, if the world has not been examined since. */
   #deedUs: number | undefined;
 
   constructor(recorder: Recorder, world: World, nemesis: Nemesis) {
@@ -78,7 +77,7 @@ class RunRecording {
       if (line === `${processName(process)} goes on`) this.#standing.delete(process);
   }
 
-  /** It is told before it is done. */
+  /** Called just before the nemesis injects the fault. */
   #onDeed(deed: Deed): void {
     this.#look();
     const { kind, processes } = deed;
@@ -88,7 +87,7 @@ class RunRecording {
     const text = `${names === '' ? kind : names}: ${deed.text}`;
     this.#recorder.inflicted(fromUs, text, () => deed.fired);
     const shown = shownAs[kind];
-    // A node that is down does not stand still.
+    // Pausing a node that is down has no effect.
     const isVoid = kind === 'pause' && processes.every((process) => this.#world.node(process) === undefined);
     if (shown === undefined || isVoid) return;
     const fault = { fromUs, kind: shown, processes, text };
@@ -97,7 +96,7 @@ class RunRecording {
     else this.#open.push({ handle: this.#recorder.fault(fault), lasts });
   }
 
-  /** How long the world shows the fault; undefined for one that is over at once. */
+  /** Returns a function that tests whether the fault still lasts. Returns undefined for an instantaneous fault. */
   #lastingOf(kind: NemesisKind, processes: readonly ProcessId[]): (() => boolean) | undefined {
     const { network } = this.#world;
     const [process = 0, other = 0] = processes;
@@ -159,7 +158,9 @@ function isNoisy({ delayUs, loss, duplication }: NetworkFaults): boolean {
   return loss > 0 || duplication > 0 || delayUs[1] !== calmUs[1];
 }
 
-/** What the world itself shows, links that are cut and nodes that are down, needs no band of its own. */
+/**
+ * The kind of band for each fault. Cuts and crashes have none here, because they are recorded from the world's state.
+ */
 const shownAs: Readonly<Record<NemesisKind, FaultKind | undefined>> = {
   crash: undefined,
   'crash-at-a-moment': undefined,

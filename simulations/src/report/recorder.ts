@@ -1,6 +1,6 @@
 /**
- * Records a run for its pictures. The world calls it while it runs and never reads it, so a run does the same with a
- * recorder as without. All times are microseconds of simulated time.
+ * Records a run for its report. The world calls the recorder but never reads from it, so recording does not change the
+ * run. All times are microseconds of simulated time.
  *
  * `recordRun` (record-run.ts) makes all of these calls for a World; this is what they mean:
  *
@@ -11,18 +11,18 @@
  *     recorder.message({ sentUs, arrivedUs, from, to, channel: 'peer', frame, fate: 'delivered' });
  *     const cut = recorder.fault({ fromUs, kind: 'cut', processes: [0, 1], links: [[0, 1], [1, 0]], text: '...' });
  *     cut.end(nowUs);
- *     recorder.inflicted(nowUs, text, () => deed.fired);       // the nemesis strikes: what the page counts as a fault
+ *     recorder.inflicted(nowUs, text, () => deed.fired);       // a fault is injected; the page counts these
  *     recorder.observe(nowUs, process, group, view);           // after a node did something; view: GroupView
  *     recorder.note(nowUs, 'healed');
  *     const recording = recorder.finish({ scenario, seed, ... });                    // once, at the end
  *
- * `message` is called once per copy of a frame, between nodes (`peer`) and on client connections (`request`, `reply`; a
- * node that joins is a client there), when its fate is known: at the moment it arrives, is found to be cut off or meets
- * nobody; for a lost one at the moment it is sent, with the time it would have arrived at. The second copy of a frame
+ * `message` is called once per copy of a frame, between nodes (`peer`) and on client connections (`request` and
+ * `reply`), which joining nodes use too. It is called when the frame arrives, is dropped by a cut, or finds no
+ * receiver. For a lost frame it is called at the send, with the time at which the frame would have arrived. A duplicate
  * has the fate `repeated` and the same `sentUs`. The frame is decoded at once and not kept.
  *
- * `observe` may be called as often as is convenient with what a node's replica says of itself: it records changes only.
- * Where the world knows the moments itself, it can call `leader` and `decided` instead.
+ * `observe` takes a replica's current state and records only changes, so it may be called at any time. A caller that
+ * knows the exact times can call `leader` and `decided` instead.
  */
 import { METADATA_GROUP, METADATA_PROTOCOL } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
@@ -45,7 +45,7 @@ import type {
   RunFacts,
 } from '@kvorum/report';
 
-/** Beyond these, events are counted only: a browser could not show them anyway. */
+/** Events beyond these limits are only counted, because a browser could not show them. */
 export const MESSAGES_MAX = 400_000;
 const DECISIONS_MAX = 400_000;
 const NOTES_MAX = 20_000;
@@ -56,8 +56,8 @@ export interface MessageEvent {
   readonly from: number;
   readonly to: number;
   /**
-   * `peer` between nodes; `request` and `reply` on a client connection, whoever dialled it. Told from the frame if left
-   * out.
+   * `peer` between nodes; `request` and `reply` on a client connection, even if a node dialled it. By default the
+   * channel is inferred from the frame.
    */
   readonly channel?: Channel;
   readonly frame: Uint8Array;
@@ -66,7 +66,7 @@ export interface MessageEvent {
 
 export interface FaultEvent {
   readonly fromUs: number;
-  /** When its end is known already. */
+  /** The fault's end, if that is already known. */
   readonly toUs?: number;
   readonly kind: FaultKind;
   readonly processes: readonly number[];
@@ -74,7 +74,7 @@ export interface FaultEvent {
   readonly text: string;
 }
 
-/** What a replica says of itself; the node's GroupView fits. */
+/** The part of a replica's state that is recorded. A node's GroupView has this shape. */
 export interface ReplicaView {
   readonly serves: boolean;
   readonly term: Term;
@@ -82,7 +82,7 @@ export interface ReplicaView {
 }
 
 export interface FaultHandle {
-  /** The fault is over. Only the first call counts. */
+  /** Ends the fault. Only the first call counts. */
   end(atUs: number): void;
 }
 
@@ -107,7 +107,7 @@ export class Recorder {
   /** By process and group. */
   readonly #seen = new Map<string, Seen>();
 
-  /** `protocol`: what groups with keys run. */
+  /** `protocol` is the partitions' replication protocol. */
   constructor(nodes: number, protocol: string = METADATA_PROTOCOL) {
     this.#nodes = nodes;
     this.#protocol = protocol;
@@ -135,12 +135,15 @@ export class Recorder {
     };
   }
 
-  /** `happened` is asked at the end of the run: some faults wait for their moment, or find nothing to harm. */
+  /**
+   * Records an injected fault. `happened` is called at the end of the run, because a fault may take effect later or
+   * never.
+   */
   inflicted(atUs: number, text: string, happened: () => boolean): void {
     this.#inflicted.push({ atUs, text, happened });
   }
 
-  /** How ballots call the process. */
+  /** Records the process's node id, which appears in ballots. */
   identify(process: number, nodeId: number): void {
     if (nodeId > 0) this.#nodeIds.set(process, nodeId);
   }
@@ -166,9 +169,9 @@ export class Recorder {
     const seen = this.#seenOf(process, group);
     const decidedIndex = view.log?.decidedIndex ?? 0;
     if (decidedIndex > seen.decidedIndex) this.decided(atUs, process, group, decidedIndex);
-    // A replica that has heard of a higher ballot says so a little before it stops leading.
+    // A leader that has seen a higher ballot reports that ballot shortly before it stops serving.
     const own = this.#nodeIds.get(process) ?? view.term.node;
-    // Where nobody leads, every member serves, in term 0.
+    // In a leaderless protocol, every member serves in term 0.
     const leads = view.serves && view.term.number > 0 && view.term.node === own;
     const leading = leads ? formatTerm(view.term) : undefined;
     if (leading === seen.leading) return;

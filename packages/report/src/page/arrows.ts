@@ -6,12 +6,12 @@ import { numberAt } from './canvas.ts';
 import type { MessageTable } from './message-table.ts';
 import { faultColor, styleOf } from './palette.ts';
 
-/** More arrows than this are a smear, and slow: then every n-th is drawn, and the page says so. */
+/** More arrows than this are illegible and slow to draw. The page then draws every n-th one, and says so. */
 const ARROWS_MAX = 2500;
 const LABELS_MAX = 70;
 const HEADS_MAX = 900;
 const POINTER_PX = 7;
-/** So far before the line of its receiver ends a message that arrives nowhere. */
+/** The arrow of an undelivered message ends this far before its receiver's line. */
 const LOST_PX = 12;
 /** Index of 'delivered' and of 'repeated' among the fates. */
 const ARRIVING: readonly number[] = [0, 3];
@@ -26,10 +26,10 @@ export class Arrows {
   readonly #table: MessageTable;
   readonly #scale: TimeScale;
   readonly #laneY: (process: number) => number;
-  /** What was drawn last, by kind. */
+  /** The indices of the messages that were last drawn, by kind. */
   #drawn = new Map<string, number[]>();
   drawnCount = 0;
-  /** Of the frequent kinds, one of so many is drawn. */
+  /** One in this many messages of the frequent kinds is drawn. */
   stride = 1;
 
   constructor(table: MessageTable, scale: TimeScale, laneY: (process: number) => number) {
@@ -55,7 +55,7 @@ export class Arrows {
     this.#drawn = new Map();
     this.drawnCount = 0;
     for (const i of visible) {
-      // By index rather than by count, so that the same arrows stay while the window moves.
+      // Sample by index rather than by count, so that the same arrows stay while the window moves.
       if (i % (table.isImportant(i) ? rareStride : this.stride) !== 0) continue;
       const kind = table.kindName(i);
       const same = this.#drawn.get(kind);
@@ -65,7 +65,7 @@ export class Arrows {
     }
   }
 
-  /** Labels keep off what is written already. */
+  /** Draws the chosen arrows. Their labels avoid the boxes in `written`. */
   draw(surface: Surface, group: number, written: readonly Box[]): void {
     const kinds = [...this.#drawn.keys()].sort((a, b) => Number(styleOf(a).important) - Number(styleOf(b).important));
     const dense = this.drawnCount > HEADS_MAX;
@@ -125,7 +125,7 @@ export class Arrows {
     context.globalAlpha = 1;
   }
 
-  /** A cross where a message ended that arrived nowhere. */
+  /** Draws a cross at the end of each undelivered message. */
   #drawFailed(context: CanvasRenderingContext2D): void {
     context.strokeStyle = faultColor;
     context.lineWidth = 1.5;
@@ -174,7 +174,7 @@ export class Arrows {
     }
   }
 
-  /** One that arrives nowhere ends just before the line of its receiver. */
+  /** The coordinates of a message's arrow. An undelivered message ends just before its receiver's line. */
   #line(index: number): [x1: number, y1: number, x2: number, y2: number] {
     const table = this.#table;
     const x1 = this.#scale.x(numberAt(table.sentUs, index));

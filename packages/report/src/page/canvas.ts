@@ -11,7 +11,7 @@ export function element(id: string): HTMLElement {
   return found;
 }
 
-/** A new element; text is never read as markup. */
+/** Creates an element. The text is never parsed as markup. */
 export function make(tag: string, className: string, text = ''): HTMLElement {
   const made = document.createElement(tag);
   made.className = className;
@@ -50,7 +50,7 @@ export class Surface {
     this.context = context;
   }
 
-  /** Blank, with the size the page gives it and the height asked for. */
+  /** Clears the canvas, and resizes it to its parent's width and the given height. */
   clear(height: number): void {
     const ratio = window.devicePixelRatio;
     const width = this.canvas.parentElement?.clientWidth ?? 800;
@@ -76,7 +76,7 @@ export class Surface {
     this.context.fillText(text, x, y);
   }
 
-  /** As much of the text as fits into the width; nothing at all when that is next to nothing. */
+  /** Draws as much of the text as fits the width, or nothing if almost none fits. */
   fittedText(text: string, x: number, y: number, width: number, color: string): void {
     if (width < 16) return;
     let shown = text;
@@ -88,7 +88,7 @@ export class Surface {
   }
 }
 
-/** Where times are on a canvas: `left` is the gutter with the names. */
+/** Converts between times and x coordinates. `left` is the width of the gutter with the names. */
 export class TimeScale {
   readonly #time: TimeWindow;
   readonly left: number;
@@ -120,7 +120,7 @@ export function durationText(us: number): string {
   return `${(us / 1e6).toFixed(2)} s`;
 }
 
-/** Ticks at round times, at most as many as are wanted. */
+/** Chooses at most about `wanted` axis ticks, at round times. */
 export function ticks(
   fromUs: number,
   toUs: number,
@@ -134,7 +134,7 @@ export function ticks(
   return { stepUs, at };
 }
 
-/** Runs at most once per frame, however often it is asked for. */
+/** Returns a function that schedules `run` for the next animation frame, at most once per frame. */
 export function oncePerFrame(run: () => void): () => void {
   let waiting = false;
   return () => {
@@ -147,7 +147,10 @@ export function oncePerFrame(run: () => void): () => void {
   };
 }
 
-/** Wheel zooms at the pointer, sideways wheel and drag move; the same on every picture with a time scale. */
+/**
+ * Adds the mouse controls of every picture with a time scale. The wheel zooms at the pointer; a horizontal wheel or a
+ * drag pans.
+ */
 export function steer(canvas: HTMLCanvasElement, time: TimeWindow, scale: TimeScale): void {
   let grabbedUs: number | undefined;
   canvas.addEventListener(

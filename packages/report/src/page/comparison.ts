@@ -1,6 +1,4 @@
-/**
- * The page of runs side by side: each in a column of its own, all at one time.
- */
+/** The page that shows runs side by side. Each run has a column, and all columns show the same window of time. */
 import { element, oncePerFrame } from './canvas.ts';
 import { Diagram } from './diagram.ts';
 import { legendRow, usedKinds } from './legend.ts';
@@ -45,7 +43,7 @@ class RunColumn {
     });
   }
 
-  /** Forgets what was drawn, too. */
+  /** Shows the group, and discards the cached overview. */
   choose(group: number): void {
     const filter = { group, heartbeats: false, clients: false };
     this.#table.filter(filter);

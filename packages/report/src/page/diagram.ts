@@ -1,5 +1,6 @@
 /**
- * The space-time diagram: a line for each node, time from left to right, faults above, what clients got below.
+ * The space-time diagram. Each node has a line, and time runs from left to right. Faults are shown above the lines, and
+ * the clients' answered operations below.
  */
 import type { Box } from './arrows.ts';
 import { Arrows, overlaps } from './arrows.ts';
@@ -34,7 +35,7 @@ interface LeaderLabel extends Box {
 }
 
 interface Played {
-  /** Undefined: none in view. */
+  /** The playback position. Undefined if it is not in view. */
   readonly atUs: number | undefined;
   readonly isPlaying: boolean;
 }
@@ -45,17 +46,17 @@ export class Diagram {
   readonly #time: TimeWindow;
   readonly #surface: Surface;
   readonly #closeUp: boolean;
-  /** A run without known operations has no strip for their answers either. */
+  /** Whether there is a strip of answered operations. A run without recorded operations has none. */
   readonly #hasServed: boolean;
   readonly #arrows: Arrows;
   readonly #faults: FaultStrip;
   readonly #servedUs: Float64Array;
-  /** Where words stand that others must not cover. */
+  /** The boxes of the labels drawn so far, which later labels must not cover. */
   #labels: Box[] = [];
   #leaderLabels: LeaderLabel[] = [];
   filter: MessageFilter = { group: -1, heartbeats: false, clients: false };
   hovered = -1;
-  /** What comes after the moment that is played is pale. */
+  /** The playback position. During playback, everything after it is drawn pale. */
   played: Played = { atUs: undefined, isPlaying: false };
 
   /** A close-up has no strips for faults and answers. */
@@ -78,7 +79,7 @@ export class Diagram {
     return this.#surface.canvas;
   }
 
-  /** Of the frequent kinds, one message of so many is drawn. */
+  /** One in this many messages of the frequent kinds is drawn. */
   get stride(): number {
     return this.#arrows.stride;
   }
@@ -134,7 +135,7 @@ export class Diagram {
     return AXIS_PX + this.#faults.height + 4;
   }
 
-  /** Of their names; a close-up shows one election, as a rule. */
+  /** The rows for the labels of elections. A close-up usually shows one election, and so needs one row. */
   get #electionRows(): readonly number[] {
     if (this.#data.groups.length === 0) return [];
     return this.#closeUp ? [0] : [0, 1];
@@ -194,7 +195,10 @@ export class Diagram {
     for (const election of inView) this.#nameElection(election, endOf(election), inView.length > 2);
   }
 
-  /** Each phase by name where there is room, else the whole in a few words beside it, else nothing. */
+  /**
+   * Labels each phase of an election if there is room. Otherwise it puts one short label beside the election, if that
+   * fits.
+   */
   #nameElection(
     { process, ballot, isVote, preparedUs, ledUs, decidedUs }: PageElection,
     end: number,
@@ -227,7 +231,7 @@ export class Diagram {
     );
   }
 
-  /** Only where there is room, and nothing is written yet. */
+  /** Draws the text if it fits and covers no other label. Returns whether it was drawn. */
   #write(text: string, x: number, y: number, color: string): boolean {
     const box = { x, y, w: this.#surface.context.measureText(text).width };
     if (x < GUTTER_PX || x + box.w > this.scale.right + 8) return false;
@@ -307,7 +311,7 @@ export class Diagram {
     this.#leaderLabels.push(placed);
   }
 
-  /** Above the arrows. */
+  /** Must be called after the arrows are drawn, so that the labels lie on top. */
   #drawLeaderLabels(): void {
     const { context } = this.#surface;
     for (const { label, x, y, w } of this.#leaderLabels) {
@@ -354,7 +358,7 @@ export class Diagram {
     context.stroke();
   }
 
-  /** How many operations the clients got an answer to, per stretch of a few pixels: the outage is the gap. */
+  /** Draws a histogram of the answered operations, in which an outage shows as a gap. */
   #drawServed(): void {
     const { context } = this.#surface;
     const top = this.#servedTop;

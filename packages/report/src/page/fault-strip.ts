@@ -1,5 +1,5 @@
 /**
- * The faults above the diagram: those that overlap in time below each other, in as many rows as the window needs.
+ * The strip of faults above the diagram. Faults that overlap in time get separate rows, as many as the window needs.
  */
 import type { Surface, TimeScale } from './canvas.ts';
 import type { PageFault } from './page-data.ts';
@@ -13,7 +13,7 @@ const MOMENT_PX = 190;
 interface PlacedFault {
   readonly fault: PageFault;
   readonly row: number;
-  /** When the next one in its row begins. */
+  /** When the next fault in the same row begins. */
   readonly nextUs: number;
 }
 
@@ -22,7 +22,7 @@ export class FaultStrip {
   readonly #time: TimeWindow;
   readonly #scale: TimeScale;
   readonly #faults: readonly PlacedFault[];
-  /** Those in view, in rows without a gap. */
+  /** The faults in view, with their rows renumbered to leave no gap. */
   #shown: readonly PlacedFault[] = [];
   #rows = 0;
 
@@ -33,18 +33,18 @@ export class FaultStrip {
     this.#scale = scale;
   }
 
-  /** In pixels, for the window as it was when the faults were placed. */
+  /** The height in pixels, as of the last call of `place`. */
   get height(): number {
     return this.#rows * FAULT_ROW_PX;
   }
 
-  /** For the present window, before anything is drawn. */
+  /** Lays out the faults for the current window. Must be called before drawing. */
   place(): void {
     const { fromUs, toUs } = this.#time;
     const inView = this.#faults.filter(({ fault }) => fault.toUs >= fromUs && fault.fromUs <= toUs);
     const rows = [...new Set(inView.map(({ row }) => row))].sort((a, b) => a - b);
     this.#shown = inView.map((placed) => ({ ...placed, row: rows.indexOf(placed.row) }));
-    // A run with faults keeps a row for them, so that what is below moves less.
+    // A run with faults always keeps one row, so that the diagram below moves less.
     this.#rows = Math.max(rows.length, Math.min(1, this.#faults.length));
   }
 
@@ -58,7 +58,7 @@ export class FaultStrip {
     return hit?.fault;
   }
 
-  /** `bottom` is how far down beginnings and ends are marked. */
+  /** The dashed lines that mark each fault's start and end reach down to `bottom`. */
   draw(surface: Surface, bottom: number): void {
     const { context } = surface;
     for (const { fault, row, nextUs } of this.#shown) {
@@ -70,7 +70,7 @@ export class FaultStrip {
       context.fillStyle = faultColor;
       context.fillRect(x, top, 3, FAULT_ROW_PX - 3);
       const from = Math.max(x, this.#scale.left) + 8;
-      // One that is over at once has its words beside it.
+      // An instantaneous fault has its label beside it.
       const textEnd = fault.toUs > fault.fromUs ? end : x + MOMENT_PX;
       const room = Math.min(textEnd, this.#scale.x(nextUs), this.#scale.right) - from - 4;
       surface.fittedText(fault.text, from, top + 8, room, faultColor);
@@ -92,7 +92,7 @@ export class FaultStrip {
   }
 }
 
-/** Faults that overlap in time get rows of their own, as long as there are rows. */
+/** Gives faults that overlap in time separate rows, up to `FAULT_ROWS_MAX`. */
 function packedRows(faults: readonly PageFault[]): PlacedFault[] {
   const ends: number[] = [];
   const rows = faults.map((fault) => {

@@ -5,7 +5,7 @@ import { make } from './canvas.ts';
 import type { PageData } from './page-data.ts';
 import { kindStyles } from './palette.ts';
 
-/** In messages about the group, or in all where none is named. */
+/** The kinds that occur in the group's messages, or in all messages if no group is given. */
 export function usedKinds({ parts, kinds }: PageData, group?: number): string[] {
   const concerned = parts.filter(([, about]) => group === undefined || about === group);
   const used = new Set(concerned.map(([kind]) => kinds[kind]));

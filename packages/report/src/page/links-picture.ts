@@ -1,6 +1,6 @@
 /**
- * Who reaches whom at one moment: the nodes in a ring, cut links in red, the leader filled, and the messages on their
- * way.
+ * The picture of the links at one point in time. It shows the nodes in a ring, cut links in red, the leader filled, and
+ * the messages in flight.
  */
 import { element, numberAt, secondsText } from './canvas.ts';
 import type { MessageTable } from './message-table.ts';
@@ -10,10 +10,10 @@ import { faultColor, groupColor, inkColor, leaderColor, styleOf } from './palett
 const SVG = 'http://www.w3.org/2000/svg';
 const [CENTER_X, CENTER_Y, RADIUS_PX] = [180, 82, 54];
 
-/** The links between more nodes cannot be told apart. */
+/** With more nodes, the links could not be told apart. */
 const RING_NODES_MAX = 12;
 
-/** More on their way at once would be a smear. */
+/** More messages in flight would be illegible. */
 const MESSAGES_MAX = 80;
 
 interface Shown {
@@ -23,7 +23,7 @@ interface Shown {
 
 type Place = (process: number) => readonly [x: number, y: number];
 
-/** Into the element with the id, and its title into the one that is called so. */
+/** Draws the picture into the element `id`, and its title into the element `<id>-title`. */
 export function drawLinks(id: string, { data, table }: Shown, atUs: number, group: number): void {
   if (data.nodes.length > RING_NODES_MAX) return;
   const during = <Span extends { readonly fromUs: number; readonly toUs: number }>(spans: readonly Span[]): Span[] =>

@@ -19,7 +19,10 @@ import { jumpTargets, StoryPanel } from './story-panel.ts';
 import { TimeWindow } from './time-window.ts';
 import { hideTooltip, operationLines, showTooltip } from './tooltip.ts';
 
-/** A first decision that takes so many times longer than phase 1 would leave no room for the exchange. */
+/**
+ * The close-up omits a first decision that takes this many times as long as phase 1, because it would leave no room for
+ * the election's messages.
+ */
 const LATE_FACTOR = 20;
 const ELECTION_KINDS = [
   'prepare',
@@ -35,10 +38,10 @@ const ELECTION_KINDS = [
   'commit',
 ];
 
-/** For the console, and for tests. */
+/** The page's interface for the browser's console and for tests. */
 interface ReportHandle {
   readonly window: () => { readonly fromUs: number; readonly toUs: number };
-  /** Where there is one. */
+  /** The close-up's window, on pages that have a close-up. */
   readonly closeUp?: () => { readonly fromUs: number; readonly toUs: number };
   readonly show: (fromUs: number, toUs: number) => void;
   readonly figures: () => Readonly<Record<string, number>>;
@@ -55,7 +58,7 @@ class ReportPage {
   readonly #time: TimeWindow;
   readonly #table: MessageTable;
   readonly #diagram: Diagram;
-  /** The election that is looked at, in a window of its own. */
+  /** The close-up of one election, which has its own window of time. */
   readonly #closeUp: Diagram;
   readonly #closeUpTime: TimeWindow;
   #closeUpShows: PageElection | undefined;
@@ -64,7 +67,7 @@ class ReportPage {
   readonly #story: StoryPanel;
   readonly #navigation: Navigation;
   readonly #redraw: () => void;
-  /** The moment under the pointer on a diagram; undefined while it is elsewhere. */
+  /** Gives the time under the pointer, or undefined if the pointer is not over a diagram. */
   #pointedUs: () => number | undefined = () => undefined;
 
   constructor(data: PageData) {
@@ -114,7 +117,7 @@ class ReportPage {
   }
 
   #draw(): void {
-    // Not laid out yet, or a hidden tab: the resize that ends that draws.
+    // The page is not laid out yet, or its tab is hidden. The next resize draws it.
     if (element('pictures').clientWidth === 0) return;
     this.#chooseCloseUp();
     this.#navigation.link(this.#group);
@@ -152,7 +155,7 @@ class ReportPage {
     this.#redraw();
   }
 
-  /** Those of an election first, where the group has elections. */
+  /** Fills the legend. If the group has elections, their kinds of messages come first. */
   #explainKinds(group: number | undefined): void {
     const used = usedKinds(this.#data, group);
     const hasElections = used.includes('prepare') || used.includes('ask-vote');
@@ -167,7 +170,10 @@ class ReportPage {
     this.#refilter();
   }
 
-  /** The election in view that is nearest to the middle; when there is none, the one before stays, if of this group. */
+  /**
+   * Shows the election in view that is nearest to the middle. If there is none, the previous one stays, unless it
+   * belongs to another group.
+   */
   #chooseCloseUp(): void {
     const { fromUs, toUs } = this.#time;
     const middle = (fromUs + toUs) / 2;
@@ -236,7 +242,7 @@ class ReportPage {
     list.addEventListener('change', () => {
       const target = targets[Number(list.value)];
       if (target !== undefined) this.#jump(target);
-      // So that choosing the same one again jumps again.
+      // Reset the list, so that choosing the same item again also jumps.
       list.selectedIndex = 0;
     });
   }

@@ -6,7 +6,7 @@ import type { PageData } from './page-data.ts';
 import { styleOf } from './palette.ts';
 
 export interface MessageFilter {
-  /** -1: all. */
+  /** The group to show. -1 means all groups. */
   readonly group: number;
   readonly heartbeats: boolean;
   readonly clients: boolean;
@@ -15,7 +15,7 @@ export interface MessageFilter {
 const FIRST_CLIENT_PROCESS = 1000;
 const HIDDEN = 255;
 const PLAIN_LABEL_MAX = 24;
-/** A frame is shown as the first of these that it holds. */
+/** A frame is drawn as the first of these kinds that it contains. */
 const KIND_ORDER = [
   'prepare',
   'promise',
@@ -93,7 +93,7 @@ export class MessageTable {
     }
   }
 
-  /** Messages the filter lets through. */
+  /** The number of messages that pass the filter. */
   get shown(): number {
     return this.#shown;
   }
@@ -111,7 +111,7 @@ export class MessageTable {
     return this.shownKind[index] !== HIDDEN;
   }
 
-  /** Between a client and a node. */
+  /** Whether the message is between a client and a node. */
   isClients(index: number): boolean {
     return numberAt(this.from, index) >= FIRST_CLIENT_PROCESS || numberAt(this.to, index) >= FIRST_CLIENT_PROCESS;
   }
@@ -124,12 +124,12 @@ export class MessageTable {
     return this.#important[numberAt(this.shownKind, index)] === true;
   }
 
-  /** Indices that may be under way between the two times: [from, to). */
+  /** The half-open range of indices of the messages that may be in flight between the two times. */
   range(fromUs: number, toUs: number): readonly [number, number] {
     return [firstAtLeast(this.sentUs, fromUs - this.#longestUs), firstAtLeast(this.sentUs, toUs + 1)];
   }
 
-  /** What the message says, about the group of the filter if there is one. */
+  /** The texts of the message's parts. If `group` is not -1, the parts of other groups are omitted. */
   texts(index: number, group: number): string[] {
     const texts: string[] = [];
     for (let at = numberAt(this.#partsFrom, index); at < numberAt(this.#partsFrom, index + 1); at += 1) {
@@ -140,7 +140,7 @@ export class MessageTable {
     return texts;
   }
 
-  /** The text of the part that it is drawn as. */
+  /** The text of the part whose kind the message is drawn as. */
   label(index: number, group: number): string {
     const kind = numberAt(this.shownKind, index);
     for (let at = numberAt(this.#partsFrom, index); at < numberAt(this.#partsFrom, index + 1); at += 1) {
@@ -150,7 +150,7 @@ export class MessageTable {
     return '';
   }
 
-  /** The fields of a message that the page does not know may go on for long: the beginning has to do. */
+  /** Truncates the labels of a protocol that the page does not know, because they list all fields and may be long. */
   #shortened(text: string): string {
     return this.#data.groups.length > 0 || text.length <= PLAIN_LABEL_MAX
       ? text
@@ -167,7 +167,7 @@ export class MessageTable {
       const rank = this.#rank[kind] ?? KIND_ORDER.length;
       const isHeartbeat = this.#data.kinds[kind] === 'heartbeat';
       if (isHeartbeat && !heartbeats) continue;
-      // Of no group: replies to clients and heartbeats are about whatever is looked at, the rest is not.
+      // Of the parts without a group, heartbeats and client messages are shown with every group. The others are hidden.
       if (group >= 0 && partGroup !== group && !(partGroup < 0 && (isHeartbeat || isClients))) continue;
       if (rank < bestRank) {
         best = kind;

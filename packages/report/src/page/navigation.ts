@@ -1,6 +1,4 @@
-/**
- * How one moves through the run: buttons, keys, the play button, and the link to what is shown.
- */
+/** Navigation through the run: buttons, keys, playback, and the link to the current view. */
 import { element } from './canvas.ts';
 import type { Moment } from './moment.ts';
 import { fragmentOf, momentOf } from './moment.ts';
@@ -8,12 +6,12 @@ import { Playback } from './playback.ts';
 import type { TimeWindow } from './time-window.ts';
 
 export interface Surroundings {
-  /** Where the page opens, unless its address says something else. */
+  /** The initial view, unless the URL names another. */
   readonly opening: Moment;
   readonly show: (moment: Moment) => void;
-  /** The moment that is played has moved. */
+  /** Called when the playback position has moved. */
   readonly onMove: () => void;
-  /** Besides the usual ones. */
+  /** Key bindings in addition to the common ones. */
   readonly keys: Readonly<Record<string, () => void>>;
 }
 
@@ -30,7 +28,7 @@ export class Navigation {
     show(momentOf(location.hash) ?? opening);
   }
 
-  /** The link leads to what is shown now. */
+  /** Points the link at the current view. */
   link(group: number): void {
     const { fromUs, toUs } = this.#time;
     element('moment').setAttribute('href', fragmentOf({ fromUs, toUs, group }));
@@ -73,14 +71,13 @@ export class Navigation {
     });
     document.addEventListener('keydown', (event) => {
       if (event.ctrlKey || event.metaKey || event.altKey) return;
-      // A list or button that was reached by key has its own use for these keys; one that was clicked has done its
-      // work.
+      // A list or button that was focused with the keyboard keeps these keys for itself. One that was clicked does not.
       const hasOwnUse = event.target instanceof HTMLSelectElement || (event.key === ' ' && isControl(event.target));
       if (hasOwnUse && event.target !== clicked) return;
       const action = actions[event.key];
       if (action === undefined) return;
       event.preventDefault();
-      // Some browsers press a button that has the focus all the same.
+      // Some browsers activate the focused button despite `preventDefault`.
       if (event.target instanceof HTMLElement && isControl(event.target)) event.target.blur();
       action();
     });

@@ -1,6 +1,6 @@
 /**
- * The operations of one key: a bar from invocation to return, and a mark where each takes effect in the order that was
- * found; or where no order goes on, and why.
+ * The operations of one key. Each is a bar from invocation to return, with a mark where it takes effect in the
+ * linearization. Without a linearization, the view shows where the longest order ends, and why.
  */
 import { numberAt, secondsText, Surface, ticks, TimeScale } from './canvas.ts';
 import type { PageData, PageKey, PageOperation } from './page-data.ts';
@@ -12,9 +12,9 @@ const OPERATIONS_TOP_PX = 42;
 const ROW_PX = 24;
 const BAR_PX = 16;
 const ROWS_MIN = 3;
-/** An operation without an answer is drawn this long, or up to its effect. */
+/** An operation without an answer is drawn this long, or up to its effect if that is later. */
 const OPEN_US = 60_000;
-/** Between two bars of one row. */
+/** The minimum gap between two bars in one row. */
 const SPACING_US = 500;
 
 interface Placed {
@@ -34,9 +34,9 @@ export class OperationsView {
   #placed: readonly Placed[] = [];
   #byPlace: readonly Placed[] = [];
   #rows = ROWS_MIN;
-  /** Where the last number was written: they must not overlap. */
+  /** The position of the last number drawn, which the next one must not overlap. */
   #numberedX = 0;
-  /** What was drawn last. */
+  /** The number of bars in the last drawing. */
   drawnBars = 0;
 
   constructor(data: PageData, time: TimeWindow) {
@@ -196,7 +196,7 @@ export class OperationsView {
   }
 }
 
-/** Each operation into the first row that is free. */
+/** Puts each operation into the first free row. */
 function placedInRows(operations: readonly PageOperation[]): Placed[] {
   const freeFrom: number[] = [];
   return operations.map((operation) => {

@@ -1,6 +1,6 @@
 /**
- * The whole run in one strip: who leads, when there were faults and elections, how much was sent; and the window that
- * the other pictures show, to be dragged.
+ * The whole run in one strip: leaders, faults, elections and the volume of messages. A draggable frame marks the window
+ * that the other pictures show.
  */
 import { numberAt, secondsText, Surface, ticks } from './canvas.ts';
 import type { MessageTable } from './message-table.ts';
@@ -19,7 +19,7 @@ export class Overview {
   readonly #time: TimeWindow;
   readonly #table: MessageTable;
   readonly #surface: Surface;
-  /** Everything but the window, which alone changes while scrubbing. */
+  /** A cached image of the strip without the frame, because only the frame changes during a drag. */
   #background: HTMLCanvasElement | undefined;
   group = -1;
 
@@ -31,7 +31,7 @@ export class Overview {
     this.#listen();
   }
 
-  /** The filter or the size changed. */
+  /** Discards the cached image. Call it when the filter or the size has changed. */
   forget(): void {
     this.#background = undefined;
   }

@@ -1,6 +1,4 @@
-/**
- * What the page is about: JSON, made small by gzip and written as base64.
- */
+/** Reads the page's embedded data, which is JSON, compressed with gzip and encoded as base64. */
 import { element } from './canvas.ts';
 
 export async function readData(): Promise<unknown> {

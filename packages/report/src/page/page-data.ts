@@ -1,6 +1,6 @@
 /**
- * What the page is given: columns of numbers rather than objects, so that a hundred thousand messages load at once.
- * Times are microseconds.
+ * The data of a page. It has columns of numbers rather than objects, so that 100,000 messages load quickly. Times are
+ * in microseconds.
  */
 import type { Moment } from './moment.ts';
 
@@ -14,7 +14,7 @@ export interface PageData {
     readonly replay: string;
     readonly simulatedUs: number;
     readonly isSimulated: boolean;
-    /** What the page shows of it. */
+    /** The part of the run that the page covers. */
     readonly fromUs: number;
     readonly toUs: number;
     readonly isWhole: boolean;
@@ -25,19 +25,19 @@ export interface PageData {
     readonly passed: boolean | undefined;
     readonly detail: string;
   }[];
-  /** Names of the nodes, and what ballots call them where that is something else, or ''. */
+  /** Each node's name, and its name in ballots if that differs, or else ''. */
   readonly nodes: readonly { readonly name: string; readonly inBallots: string }[];
   readonly clientPrefix: string;
-  /** None: the run has no elections and no ballots either, and the page does not speak of them. */
+  /** Empty if the run has no elections or ballots, in which case the page does not mention them. */
   readonly groups: readonly number[];
   readonly kinds: readonly string[];
   readonly fates: readonly string[];
   readonly messages: MessageColumns;
-  /** Each distinct message once: index into `kinds`, group (-1: none), text. */
+  /** Each distinct part of a message: its index in `kinds`, its group (-1 for none) and its text. */
   readonly parts: readonly (readonly [kind: number, group: number, text: string])[];
-  /** What shows of the faults, as bands. */
+  /** The faults' effects, which are drawn as bands. */
   readonly faults: readonly PageFault[];
-  /** The faults as they are counted. */
+  /** The faults as they were injected and counted. */
   readonly inflicted: readonly { readonly atUs: number; readonly text: string }[];
   readonly leaders: readonly LeaderSpan[];
   readonly elections: readonly PageElection[];
@@ -53,14 +53,14 @@ export interface PageData {
 }
 
 export interface MessageColumns {
-  /** Of the first the time, of the others the time since the one before. */
+  /** The time since the previous message was sent. The first message has its absolute time. */
   readonly sentDeltaUs: readonly number[];
   readonly tookUs: readonly number[];
   readonly from: readonly number[];
   readonly to: readonly number[];
   readonly fate: readonly number[];
   readonly partCount: readonly number[];
-  /** The parts of all messages, one after the other: indices into `parts`. */
+  /** The parts of all messages in sequence, as indices into `PageData.parts`. */
   readonly parts: readonly number[];
 }
 
@@ -80,7 +80,7 @@ export interface LeaderSpan {
   readonly ballot: string;
   readonly fromUs: number;
   readonly toUs: number;
-  /** From here on another one leads with a higher ballot, and this one has not noticed; `toUs` when that never was. */
+  /** When a leader with a higher ballot took over without this one noticing. Equal to `toUs` if that never happened. */
   readonly supersededUs: number;
 }
 
@@ -89,11 +89,11 @@ export interface PageElection {
   readonly process: number;
   /** "ballot 3.n2", or "term 3". */
   readonly ballot: string;
-  /** By votes; otherwise by promises. */
+  /** True for an election by votes, and false for one by promises. */
   readonly isVote: boolean;
   readonly isChange: boolean;
   readonly preparedUs: number;
-  /** -1: never. */
+  /** When the candidate became leader, and when it first decided. -1 means never. */
   readonly ledUs: number;
   readonly decidedUs: number;
 }
@@ -103,7 +103,7 @@ export type StoryKind = 'fault' | 'healed' | 'election' | 'leader' | 'decision' 
 export interface StoryItem {
   readonly atUs: number;
   readonly kind: StoryKind;
-  /** -1: of no group in particular. */
+  /** -1 if the item concerns no particular group. */
   readonly group: number;
   readonly text: string;
 }
@@ -114,28 +114,28 @@ export interface PageKey {
   readonly explanation: string;
   /** Where the longest order ends; -1 when it covers everything. */
   readonly stuckUs: number;
-  /** In the whole run: all of its operations, and those that have a place in the order. */
+  /** The number of the key's operations in the whole run, and the number of those in the order that was found. */
   readonly count: number;
   readonly placed: number;
-  /** Those that the page shows, by invocation. */
+  /** The operations that the page shows, in the order of invocation. */
   readonly operations: readonly PageOperation[];
 }
 
 export interface PageOperation {
   readonly client: number;
-  /** "put v17", for the bar. */
+  /** The text on the bar, such as "put v17". */
   readonly label: string;
-  /** With the result, for the hover. */
+  /** The tooltip's text, which includes the result. */
   readonly text: string;
   readonly kind: 'read' | 'write';
   readonly outcome: 'ok' | 'failed' | 'unknown';
   readonly invokedUs: number;
-  /** -1: never returned. */
+  /** -1 if the operation never returned. */
   readonly returnedUs: number;
-  /** When it takes effect, and as the how many-th on its key; -1: it has no place in the order. */
+  /** When the operation takes effect, and its index in the key's order. Both are -1 if it is not in the order. */
   readonly effectUs: number;
   readonly place: number;
-  /** Why it cannot come next where the order ends; empty where that is not the question. */
+  /** Why the operation cannot come next where the order ends. Empty unless it is a candidate for that position. */
   readonly stuck: string;
 }
 
@@ -143,13 +143,13 @@ export interface PageOperation {
 export interface Opening {
   readonly fromUs: number;
   readonly toUs: number;
-  /** -1: all. */
+  /** The group to show. -1 means all groups. */
   readonly group: number;
   readonly key: number;
   readonly why: string;
 }
 
-/** What the page of several runs is given. */
+/** The data of a page that compares several runs. */
 export interface ComparisonData {
   readonly runs: readonly PageData[];
   readonly opening: Moment;

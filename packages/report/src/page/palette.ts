@@ -3,7 +3,7 @@
  */
 export interface KindStyle {
   readonly color: string;
-  /** Drawn above the others, and never left out. */
+  /** Whether the kind is drawn on top, and is thinned out separately from the frequent kinds. */
   readonly important: boolean;
   readonly means: string;
 }

@@ -1,15 +1,15 @@
 /**
- * Plays the run: a moment that goes through the window, and takes the window along. How fast follows from how much time
- * the window shows.
+ * Plays the run: a position moves through the window, and then scrolls the window. The speed is proportional to the
+ * window's width.
  */
 import { element } from './canvas.ts';
 import type { TimeWindow } from './time-window.ts';
 
-/** What the window shows takes so long. */
+/** The real time that it takes to play one window's width. */
 const WINDOW_MS = 12_000;
-/** From here on the window moves instead. */
+/** When the position reaches this fraction of the window, the window starts to scroll. */
 const FOLLOW_SHARE = 0.7;
-/** A tab that was hidden goes on where it was. */
+/** Limits one frame's step, so that a tab that was hidden continues where it stopped. */
 const FRAME_MS_MAX = 100;
 
 export class Playback {
@@ -28,7 +28,7 @@ export class Playback {
     return this.#frameMs !== undefined;
   }
 
-  /** Undefined while there is none in view. */
+  /** The playback position. Undefined if it is not in view. */
   get atUs(): number | undefined {
     const { fromUs, toUs } = this.#time;
     return this.#atUs === undefined || this.#atUs < fromUs || this.#atUs > toUs ? undefined : this.#atUs;
@@ -54,7 +54,7 @@ export class Playback {
     const passedMs = Math.min(Math.max(0, nowMs - this.#frameMs), FRAME_MS_MAX);
     this.#frameMs = nowMs;
     const { fromUs, widthUs, endUs } = this.#time;
-    // Somebody may have moved the window meanwhile.
+    // The user may have moved the window since the last frame.
     const atUs = (this.atUs ?? fromUs) + (passedMs / WINDOW_MS) * widthUs;
     this.#atUs = Math.min(atUs, endUs);
     this.#time.pan(Math.max(0, atUs - (fromUs + FOLLOW_SHARE * widthUs)));

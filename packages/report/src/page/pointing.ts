@@ -1,6 +1,4 @@
-/**
- * What is under the pointer on a diagram is told in words, and its arrow stands out.
- */
+/** Shows a tooltip for the message or fault under the pointer, and highlights the message's arrow. */
 import { oncePerFrame, secondsText, steer } from './canvas.ts';
 import type { Diagram } from './diagram.ts';
 import type { MessageTable } from './message-table.ts';
@@ -12,7 +10,7 @@ export interface Explained {
   readonly data: PageData;
   readonly table: MessageTable;
   readonly redraw: () => void;
-  /** Told the place on the diagram; undefined: the pointer has left it. */
+  /** Called with the pointer's x coordinate, or with undefined when the pointer leaves the diagram. */
   readonly onPoint: (x: number | undefined) => void;
 }
 

@@ -1,12 +1,10 @@
-/**
- * The run in sentences, next to the diagram: what happens in the window, and lists to jump by.
- */
+/** The panel beside the diagram that describes the window's events in sentences, and the lists of events to jump to. */
 import { element, make, secondsText } from './canvas.ts';
 import type { PageData, StoryItem } from './page-data.ts';
 import type { TimeWindow } from './time-window.ts';
 
 const ROWS_MAX = 60;
-/** Faults before the window that explain it. */
+/** The number of faults from before the window that are listed as context. */
 const EARLIER_MAX = 2;
 
 export interface JumpTarget {
@@ -54,7 +52,7 @@ export class StoryPanel {
   }
 }
 
-/** The three lists of places worth a look. */
+/** The three lists of events to jump to. */
 export function jumpTargets(data: PageData): Readonly<Record<'elections' | 'faults' | 'violations', JumpTarget[]>> {
   const around = (fromUs: number, toUs: number, text: string, group = -1, key = -1): JumpTarget => {
     const margin = Math.max(1000, (toUs - fromUs) * 0.25);

@@ -33,7 +33,7 @@ export class TimeWindow {
     this.#listeners.push(listener);
   }
 
-  /** Keeps the width where it can, and stays within what there is. */
+  /** Shows the span. If it extends beyond the run, it is shifted, and narrowed only if it is longer than the run. */
   show(fromUs: number, toUs: number): void {
     const width = Math.min(Math.max(toUs - fromUs, WINDOW_US_MIN), this.endUs - this.beginUs);
     this.#fromUs = Math.min(Math.max(fromUs, this.beginUs), this.endUs - width);
@@ -41,7 +41,7 @@ export class TimeWindow {
     for (const listener of this.#listeners) listener();
   }
 
-  /** `atUs` stays where it is; a factor below 1 shows less time. */
+  /** Zooms around `atUs`, which keeps its position on screen. A factor below 1 zooms in. */
   zoom(atUs: number, factor: number): void {
     const width = Math.min(Math.max(this.widthUs * factor, WINDOW_US_MIN), this.endUs - this.beginUs);
     const share = (atUs - this.#fromUs) / this.widthUs;

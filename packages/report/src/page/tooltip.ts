@@ -1,6 +1,4 @@
-/**
- * What is under the pointer, in words.
- */
+/** The tooltips of messages and operations. */
 import { durationText, element, make, numberAt, secondsText } from './canvas.ts';
 import type { MessageTable } from './message-table.ts';
 import type { PageData, PageOperation } from './page-data.ts';
