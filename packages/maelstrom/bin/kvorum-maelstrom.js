@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Old versions of Node.js read this file too, and get a sentence instead of a SyntaxError: nothing new may stand in it.
+// This file must use no new syntax, so that old versions of Node.js print a message instead of a SyntaxError.
 const [major, minor] = process.versions.node.split('.').map(Number);
 const supported = major >= 24 || minor >= { 20: 19, 22: 13, 23: 5 }[major];
 const main = new URL('../dist/main.js', import.meta.url).href;

@@ -6,7 +6,7 @@ export type { RpcErrorName } from './node/rpc-error.ts';
 export { isDefinite, RpcError } from './node/rpc-error.ts';
 export { runOnStdio } from './node/stdio.ts';
 
-// ---- what several programs need, on top ----
+// ---- building blocks that several programs share ----
 
 export { DeltaMap } from './node/delta-map.ts';
 export { HopTime } from './node/hop-time.ts';

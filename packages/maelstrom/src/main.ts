@@ -1,6 +1,4 @@
-/**
- * The program `kvorum-maelstrom`: a node by its name, or the workbench.
- */
+/** The command `kvorum-maelstrom`. It runs a node program by name, or the workbench. */
 import { readFileSync } from 'node:fs';
 import { runOnStdio } from './node/stdio.ts';
 import { loadProgram, programs } from './programs/index.ts';
@@ -9,7 +7,7 @@ export async function main([command, ...args]: readonly string[]): Promise<void>
   if (command === 'test') {
     const { test } = await import('./workbench/cli.ts');
     const status = await test(args);
-    // Nothing that a run has left is waited for, but for its words.
+    // Exit once the output is flushed, without waiting for timers or handles that the run has left.
     process.stdout.write('', () => process.exit(status));
   } else if (command === '--version' || command === '-V') {
     const manifest = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {

@@ -1,14 +1,15 @@
 /**
- * A map that every node has and that only grows: what a node adds goes to each of the others until they have confirmed
- * it. Delta-state CRDTs (Almeida, Shoker and Baquero, "Delta state replicated data types", 2018): `join` puts two
- * values of a key together; it must be commutative, associative and idempotent, so that neither order nor repetition
+ * A grow-only map that is replicated to every node, as a delta-state CRDT (Almeida, Shoker and Baquero, "Delta state
+ * replicated data types", 2018). A node sends its changes to each peer until that peer acknowledges them. `join` merges
+ * two values of a key. It must be commutative, associative and idempotent, so that neither reordering nor duplication
  * matters.
  *
- * Cost: one message and its confirmation per change, node and interval, with what is new in it; a message has so many
- * entries at most, and one is under way to each node. Failure: every node takes changes at any time; what was cut off
- * arrives an interval and a timeout after the links are back, as long as an answer takes no more than two seconds. A
- * digest now and then finds maps that differ although all was confirmed, such as that of a node that lost its memory:
- * it is sent everything again.
+ * Cost: in each interval with changes, one message with the changed entries to each peer, and its acknowledgement. A
+ * message has at most `ENTRIES_MAX` entries, and only one is in flight to each peer.
+ *
+ * Failure: every node accepts changes at all times. After a partition heals, the missing changes arrive within an
+ * interval and a timeout, if a reply takes at most two seconds. Periodic digests detect maps that differ although
+ * everything was acknowledged, as after a node has lost its memory. That node is then sent all entries again.
  */
 import type { MaelstromNode } from './maelstrom-node.ts';
 import { integerOf, listOf } from './message.ts';
@@ -20,10 +21,10 @@ const DIGEST_INTERVAL_MS = 2000;
 const ENTRIES_MAX = 1000;
 
 interface Peer {
-  /** Keys whose present value it has not confirmed, but for those on their way. */
+  /** The keys whose current value the peer has not acknowledged, except those in flight. */
   readonly pending: Set<string>;
   asking: boolean;
-  /** Its digest and this node's when they were compared last. */
+  /** The peer's digest and this node's digest at their last comparison. */
   lastDigests: string;
 }
 
@@ -32,7 +33,7 @@ export class DeltaMap<V> {
   readonly #node: MaelstromNode;
   readonly #join: (a: V, b: V) => V;
   readonly #peers = new Map<string, Peer>();
-  /** The sum of the entries' hashes: the same for equal maps, in whatever order they grew. */
+  /** The sum of the entries' hashes. Equal maps have equal digests, whatever the order of their changes. */
   #digest = 0;
 
   constructor(node: MaelstromNode, join: (a: V, b: V) => V, isValue: (value: unknown) => value is V) {
@@ -56,7 +57,7 @@ export class DeltaMap<V> {
     });
   }
 
-  /** Changes it here, and before long everywhere. */
+  /** Joins the value into the local map, and queues the key for all peers. */
   add(key: string, value: V): void {
     this.#set(key, value);
     for (const { pending } of this.#peers.values()) pending.add(key);
@@ -81,7 +82,7 @@ export class DeltaMap<V> {
       const entries = keys.map((key) => [key, this.entries.get(key)]);
       await this.#node.rpc(id, { type: 'delta', entries }, ANSWER_MS_MAX);
     } catch {
-      // Cut off, or late: they are sent again.
+      // The peer is unreachable or slow, so send these keys again later.
       for (const key of keys) peer.pending.add(key);
     }
     peer.asking = false;
@@ -97,7 +98,8 @@ export class DeltaMap<V> {
     const peer = this.#peers.get(src);
     if (peer === undefined) return;
     const digests = `${digest} ${this.#digest}`;
-    // Changes are on their way all the time. Two maps that differ and stand still have nothing on its way.
+    // Digests also differ while changes are in flight. So resend everything only if both are unchanged since the last
+    // comparison.
     if (digest !== this.#digest && digests === peer.lastDigests)
       for (const key of this.entries.keys()) peer.pending.add(key);
     peer.lastDigests = digests;

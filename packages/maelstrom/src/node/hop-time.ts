@@ -1,7 +1,8 @@
 /**
- * How long a message takes from node to node, by whatever way: half of what some questions took lately, the middle one
- * of them, so that neither an idle moment nor a busy one counts for much. Cost: a question and an answer a second and
- * node; to all others, as long as nobody has answered.
+ * Estimates the one-way delay between nodes, over any route, as half the median of the recent round-trip times. The
+ * median ignores brief idle or busy periods.
+ *
+ * Cost: each node sends one ping a second and gets one reply. It pings all peers until the delay is known.
  */
 import type { Links } from './links.ts';
 import type { MaelstromNode } from './maelstrom-node.ts';
@@ -16,7 +17,7 @@ export class HopTime {
   #tookMs: readonly number[] = [];
   #onKnown: (() => void) | undefined;
 
-  /** Of a node that had its `init`. */
+  /** The node must have received its `init`. */
   constructor(node: MaelstromNode, links: Links) {
     this.#node = node;
     this.#links = links;
@@ -36,18 +37,18 @@ export class HopTime {
     });
   }
 
-  /** 0 as long as it is not known. */
+  /** The estimated delay. 0 before the first reply. */
   get ms(): number {
     const sorted = [...this.#tookMs].sort((a, b) => a - b);
     return (sorted[sorted.length >> 1] ?? 0) / 2;
   }
 
-  /** Whether there are as many answers as half of the other nodes. */
+  /** Whether the number of samples has reached half the number of peers. */
   get isKnown(): boolean {
     return this.#tookMs.length >= this.#node.peers.length / 2;
   }
 
-  /** Calls back once. A node that is cut off from all others knows nothing until that is over. */
+  /** Calls back once, when the delay is known. An isolated node waits until it reaches its peers again. */
   whenKnown(callback: () => void): void {
     this.#onKnown = callback;
     if (this.isKnown) this.#tell();

@@ -1,6 +1,6 @@
 /**
- * Cuts text that comes in pieces into lines, without their ends. A line that is longer than any message can be is not
- * kept.
+ * Splits a stream of text into lines, without their line breaks. A line that is longer than any valid message is
+ * discarded.
  */
 export const LINE_LENGTH_MAX = 64 * 1024 * 1024;
 
@@ -27,7 +27,7 @@ export class Lines {
     this.#keep(rest);
   }
 
-  /** What came last is a line, too, unless it is empty. */
+  /** Ends the input. An unterminated last line is delivered too, unless it is empty. */
   end(): void {
     if (this.#length > 0) this.#finish();
   }

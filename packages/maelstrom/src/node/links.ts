@@ -1,13 +1,13 @@
 /**
- * Links between nodes as protocols like them: what is sent arrives in order and once, as over a connection, and by way
- * of others where the direct way is cut (routes.ts).
+ * Ordered links between nodes. Messages arrive in order and at most once, as over a connection, and travel through
+ * other nodes if the direct link is cut (routes.ts). A message on such a link is called a word.
  *
- * On a network whose messages overtake each other, waiting for the slow ones would make all of them slow. So each
- * message repeats what its receiver has not confirmed, as long as that is little, and the fastest one counts. What was
- * not confirmed for {@link REPEAT_MS_MAX} is lost, and what came after it goes on.
+ * The network reorders messages, and waiting for a slow one would delay all later ones. So each message also repeats
+ * the words that its receiver has not acknowledged, if they are few, and the first copy to arrive counts. A word that
+ * stays unacknowledged for {@link REPEAT_MS_MAX} is given up, and the later words are delivered without it.
  *
- * Cost: a repetition or a confirmation where nothing else was said for a tenth of a second. All repetitions on a link
- * share one {@link RepeatBudget}.
+ * Cost: a separate retransmission or acknowledgement only when a link has been idle for 100 ms. All retransmissions on
+ * a link share one {@link RepeatBudget}.
  */
 import type { MaelstromNode } from './maelstrom-node.ts';
 import type { Body } from './message.ts';
@@ -19,7 +19,7 @@ import { RpcError } from './rpc-error.ts';
 const REPEAT_INTERVAL_MS = 100;
 const REPEAT_MS_MAX = 1000;
 const UNCONFIRMED_MAX = 1000;
-/** Of a node that goes on: far more than it says while it is cut off. */
+/** The most words that a peer may declare lost at once. This is far more than a node sends during a partition. */
 const LOST_MAX = 1e6;
 
 interface Word {
@@ -29,19 +29,19 @@ interface Word {
   readonly sentMs: number;
 }
 
-/** What this node and another one say to each other, each counting its words. */
+/** The state of both directions between this node and one peer. Each side numbers its own words. */
 interface Link {
   sent: number;
-  /** In order, without a gap. */
+  /** The sent words that the peer has not acknowledged, in order and without a gap. */
   unconfirmed: readonly Word[];
   readonly repeatBudget: RepeatBudget;
-  /** Every word up to there was taken, or is lost. */
+  /** Every word of the peer up to this number has been delivered or is lost. */
   received: number;
-  /** Words that came before one that is still missing. */
+  /** The words that arrived out of order, by number. */
   readonly early: Map<number, Body>;
-  /** The other one does not know yet what was received. */
+  /** Whether this node owes the peer an acknowledgement. */
   owesWord: boolean;
-  /** Something was said since the last look. */
+  /** Whether this node has sent the peer a message in the current interval. */
   isBusy: boolean;
 }
 
@@ -50,7 +50,7 @@ export class Links {
   readonly #routes: Routes;
   readonly #links = new Map<string, Link>();
 
-  /** Of a node that had its `init`; one for each node. */
+  /** The node must have received its `init`. Create only one instance per node. */
   constructor(node: MaelstromNode) {
     this.#node = node;
     this.#routes = new Routes(node, (body, from) => {
@@ -77,7 +77,7 @@ export class Links {
     });
   }
 
-  /** Says something to another node, which handles it as if it had come directly; no reply comes back. */
+  /** Sends a message to a peer, which handles it as if it had arrived directly. There is no reply. */
   send(peer: string, body: Body): void {
     const link = this.#links.get(peer);
     if (link === undefined) {
@@ -89,16 +89,16 @@ export class Links {
     const word = { number: link.sent, body, length: JSON.stringify(body).length, sentMs };
     const before = link.unconfirmed.slice(1 - UNCONFIRMED_MAX);
     link.unconfirmed = [...before, word];
-    // The others wait for the oldest.
+    // The oldest words are repeated first, because the receiver cannot deliver later ones without them.
     this.#say(peer, link, [word, ...link.repeatBudget.take(before)]);
   }
 
-  /** Says something that may be lost, and waits for nothing that was said before. */
+  /** Sends a message outside the link's order, without retransmission. */
   sendLoose(peer: string, body: Body): void {
     this.#routes.send(peer, body);
   }
 
-  /** Whether there is a way to that node and one back, as far as is known. */
+  /** Whether routes to the peer and back exist, as far as this node knows. */
   reaches(peer: string): boolean {
     return this.#routes.reaches(peer);
   }

@@ -1,12 +1,13 @@
 /**
- * A node of the Maelstrom protocol: handlers by type of message, requests to other nodes and services, replies.
+ * A node of the Maelstrom protocol. It dispatches messages to handlers by type, sends requests to other nodes and to
+ * services, and sends replies.
  *
- * The harness stops listening to a node for good after one line that it cannot take, without telling anybody. So
- * nothing leaves but whole messages of this node to somebody who is there: a node of the cluster, a service, or a
- * client that waits for this very reply. A client that has waited too long may be gone, and gets none.
+ * After one invalid line, Maelstrom's harness silently stops reading a node's output. So this class writes only
+ * well-formed messages, and only to a recipient that exists: a node of the cluster, a service, or a client that waits
+ * for this reply. A client that has waited too long may no longer exist, and gets no reply.
  *
- * State: who this node is, requests that wait for a reply, clients' requests that wait for theirs. Invariant: each
- * request is answered at most once.
+ * State: this node's identity, its own requests that await a reply, and the clients' requests that it has yet to
+ * answer. Invariant: each request is answered at most once.
  */
 import type { CancelTimer, Clock, Random } from '@kvorum/common';
 import type { Body, Message } from './message.ts';
@@ -16,26 +17,28 @@ import { RpcError } from './rpc-error.ts';
 export interface NodePorts {
   readonly clock: Clock;
   readonly random: Random;
-  /** Takes one line, without its end. */
+  /** Writes one line of output. `line` has no line break. */
   readonly write: (line: string) => void;
-  /** For people. */
+  /** Writes a diagnostic message. */
   readonly log: (text: string) => void;
 }
 
-/** Returns what to reply, without `in_reply_to`; undefined for nothing. An RpcError becomes an error reply. */
+/**
+ * Returns the reply's body without `in_reply_to`, or undefined for no reply. A thrown RpcError becomes an error reply.
+ */
 export type Handler = (body: Body, src: string) => Body | undefined | Promise<Body | undefined>;
 
-/** Of the harness, by their names. */
+/** The names of the harness's services. */
 export const SERVICES: readonly string[] = ['lin-kv', 'seq-kv', 'lww-kv', 'lin-tso'];
-/** The harness gives a client up after 5 s, and the request may have been on its way for long. */
+/** The harness abandons a client after 5 s, and the request may have spent part of that time in the network. */
 const REPLY_MS_MAX = 3500;
 const RPC_TIMEOUT_MS = 1000;
 /**
- * So long after `init` the other nodes are there for certain; or once a client asks for anything, as it does when all
- * are.
+ * The other nodes are certainly running this long after `init`. A client's request proves that earlier, because clients
+ * start after all nodes.
  */
 const START_MS_MAX = 1000;
-/** Messages that are kept until `init` comes. */
+/** The most messages that are buffered before `init` arrives. */
 const EARLY_MESSAGES_MAX = 10_000;
 
 interface PendingRpc {
@@ -48,8 +51,9 @@ export class MaelstromNode {
   readonly clock: Clock;
   readonly random: Random;
   /**
-   * A request is not answered later, milliseconds: its client may be gone, and a word to somebody who is gone makes the
-   * harness deaf. Infinity where clients outlive a request without an answer: with lin-kv, transactions and unique-ids.
+   * The longest time after which a request is still answered, in milliseconds. Later its client may no longer exist,
+   * and a message to such a client makes the harness stop reading this node. Set it to Infinity if clients survive a
+   * timeout, as in the workloads lin-kv, unique-ids and those of transactions.
    */
   replyMsMax = REPLY_MS_MAX;
   readonly #ports: NodePorts;
@@ -59,13 +63,13 @@ export class MaelstromNode {
   #id = '';
   #nodeIds: readonly string[] = [];
   #neighbours: readonly string[] = [];
-  /** What came before `init`, and when. */
+  /** The messages that arrived before `init`, with their arrival times. */
   #early: { readonly message: Message; readonly cameMs: number }[] = [];
-  /** What waits for the other nodes, as long as they may not be there. */
+  /** The callbacks that wait until the other nodes are running. Undefined once they are. */
   #held: (() => void)[] | undefined = [];
   #lastMessageId = 0;
   readonly #rpcs = new Map<number, PendingRpc>();
-  /** Requests whose handlers have not ended. */
+  /** The number of requests whose handlers are still running. */
   #unanswered = 0;
   #onIdle: () => void = () => undefined;
 
@@ -84,7 +88,7 @@ export class MaelstromNode {
     });
   }
 
-  /** Empty before `init`. */
+  /** This node's id. Empty before `init`. */
   get id(): string {
     return this.#id;
   }
@@ -99,8 +103,8 @@ export class MaelstromNode {
   }
 
   /**
-   * Whom `topology` suggested to talk to; none before, and where it comes not at all. Every node reaches every other
-   * one anyway.
+   * The neighbours that the message `topology` has suggested. Empty without that message. A node may still send to any
+   * other node.
    */
   get neighbours(): readonly string[] {
     return this.#neighbours;
@@ -110,32 +114,32 @@ export class MaelstromNode {
     this.#ports.log(text);
   }
 
-  /** Has messages of that type handled; a later handler takes the place of an earlier one. */
+  /** Registers the handler for a type of message. It replaces an earlier handler of that type. */
   handle(type: string, handler: Handler): this {
     this.#handlers.set(type, handler);
     return this;
   }
 
-  /** The same for what only nodes say to each other: clients are told that there is no such type. */
+  /** Like `handle`, for messages that only nodes and services may send. To clients, the type is unknown. */
   handlePeers(type: string, handler: Handler): this {
     this.#peerHandlers.set(type, handler);
     return this;
   }
 
-  /** Calls back once this node knows who it is, before any other message is handled. */
+  /** Calls back once this node has its id, before any other message is handled. */
   onInit(callback: () => void): this {
     this.#onInit.push(callback);
     return this;
   }
 
-  /** Calls back once the other nodes are there, too: what is sent to them before waits until then. */
+  /** Calls back once the other nodes are running too. Messages to them are held back until then. */
   onReady(callback: () => void): this {
     if (this.#held === undefined) this.#callBack(callback);
     else this.#held.push(callback);
     return this;
   }
 
-  /** Calls back every `ms` milliseconds, give or take a tenth, so that nodes do not beat in time. */
+  /** Calls back every `ms` milliseconds, with 10 % of jitter so that nodes do not act in step. */
   every(ms: number, callback: () => void): CancelTimer {
     let cancelTimer: CancelTimer;
     const wait = (): void => {
@@ -149,7 +153,7 @@ export class MaelstromNode {
     return () => cancelTimer();
   }
 
-  /** Says something to a node or a service that needs no reply. */
+  /** Sends a message to a node or a service, and expects no reply. */
   send(dest: string, body: Body): void {
     if (!this.#isThere(dest)) {
       this.log(`not sent, as there is no node or service "${dest}": ${body.type}`);
@@ -169,7 +173,10 @@ export class MaelstromNode {
     for (const callback of held) this.#callBack(callback);
   }
 
-  /** Asks a node or a service. Rejects with its RpcError, or with `timeout`: then nobody knows what became of it. */
+  /**
+   * Sends a request to a node or a service. Rejects with the reply's RpcError, or with `timeout`, which leaves the
+   * outcome unknown.
+   */
   rpc(dest: string, body: Body, timeoutMs: number = RPC_TIMEOUT_MS): Promise<Body> {
     this.#lastMessageId += 1;
     const id = this.#lastMessageId;
@@ -190,8 +197,8 @@ export class MaelstromNode {
   }
 
   /**
-   * Takes a line of input, which may have waited so long to be read. What is wrong with it is logged, and answered
-   * where that can be.
+   * Handles a line of input, which may have waited `waitedMs` to be read. A malformed message is logged, and is
+   * answered with an error if possible.
    */
   receive(line: string, waitedMs = 0): void {
     let message;
@@ -204,19 +211,19 @@ export class MaelstromNode {
     this.take(message, waitedMs);
   }
 
-  /** Takes a message that is nobody else's any more. */
+  /** Handles a parsed message. The node takes ownership of it, so the caller must not change it afterwards. */
   take(message: Message, waitedMs = 0): void {
     const cameMs = this.clock.monotonicMs() - waitedMs;
     if (message.body.type === 'init') this.#init(message);
     else if (this.#id !== '') this.#handle(message, cameMs);
-    // Others may have been told who they are before this node was.
+    // Other nodes may have received their `init` earlier, and already be sending.
     else if (this.#early.length < EARLY_MESSAGES_MAX) {
       if (this.#early.push({ message, cameMs }) === 1)
         this.log(`${message.src} spoke before init, which is waited for`);
     } else this.log(`dropped a message from ${message.src}: too many messages arrived before init`);
   }
 
-  /** Calls back once no request waits for its reply; no more will come. */
+  /** Calls back once all requests are answered. Call it when the input has ended. */
   whenIdle(callback: () => void): void {
     if (this.#early.length > 0) this.log(`init never came: ${this.#early.length} messages are left without an answer`);
     this.#onIdle = callback;
@@ -240,7 +247,7 @@ export class MaelstromNode {
     }
     if (problem !== undefined) {
       this.log(problem.message);
-      // Without a name of its own it cannot say a word.
+      // A node cannot send anything before it has an id.
       if (this.#id !== '') this.#reply(src, body, errorBody(problem));
       return;
     }
@@ -254,7 +261,7 @@ export class MaelstromNode {
     }
   }
 
-  /** Whoever fails, the node is there, and must say so. */
+  /** Runs the callback, and only logs an exception, because the node must still answer `init` and other requests. */
   #callBack(callback: () => void): void {
     try {
       callback();
@@ -293,7 +300,7 @@ export class MaelstromNode {
       this.log(`ignored, as ${pending.dest} was asked: a reply of ${src}`);
       return;
     }
-    // It may come after its deadline.
+    // A reply that arrives after its request has timed out is ignored without a log line.
     if (pending === undefined && (id < 1 || id > this.#lastMessageId))
       this.log(`a reply to ${id}, which was never asked`);
     if (pending === undefined) return;
@@ -308,11 +315,11 @@ export class MaelstromNode {
     let reply: Body | undefined;
     try {
       const result = handler(body, src);
-      // What is answered at once leaves at once.
+      // Await only a promise, so that a synchronous handler's reply is sent at once.
       reply = result instanceof Promise ? await result : result;
     } catch (error) {
       if (!(error instanceof RpcError)) this.log(`${body.type} failed: ${(error as Error).stack ?? String(error)}`);
-      // Nobody else would hear of it.
+      // The sender expects no reply, so only the log can show the error.
       else if (body.msg_id === undefined) this.log(`ignored: ${JSON.stringify(body.type)} of ${src}: ${error.message}`);
       reply = errorBody(error instanceof RpcError ? error : new RpcError('crash', String(error)));
     }
@@ -329,9 +336,9 @@ export class MaelstromNode {
     this.#write(dest, { ...errorBody(new RpcError('crash', 'the reply is no JSON')), in_reply_to: id });
   }
 
-  /** Returns whether it could be written. */
+  /** Returns whether the message was written. */
   #write(dest: string, body: Body): boolean {
-    // A program in JavaScript may say anything.
+    // A handler in plain JavaScript may return any value.
     if (!isObject(body)) {
       this.log(`not sent, as it is no object: ${JSON.stringify(body)} to ${dest}`);
       return false;

@@ -1,12 +1,10 @@
-/**
- * What nodes, clients and services say to each other: one JSON object a line.
- */
+/** The messages between nodes, clients and services: one JSON object per line. */
 import { RpcError } from './rpc-error.ts';
 
-/** What a message says. Nodes may use any fields of their own among themselves. */
+/** The body of a message. Messages between nodes may have any further fields. */
 export interface Body {
   readonly type: string;
-  /** Set by whoever wants a reply. */
+  /** Set by a sender that expects a reply. */
   readonly msg_id?: number;
   /** The `msg_id` that this one answers. */
   readonly in_reply_to?: number;
@@ -27,8 +25,8 @@ export function parseMessage(line: string): Message {
 }
 
 /**
- * The same, whatever the body has; other fields may stand beside it. `noBody` stands for one that is absent, if that
- * may be.
+ * Parses a message without checking its body's fields, and keeps any extra top-level fields. If `noBody` is given, it
+ * replaces a missing body.
  */
 export function parseEnvelope(line: string, noBody?: object): Message {
   const message = parseObject(line);
@@ -61,17 +59,22 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Equal values are equal text, whatever the order of their fields; 1 and "1" are two. */
+/**
+ * Serializes a value so that equal values give equal text, whatever the order of their fields. 1 and "1" stay distinct.
+ */
 export function canonicalText(value: unknown): string {
   return JSON.stringify(value ?? null, (_, part: unknown) =>
     isObject(part) ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1))) : part,
   );
 }
 
-/** JSON can be read at any depth, but not written: what nodes add around it to pass it on must find room, too. */
+/**
+ * `JSON.parse` accepts any depth of nesting, but `JSON.stringify` does not. This limit leaves room for the envelopes
+ * that nodes add.
+ */
 const DEPTH_MAX = 500;
 
-/** Why a value could not be said again as it was, if so. */
+/** Returns why the value could not be serialized again unchanged, or undefined if it can. */
 export function flawOf(value: unknown, levels = DEPTH_MAX): string | undefined {
   if (typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER)
     return `${value} is beyond 2^53 and may not be the number that was meant`;
@@ -86,7 +89,7 @@ export function flawOf(value: unknown, levels = DEPTH_MAX): string | undefined {
 
 // ---- fields of a body: each throws `malformed-request` with the name of the field ----
 
-/** Any value, null included. */
+/** The field's value, which may be of any type, including null. */
 export function fieldOf(body: Body, name: string): unknown {
   if (!Object.hasOwn(body, name)) throw malformed(body, `needs the field "${name}"`);
   return body[name];

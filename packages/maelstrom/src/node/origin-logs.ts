@@ -1,20 +1,20 @@
 /**
- * What each node was told first, in the order it was told: a value is known by its node and its place there. How far
- * somebody has the log of each node says all that he has.
+ * One log per node, with the values that clients gave to that node, in order. A value is identified by its origin node
+ * and its index there, so the lengths of the logs describe everything that a node has.
  */
 export type Item = readonly [origin: string, place: number, value: unknown];
 
-/** By node: so many values, without a gap. */
+/** For each origin, the length of its log's prefix without a gap. */
 export type Lengths = Readonly<Record<string, number>>;
 
 interface OriginLog {
-  /** Some may be missing, beyond `length`. */
+  /** There may be gaps at and after `length`. */
   readonly values: unknown[];
   length: number;
 }
 
 export class OriginLogs {
-  /** All of them, in the order in which they came here. */
+  /** The values of all origins, in the order in which they arrived here. */
   readonly values: unknown[] = [];
   readonly #logs = new Map<string, OriginLog>();
 
@@ -22,14 +22,14 @@ export class OriginLogs {
     return Object.fromEntries([...this.#logs].map(([origin, { length }]) => [origin, length]));
   }
 
-  /** A new value of that node. */
+  /** Appends a new value to the origin's log. */
   append(origin: string, value: unknown): Item {
     const item: Item = [origin, this.#log(origin).values.length, value];
     this.merge([item]);
     return item;
   }
 
-  /** Returns those that were new here. */
+  /** Adds the items, and returns those that were new. */
   merge(items: readonly Item[]): Item[] {
     return items.filter(([origin, place, value]) => {
       const log = this.#log(origin);
@@ -41,7 +41,7 @@ export class OriginLogs {
     });
   }
 
-  /** What somebody who has so much lacks of what is here, up to there. */
+  /** The items that a node with the given `lengths` lacks, up to `upTo`. */
   since(lengths: Lengths, upTo: Lengths = this.lengths): Item[] {
     const items: Item[] = [];
     for (const [origin, end] of Object.entries(upTo)) {

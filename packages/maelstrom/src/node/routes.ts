@@ -1,34 +1,37 @@
 /**
- * Ways between nodes where links are cut, in one direction or both: by way of others. Ten times a second every node
- * tells every other one who heard whom of late, so that each knows which ways there are, and takes a shortest one. Of
- * three nodes that hear each other in a circle only, each reaches both others.
+ * Routes messages through other nodes when links are cut in one or both directions. Ten times a second, every node
+ * tells each peer which nodes have recently received from which. Each node thus knows the working links, and picks a
+ * shortest route. Even three nodes whose links work only in a one-way ring all reach each other.
  *
- * Cost: that report, with a message that goes there anyway or on its own, and one message more for each node on the
- * way. A cut is noticed after {@link SILENCE_MS_MAX}.
+ * Cost: one report per peer and interval, attached to another message if there is one, and one more message for each
+ * intermediate node. A cut is noticed after {@link SILENCE_MS_MAX}.
  */
 import type { MaelstromNode } from './maelstrom-node.ts';
 import type { Body } from './message.ts';
 import { integerOf, objectOf, textOf } from './message.ts';
 
-/** A report goes over every link in this time. */
+/** A report is sent over every link once in this interval. */
 const REPORT_INTERVAL_MS = 100;
-/** A link over which nothing came for so long is cut. */
+/** A link counts as cut if nothing has arrived over it for this long. */
 const SILENCE_MS_MAX = 350;
 
-/** Whom a node did not hear, few as a rule, and when it said so by its own clock: the later one is right. */
+/**
+ * A node's report: the time on its own clock, and the nodes that it has not heard from, which are usually few. A later
+ * report replaces an earlier one.
+ */
 type Report = readonly [saidMs: number, unheard: readonly string[]];
 
 export class Routes {
   readonly #node: MaelstromNode;
   readonly #heardMs = new Map<string, number>();
   readonly #reports = new Map<string, Report>();
-  /** Who has had this interval's report. */
+  /** The peers that have been sent this interval's report. */
   readonly #told = new Set<string>();
 
-  /** Of a node that had its `init`. `onBody` gets what came here, however it came. */
+  /** The node must have received its `init`. `onBody` gets each message for this node, whichever route it took. */
   constructor(node: MaelstromNode, onBody: (body: Body, from: string) => void) {
     this.#node = node;
-    // Until it is known better, everybody hears everybody.
+    // Assume that all links work until reports arrive.
     for (const id of node.nodeIds) this.#reports.set(id, [-1, []]);
     for (const peer of node.peers) this.#heardMs.set(peer, node.clock.monotonicMs());
     node.handlePeers('pass', (body, src) => {
@@ -49,7 +52,7 @@ export class Routes {
     this.#pass({ type: 'pass', from: this.#node.id, to, hops: 0, body });
   }
 
-  /** Whether there is a way to that node and one back, as far as the reports tell. */
+  /** Whether the reports show a route to the peer and one back. */
   reaches(peer: string): boolean {
     const { id } = this.#node;
     return peer === id || (this.#firstHop(id, peer) !== undefined && this.#firstHop(peer, id) !== undefined);
@@ -64,7 +67,7 @@ export class Routes {
 
   #pass(body: Body): void {
     const to = textOf(body, 'to');
-    // Without a way, the direct one may be back.
+    // If no route is known, try the direct link, which may work again.
     this.#tell(this.#firstHop(this.#node.id, to) ?? to, body);
   }
 
@@ -81,7 +84,7 @@ export class Routes {
     this.#node.send(peer, { ...body, reports: Object.fromEntries(this.#reports) });
   }
 
-  /** Backwards from the end: who heard it directly, who heard those, and so on. */
+  /** The first hop of a shortest route. The breadth-first search runs backwards from the destination. */
   #firstHop(from: string, to: string): string | undefined {
     const reached = new Set([to]);
     for (const node of reached) {

@@ -1,6 +1,4 @@
-/**
- * The errors of the protocol. A definite one says that the request certainly had no effect, and never will have.
- */
+/** The errors of the Maelstrom protocol. A definite error means that the request has had no effect, and never will. */
 const codes = {
   timeout: 0,
   'node-not-found': 1,
@@ -21,7 +19,7 @@ const names = new Map<unknown, RpcErrorName>(Object.entries(codes).map(([name, c
 
 export class RpcError extends Error {
   override readonly name = 'RpcError';
-  /** One of the protocol's, or a number of somebody's own. */
+  /** One of the protocol's codes, or a custom number. */
   readonly code: number;
 
   constructor(code: RpcErrorName | number, text: string) {
@@ -38,7 +36,7 @@ export class RpcError extends Error {
   }
 }
 
-/** What is no known code may mean anything. */
+/** Whether the error code is definite. An unknown code is not. */
 export function isDefinite(code: unknown): boolean {
   const name = names.get(code);
   return name !== undefined && name !== 'timeout' && name !== 'crash';

@@ -1,6 +1,6 @@
 /**
- * Runs a node on standard input and output, as the harness starts it. Whatever goes wrong is a line on standard error:
- * a node that ends before the run does spoils the whole run.
+ * Runs a node on standard input and output, as the harness expects. Every error is only logged to standard error,
+ * because a node that exits early invalidates the whole run.
  */
 import { Console } from 'node:console';
 import { randomBytes } from 'node:crypto';
@@ -8,9 +8,12 @@ import type { Clock } from '@kvorum/common';
 import { Lines } from './lines.ts';
 import { MaelstromNode } from './maelstrom-node.ts';
 
-/** How often it is looked whether this process stood still: what is read right after that may have waited as long. */
+/**
+ * The interval at which the process checks whether it was paused. Input that is read right after a pause may have
+ * waited as long as the pause.
+ */
 const WATCH_MS = 250;
-/** Who reads no more is not waited for any longer. */
+/** The longest wait at exit for the output to be flushed, in case the reader has stopped reading. */
 const LAST_WORDS_MS_MAX = 10_000;
 
 export const systemClock: Clock = {
@@ -33,11 +36,12 @@ export function runOnStdio(setUp: (node: MaelstromNode) => void): void {
     write: (line) => write(`${line}\n`),
     log,
   });
-  // Standard output is the protocol's: one word of anybody else there, and the harness goes deaf.
+  // Redirect all other output to standard error, because one stray line on standard output makes the harness stop
+  // reading.
   globalThis.console = new Console(process.stderr);
   process.stdout.write = process.stderr.write.bind(process.stderr);
   process.on('uncaughtException', (error) => log(`the node goes on after ${error.stack ?? String(error)}`));
-  // Nobody listens any more: the run is over.
+  // An error on standard output means that the harness has closed it, so the run is over.
   process.stdout.on('error', () => process.exit());
   process.stderr.on('error', () => undefined);
   setUp(node);
@@ -51,20 +55,20 @@ export function runOnStdio(setUp: (node: MaelstromNode) => void): void {
   process.stdin.on('end', () => {
     lines.end();
     node.whenIdle(() => {
-      // To a pipe everything is written later.
+      // Writes to a pipe can be asynchronous, so exit only after they have completed.
       write('', () => process.exit());
       systemClock.setTimer(LAST_WORDS_MS_MAX, () => process.exit());
     });
   });
 }
 
-/** For how long the process stood still in the last moment. */
+/** Returns a function that tells for how long the process has just been paused. */
 function watchStandstill(): () => number {
   let [lookedMs, stoodMs] = [performance.now(), 0];
   setInterval(() => {
     stoodMs = Math.max(0, performance.now() - lookedMs - 2 * WATCH_MS);
     lookedMs = performance.now();
   }, WATCH_MS).unref();
-  // Lines may be read before the timer has its turn.
+  // After a pause, input may be read before the timer fires.
   return () => Math.max(stoodMs, performance.now() - lookedMs - 2 * WATCH_MS, 0);
 }

@@ -1,16 +1,16 @@
 /**
- * Broadcast through a relay that batches: a node hands on what it was told to the relay, which tells everybody once in
- * a while.
+ * Broadcast through a relay that batches. A node forwards its clients' values to the relay, which periodically sends
+ * them to all nodes.
  *
- * Cost: one message to the relay for each value, and one to every node for all values that come while the relay waits.
- * It waits as long as it may: a value is to be everywhere within a given time, of which two messages take their part.
- * Where values come so often that several meet at a node, they wait there, too. With n nodes, a value at each every t,
- * and the time D for both to wait, of it p at the node, that makes n / (p + t) + (n - 1) / (D - p) messages: the least
- * where both parts are about equal, at p = (D - t) / 2.
+ * Cost: one message to the relay per value, and one to every node per batch. A value must reach all nodes within a
+ * given time. Two message delays use part of that time, and the relay waits for the rest, D. If values arrive often
+ * enough, nodes batch them too, for a part p of D. With n nodes that each get a value every t, the rate of messages is
+ * n / (p + t) + (n - 1) / (D - p). It is lowest when both terms are about equal, at p = (D - t) / 2.
  *
- * Failure: every node can be the relay. One that does not do its work is replaced by the next node of the list, until
- * it answers again. Once a second each node compares what it has with some other node, so what was lost is found when
- * the links are back; who learns something that way tells everybody, as all of its side may lack it.
+ * Failure: any node can be the relay. A relay that does not spread a node's values is replaced by the next node in the
+ * list, until it answers again. Once a second, each node compares its logs with those of a random peer, which recovers
+ * lost values after a partition. A node that learns values this way sends them to all nodes, because its whole side of
+ * the partition may lack them.
  */
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 import type { Body } from '../node/message.ts';
@@ -19,37 +19,37 @@ import { OriginLogs } from '../node/origin-logs.ts';
 import type { Item, Lengths } from '../node/origin-logs.ts';
 
 /**
- * Everything is to be everywhere 5 s after the network is whole: two comparisons replace a relay that is silent, one
- * more finds what is lacking, and it takes its time to pass that on.
+ * All values must reach all nodes within 5 s of a partition's end. Two comparisons replace a silent relay, a third
+ * finds the missing values, and spreading them takes the remaining time.
  */
 const COMPARE_INTERVAL_MS = 1000;
-/** By so much a value may miss its time before anybody looks for it. */
+/** A value may be this late before comparisons treat it as missing. */
 const LATE_MS_MAX = 300;
-/** Of the time between two values of a node: the latest one counts for so much. */
+/** The weight of the newest sample in the moving average `#betweenMs`. */
 const NEWEST_SHARE = 0.1;
-/** Nothing waits for it. */
+/** The timeout of a comparison. It can be long, because nothing waits for the result. */
 const ANSWER_MS_MAX = 5000;
 
 export class Broadcast {
   readonly #node: MaelstromNode;
   readonly #withinMs: number;
   readonly #logs = new OriginLogs();
-  /** The place in the list of nodes of the one that relays. */
+  /** The relay's index in the list of nodes. */
   #relay = 0;
-  /** The least that a message took; as long as it is not known, nothing waits. */
+  /** The shortest one-way delay measured. Until there is one, values are not batched. */
   #hopMs = Infinity;
-  /** Between two values that clients told this node. */
+  /** The moving average of the time between two values from this node's clients. */
   #betweenMs = Infinity;
   #lastValueMs = -Infinity;
-  /** Of clients, for the relay. */
+  /** The clients' values that wait to be sent to the relay. */
   #waiting: Item[] = [];
-  /** To be told to everybody, at the latest then. */
+  /** The values to send to all nodes, and the time by which that is due. */
   #news: Item[] = [];
   #newsDueMs = Infinity;
   #cancelSpread: () => void = () => undefined;
-  /** What somebody had who told everybody last. */
+  /** The log lengths in the latest batch that any node has sent to all. */
   #told: Lengths = {};
-  /** What everybody should have by now. */
+  /** The log lengths that all nodes should have reached by now. */
   #settled: Lengths = {};
 
   constructor(node: MaelstromNode, withinMs: number) {
@@ -71,17 +71,17 @@ export class Broadcast {
       has: this.#logs.lengths,
       items: this.#logs.since(objectOf(body, 'has') as Lengths, this.#settled),
     }));
-    // The sooner it is known how long messages take, the sooner values wait for each other.
+    // Compare at once, because batching starts only when the message delay is known.
     node.onReady(() => void this.#compare());
     node.onInit(() => node.every(COMPARE_INTERVAL_MS, () => void this.#compare()));
   }
 
-  /** Returns what was new. */
+  /** Merges the message's items, and returns those that were new. */
   #learn(body: Body): readonly Item[] {
     return this.#logs.merge(listOf(body, 'items') as Item[]);
   }
 
-  /** What waiting may take in all. */
+  /** The total time for which a value may wait in batches. */
   get #pauseMs(): number {
     return Math.max(0, this.#withinMs - 2 * this.#hopMs);
   }
@@ -138,7 +138,7 @@ export class Broadcast {
     if (peer === undefined) return;
     const askedMs = clock.monotonicMs();
     const answer = await this.#node.rpc(peer, { type: 'compare', has }, ANSWER_MS_MAX).catch(() => undefined);
-    // Cut off: the next one may answer.
+    // The peer is unreachable. The next comparison picks a peer anew.
     if (answer === undefined) return;
     this.#hopMs = Math.min(this.#hopMs, (clock.monotonicMs() - askedMs) / 2);
     this.#relay = Math.min(this.#relay, nodeIds.indexOf(peer), nodeIds.indexOf(id));

@@ -1,12 +1,11 @@
 /**
- * Counters without a service or a leader: each node counts what was added and what was taken away at itself, tells the
- * others, and the counter is the sum of all. The two only grow, so the greater of two reports is the newer one (Shapiro
- * and others, "A comprehensive study of convergent and commutative replicated data types", 2011, sections 3.1.1 and
- * 3.1.3).
+ * Counters without a service or a leader. Each node keeps the totals of its own increments and decrements, and sends
+ * them to the others. The counter is the sum over all nodes. Both totals only grow, so the greater of two reports is
+ * the newer one (Shapiro and others, "A comprehensive study of convergent and commutative replicated data types", 2011,
+ * sections 3.1.1 and 3.1.3).
  *
- * Cost: a message and its confirmation to each other node every 200 ms in which something was counted, with one pair of
- * numbers for each node that counted (delta-map.ts). Failure: every node goes on by itself; sums are equal soon after
- * the links are back.
+ * Cost: in every 200 ms with a change, one message with the node's totals to each peer, and its acknowledgement
+ * (delta-map.ts). Failure: every node stays available, and the sums converge soon after a partition heals.
  */
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 import { integerOf } from '../node/message.ts';
@@ -19,7 +18,7 @@ export function pnCounter(node: MaelstromNode): void {
   counter(node, -Infinity);
 }
 
-/** The same, but nothing can be taken away. */
+/** A counter that refuses negative deltas. */
 export function gCounter(node: MaelstromNode): void {
   counter(node, 0);
 }
@@ -35,7 +34,7 @@ function counter(node: MaelstromNode, deltaMin: number): void {
     if (delta < deltaMin) throw new RpcError('malformed-request', `this counter only grows: ${delta} cannot be added`);
     const [added, taken] = counts.entries.get(node.id) ?? [0, 0];
     const counted: Counted = delta > 0 ? [added + delta, taken] : [added, taken - delta];
-    // Others would not take it, nor what comes after it.
+    // Peers would reject such a total, and with it all later changes of this node.
     if (!counted.every(Number.isSafeInteger))
       throw new RpcError('precondition-failed', `this node cannot count as far as ${delta} more`);
     counts.add(node.id, counted);

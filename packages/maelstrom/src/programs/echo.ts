@@ -1,6 +1,6 @@
 /**
- * Echo: says what it hears. The least that a node can be. Cost: no message to any other node. Failure: none but its
- * own; who reaches the node is answered.
+ * Echo, the smallest possible node: it returns each request's payload. Cost: no messages between nodes. Failure: a node
+ * answers whenever it is running.
  */
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 import { fieldOf } from '../node/message.ts';

@@ -1,9 +1,9 @@
 /**
- * A set that only grows, without a service or a leader: each node takes elements at any time and tells the others
+ * A grow-only set, without a service or a leader. Each node accepts elements at all times, and sends them to the others
  * (delta-map.ts).
  *
- * Cost: a message and its confirmation to each other node every 200 ms in which something was added, with what is new.
- * Failure: every node goes on by itself; what others lack arrives soon after the links are back.
+ * Cost: in every 200 ms with an addition, one message with the new elements to each peer, and its acknowledgement.
+ * Failure: every node stays available, and missing elements arrive soon after a partition heals.
  */
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 import { fieldOf } from '../node/message.ts';

@@ -11,7 +11,7 @@ interface Flag {
   readonly default: number;
   readonly min: number;
   readonly max: number;
-  /** The number is milliseconds, and may be written as a duration. */
+  /** Whether the number is in milliseconds, and may be written as a duration. */
   readonly isDuration?: boolean;
 }
 
@@ -23,7 +23,7 @@ export type SetUp = (node: MaelstromNode) => void;
 interface Program {
   readonly summary: string;
   readonly flags?: Readonly<Record<string, Flag>>;
-  /** Loads no more than the program needs: a run starts many of them at once. */
+  /** Imports only the modules that this program needs, because a run starts many nodes at once. */
   readonly load: (flags: Flags) => Promise<SetUp>;
 }
 
@@ -32,7 +32,7 @@ const within: Flag = {
   isDuration: true,
   default: 350,
   min: 1,
-  // The harness reads for the last time ten seconds after the network is whole.
+  // The harness makes its final reads ten seconds after the network has healed.
   max: 3000,
 };
 const partitions: Flag = {

@@ -1,12 +1,13 @@
 /**
- * Two lessons before kafka.ts.
+ * Two simpler programs that lead up to kafka.ts.
  *
- * `kafkaSingle`: one node, all in memory. No message, and everything is gone with the node.
+ * `kafkaSingle` is one node that keeps everything in memory. It sends no messages to other nodes, and its data is lost
+ * with it.
  *
- * `kafkaLinKv`: any number of nodes that keep nothing themselves; the logs are values of the service `lin-kv`, changed
- * by compare-and-swap. Two requests a record, more where nodes meet at a key; a log is read and written as a whole, so
- * that the cost grows with it. Partitions between nodes do not matter. A swap whose answer is lost has an unknown
- * outcome.
+ * `kafkaLinKv` is any number of stateless nodes. Each log is one value of the service `lin-kv`, changed by
+ * compare-and-swap. A record takes two requests, or more if nodes compete for a key. A log is read and written whole,
+ * so the cost grows with its length. Partitions between nodes have no effect. A compare-and-swap whose reply is lost
+ * has an unknown outcome.
  */
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 import { fieldOf, textOf, textsOf } from '../node/message.ts';
@@ -32,11 +33,11 @@ export function kafkaLinKv(node: MaelstromNode): void {
       return (await node.rpc('lin-kv', { type: 'read', key }))['value'];
     } catch (error) {
       if (error instanceof RpcError && error.is('key-does-not-exist')) return undefined;
-      // Nothing was changed, whatever became of the question.
+      // A failed read has changed nothing, so the error is definite.
       throw new RpcError('temporarily-unavailable', 'lin-kv does not answer');
     }
   };
-  /** Changes a value by what it is; returns the new one. */
+  /** Applies `change` to the key's value with compare-and-swap, and returns the new value. */
   const update = async <T>(key: string, change: (before: T | undefined) => T): Promise<T> => {
     for (let attempt = 0; attempt < SWAP_ATTEMPTS_MAX; attempt += 1) {
       const from = (await read(key)) as T | undefined;
@@ -46,7 +47,7 @@ export function kafkaLinKv(node: MaelstromNode): void {
         await node.rpc('lin-kv', { type: 'cas', key, from: from ?? null, to, create_if_not_exists: true });
         return to;
       } catch (error) {
-        // Another node was faster.
+        // `precondition-failed` means that another update came first, so retry.
         if (!(error instanceof RpcError) || !error.is('precondition-failed')) throw error;
       }
     }

@@ -1,12 +1,11 @@
 /**
- * Logs as Kafka has them, on several nodes: the keys are spread over as many groups as there are nodes, each group is
- * led by another node when all are well, and the log of a key is what its group's machine has applied. So the order of
- * a key is decided in one place that moves when its node is cut off, and no record that was acknowledged is lost or
- * changes its offset.
+ * Kafka-style logs on several nodes. The keys are spread over as many groups as there are nodes, and without faults
+ * each group has a different leader. A key's log is what its group's state machine has applied. So one leader decides
+ * each key's order, and is replaced if it is cut off. No acknowledged record is lost or changes its offset.
  *
- * Polls are answered from what this node has applied: at once, cut off too, and never with a gap. See
- * replicated-machine.ts for the cost of the rest, and for what failures do. A send is one command; a commit is one
- * command per group, however many keys it names.
+ * A node answers polls at once from what it has applied, even during a partition, and never with a gap. A send is one
+ * command. A commit is one command per group, however many keys it names. replicated-machine.ts describes the cost of
+ * commands and the effect of failures.
  */
 import { encodeUtf8, groupOfKey } from '@kvorum/common';
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
@@ -22,10 +21,10 @@ type Command =
   | { readonly type: 'commit'; readonly offsets: Offsets };
 type Offsets = Readonly<Record<string, number>>;
 
-/** Of a key, in one answer. */
+/** The most records of one key in the reply to a poll. */
 const RECORDS_PER_POLL_MAX = 1000;
 
-/** The logs, and how far each was processed. */
+/** The logs, and the committed offset of each. */
 export class Logs {
   readonly #records = new Map<string, unknown[]>();
   readonly #committed = new Map<string, number>();
@@ -129,14 +128,14 @@ function isOffset(value: unknown): value is number {
 }
 
 /**
- * Of several keys some may be committed, so that no error is definite. The client has gone on already, and must forget
- * where it is.
+ * Throws an indefinite error, because the offsets of some keys may have been committed. The client has already advanced
+ * its positions, and must discard them.
  */
 export function notAllCommitted(error: unknown): never {
   throw new RpcError('crash', `not all offsets are committed: ${(error as Error).message}`);
 }
 
-/** The field `offsets`: one for each key. */
+/** Reads and validates the field `offsets`, which maps keys to offsets. */
 export function offsetsOf(body: Body): Offsets {
   const offsets = objectOf(body, 'offsets');
   for (const [key, offset] of Object.entries(offsets)) {

@@ -1,9 +1,10 @@
 /**
- * A linearizable store: Kvorum itself. Maelstrom's keys and values are JSON, Kvorum's are bytes, and this is all that
- * lies between them. See store.ts for how a whole node of Kvorum runs in here.
+ * A linearizable store: Kvorum itself. This file only converts between Maelstrom's JSON keys and values and Kvorum's
+ * bytes. store.ts describes how a whole Kvorum node runs in this process.
  *
- * Cost: 2(N - 1) messages between N nodes for a write or a read, fewer when many come at once. Failure: goes on
- * wherever one node reaches a majority both ways; refuses where no way leads to one.
+ * Cost: with N nodes, 2(N - 1) messages per write or read, and fewer if many are concurrent. Failure: the store is
+ * available as long as one node reaches a majority in both directions. A node without a route to a majority refuses
+ * requests.
  */
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
 import type { MaelstromNode } from '../node/maelstrom-node.ts';

@@ -1,10 +1,10 @@
 /**
- * Transactions over lists or registers, strictly serializable: each is one command of a replicated machine, which runs
- * it as a whole at its place of the order (replicated-machine.ts).
+ * Strictly serializable transactions over lists or registers. Each transaction is one command of a replicated state
+ * machine, which executes it atomically at its position in the log (replicated-machine.ts).
  *
- * Cost: 2(N - 1) messages between N nodes for all transactions of a round trip. Failure: goes on wherever one node
- * reaches a majority; there a transaction is repeated and applied once, elsewhere it is refused or its outcome stays
- * unknown.
+ * Cost: with N nodes, 2(N - 1) messages for all transactions of one round trip. Failure: the program is available as
+ * long as one node reaches a majority. On that side of a partition, a transaction is retried and applied once. On the
+ * other side it is refused, or its outcome stays unknown.
  */
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 import { listOf } from '../node/message.ts';
@@ -12,10 +12,10 @@ import { RpcError } from '../node/rpc-error.ts';
 import { Heartbeats } from '../replicated/heartbeats.ts';
 import { ReplicatedMachine } from '../replicated/replicated-machine.ts';
 
-/** `r` has null for the value until it was read. */
+/** In a request, the value of a read (`r`) is null. */
 export type Operation = readonly [type: string, key: unknown, value: unknown];
 
-/** A store: by the key as JSON, since 1 and "1" are two keys. */
+/** The values by their key as JSON, because 1 and "1" are different keys. */
 type Values = Map<string, unknown>;
 
 export function txnListAppend(node: MaelstromNode): void {
@@ -26,7 +26,7 @@ export function txnRwRegisterStrict(node: MaelstromNode): void {
   transactions(node, 'w', (_, value) => value);
 }
 
-/** `write` names the operation that changes a value, `change` says into what. */
+/** `write` names the operation that changes a value, and `change` computes the new value. */
 function transactions(node: MaelstromNode, write: string, change: (before: unknown, given: unknown) => unknown): void {
   node.replyMsMax = Infinity;
   node.onInit(() => {
@@ -53,7 +53,7 @@ function transactions(node: MaelstromNode, write: string, change: (before: unkno
   });
 }
 
-/** Throws an RpcError for what is no transaction. */
+/** Validates a transaction's operations. Throws an RpcError if one is malformed. */
 export function operationsOf(txn: readonly unknown[], write: string): readonly Operation[] {
   for (const operation of txn) {
     if (isOperation(operation, write)) continue;

@@ -1,12 +1,11 @@
 /**
- * Transactions over registers that never wait for another node: read committed, whatever the network does.
+ * Read-committed transactions over registers. They never wait for another node, so they are available under any
+ * partition (Bailis and others, "Highly available transactions", 2013, section 5.1).
  *
- * A transaction runs as a whole on what its node has, and the values that it leaves go to the others with its time. A
- * transaction is later than all that it read or wrote over, and of two values of a key the later one wins everywhere;
- * so no chain of reads and writes leads back to where it began (G0, G1c). Nobody sees a value that its transaction
- * wrote over (G1b), or one of a transaction that failed (G1a), since none does. Bailis and others, "Highly available
- * transactions", 2013, section 5.1. See delta-map.ts for the cost and for what failures do. What it does not promise:
- * updates can be lost.
+ * A transaction runs atomically on its node's local state, and its final values are sent to the other nodes with its
+ * timestamp. That timestamp exceeds those of all values that it read or overwrote, and the later of two values of a key
+ * wins on every node. So dependencies form no cycle (G0, G1c). Intermediate values are never visible (G1b), and no
+ * transaction aborts (G1a). Lost updates are possible. delta-map.ts describes the cost and the effect of failures.
  */
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 import { listOf } from '../node/message.ts';

@@ -1,9 +1,10 @@
 /**
- * Unique ids without a word to anybody: time, a counter within the millisecond, and who made it.
+ * Unique ids without coordination. An id consists of the time, a counter within the millisecond, the node's id and a
+ * random number for this start of the node.
  *
- * Cost: no message. Failure: none, whatever the network does; a clock that is set back is waited for by counting on.
- * The ids of a node sort by time. A node that is started again goes by another number, drawn at random: two of them
- * would have to meet within one millisecond.
+ * Cost: no messages. Failure: the network has no effect. If the clock is set back, the node keeps its last time and
+ * increments the counter, so its ids always sort by time. A restarted node could repeat an id only if it drew the same
+ * random number and used the same millisecond again.
  */
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 
@@ -20,7 +21,7 @@ export function uniqueIds(node: MaelstromNode): void {
   });
 }
 
-/** Hexadecimal, as wide as the others, so that order as text is order in time. */
+/** Formats a number as fixed-width hexadecimal, so that ids sort by time as text. */
 function digits(value: number, width: number): string {
   return value.toString(16).padStart(width, '0');
 }

@@ -1,6 +1,4 @@
-/**
- * Kvorum's own encoding as text, for messages that are JSON.
- */
+/** Converts Kvorum's binary encoding to base64, for use in JSON messages. */
 import { Writer } from '@kvorum/common';
 
 export function encoded(write: (writer: Writer) => void): string {

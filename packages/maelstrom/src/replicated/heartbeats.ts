@@ -1,6 +1,6 @@
 /**
- * What the machines of each node say of themselves, to all others and in one message a round, however many machines
- * there are.
+ * Exchanges the heartbeats of a node's replicated state machines. Each round sends one message to every peer, however
+ * many machines there are.
  */
 import { decodeAll } from '@kvorum/common';
 import type { GroupHeartbeat } from '@kvorum/consensus';
@@ -15,17 +15,17 @@ const ROUND_MS = 100;
 export interface Machine {
   readonly name: string;
   heartbeat(): GroupHeartbeat;
-  /** What the nodes in reach said last, by their places, counted from 1. */
+  /** Gets the latest heartbeat of each reachable node, by that node's position in the list, counted from 1. */
   onRound(heartbeats: ReadonlyMap<number, GroupHeartbeat>): void;
 }
 
 export class Heartbeats {
   readonly links: Links;
   readonly #machines = new Map<string, Machine>();
-  /** The latest ones, by machine and node. */
+  /** The latest heartbeats, by machine and node. */
   readonly #heard = new Map<string, Map<number, GroupHeartbeat>>();
 
-  /** Of a node that had its `init`. */
+  /** The node must have received its `init`. */
   constructor(node: MaelstromNode) {
     const links = new Links(node);
     this.links = links;

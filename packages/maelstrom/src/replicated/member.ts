@@ -1,6 +1,4 @@
-/**
- * A node of Kvorum among Maelstrom's: its ports on messages and memory.
- */
+/** Runs a Kvorum node inside a Maelstrom node. Its ports use Maelstrom's messages and memory. */
 import type {
   Address,
   Clock,
@@ -23,8 +21,8 @@ import { textOf } from '../node/message.ts';
 const SPARE_MS = 100;
 
 /**
- * A round is as long as an answer takes, and a little more; after two without one a node is suspected. They grow where
- * answers take longer, as where ways lead by other nodes, up to three times as long.
+ * A heartbeat round is a little longer than a round trip, and a node is suspected after two rounds without a reply.
+ * Rounds grow up to threefold if replies take longer, as they do on routes through other nodes.
  */
 function timingsFor(hopMs: number): Partial<Timings> {
   const heartbeatRoundMs = Math.ceil(SPARE_MS + 2 * hopMs);
@@ -33,8 +31,8 @@ function timingsFor(hopMs: number): Partial<Timings> {
 }
 
 /**
- * `self` is its place in the layout, `hopMs` what a message takes. Returns how clients in this process reach it, and no
- * other one.
+ * Starts the Kvorum node `self` of the layout. `hopMs` is the one-way message delay. Returns a dialer with which
+ * clients in this process reach this node, and no other.
  */
 export function startMember(
   node: MaelstromNode,
@@ -76,7 +74,7 @@ export function startMember(
   return dialer;
 }
 
-/** Everything takes a turn of the event loop, both ways. */
+/** An in-process dialer. It delivers each frame, in either direction, in a later turn of the event loop. */
 function dialerOf(own: Address, clock: Clock, member: () => Node): Dialer {
   return {
     dial: ({ host }, handlers) => {

@@ -1,14 +1,15 @@
 /**
- * A state machine that every node has a copy of: commands go through a log of Sequence Paxos, the one that Kvorum's
- * servers run, and each node applies them in its order. Who was asked answers once it has applied the command itself,
- * so it has seen all that its client has.
+ * A state machine that is replicated on every node. Commands pass through a Sequence Paxos log, the same implementation
+ * that Kvorum's servers run, and each node applies them in log order. The node that received a command replies once it
+ * has applied that command itself, so its state includes everything that its client has seen.
  *
- * Cost: with N nodes, 2(N - 1) messages for all commands that come in at the leader while the last ones are under way,
- * one more for each that came in elsewhere, and N - 1 a node and heartbeat round. Failure: goes on wherever one node
- * reaches a majority and is reached by it, by whatever ways. A command is offered again until it is applied, and
- * applied once, however often it stands in the log. One that may be in the log when its time is over has an unknown
- * outcome; one that found no leader certainly had no effect. The log is kept whole, in memory: this is for runs of
- * minutes.
+ * Cost: with N nodes, 2(N - 1) messages for all commands that reach the leader while the previous ones are in flight. A
+ * command that arrives at another node takes one more. Each node also sends N - 1 messages per heartbeat round.
+ *
+ * Failure: the machine is available as long as one node has routes to and from a majority. A command is offered to the
+ * leader again until it is applied. It is applied once, even if the log holds it several times. A command that times
+ * out after it was offered has an unknown outcome; one that found no leader certainly had no effect. The whole log
+ * stays in memory, so this suits only runs of minutes.
  */
 import { decodeAll, decodeUtf8, encodeUtf8 } from '@kvorum/common';
 import type { GroupHeartbeat, Message as LogMessage, SequencePaxosInput } from '@kvorum/consensus';
@@ -22,13 +23,18 @@ import type { Heartbeats, Machine } from './heartbeats.ts';
 
 /** Heartbeat rounds after which a command is offered again. */
 const RETRY_ROUNDS = 6;
-/** How long a command may look for a leader, and how long its outcome may take. */
+/** How long a command may wait for a leader, and how long for its outcome. */
 const LEADERLESS_MS_MAX = 1500;
 const OUTCOME_MS_MAX = 3000;
-/** Of a command as JSON. A larger one would hold up all others, and no node takes an entry of more than 8 MiB. */
+/**
+ * The longest command, as JSON. A larger one would delay all others, and no node accepts an entry of more than 8 MiB.
+ */
 const COMMAND_LENGTH_MAX = 1024 * 1024;
 
-/** In an entry: who was asked, the number of the command there, and below which one that node has no use for any. */
+/**
+ * A command in a log entry, with the node that received it and its sequence number there. That node no longer waits for
+ * any command below `floor`.
+ */
 type Offered<Command> = readonly [origin: string, number: number, floor: number, command: Command];
 
 interface Pending<Command, Result> {
@@ -36,7 +42,7 @@ interface Pending<Command, Result> {
   readonly settle: (result: Result) => void;
   readonly fail: (error: RpcError) => void;
   readonly sinceMs: number;
-  /** Whether somebody may have put it into the log. */
+  /** Whether the command has been sent to a leader, and so may be in the log. */
   isOffered: boolean;
   rounds: number;
 }
@@ -53,13 +59,13 @@ export class ReplicatedMachine<Command, Result> implements Machine {
   #appliedIndex = 0;
   readonly #pending = new Map<number, Pending<Command, Result>>();
   #lastNumber = 0;
-  /** By node: commands that were applied, but for those below its floor. */
+  /** For each origin node: its floor, and the numbers of its applied commands from that floor on. */
   readonly #applied = new Map<string, { floor: number; readonly numbers: Set<number> }>();
 
   /**
-   * Of a node that had its `init`. `name` tells the machines of a node apart; `isCommand` keeps out of the log what
-   * `apply` cannot take; `members` are the places of all nodes, counted from 1, the one that leads when all are well
-   * first.
+   * The node must have received its `init`. `name` distinguishes the machines of one node. `isCommand` keeps values
+   * that `apply` cannot handle out of the log. `members` are the nodes' positions in the list, counted from 1, with the
+   * preferred leader first.
    */
   constructor(
     node: MaelstromNode,
@@ -140,7 +146,7 @@ export class ReplicatedMachine<Command, Result> implements Machine {
     const log = this.#log;
     const leader = log.seesLeader ? this.#nameOf(log.term.node) : '';
     const isHere = leader === this.#node.id;
-    // One that was elected a moment ago takes nothing yet.
+    // A newly elected leader does not accept proposals yet.
     if (pending === undefined || leader === '' || (isHere && !log.leading)) return;
     const [floor = number] = this.#pending.keys();
     const offered: Offered<Command> = [this.#node.id, number, floor, pending.command];
@@ -159,7 +165,7 @@ export class ReplicatedMachine<Command, Result> implements Machine {
     this.#takeTurn();
   }
 
-  /** Everything that comes in until then is one step of the log, and one message to each node. */
+  /** Schedules one step of the log. All input that arrives until then is handled in that step, as one batch. */
   #takeTurn(): void {
     if (this.#turnComes) return;
     this.#turnComes = true;
@@ -178,7 +184,7 @@ export class ReplicatedMachine<Command, Result> implements Machine {
       inputs.push({ type: 'propose', ticket: 0, entry: { kind: 'command', payload } });
     }
     const { persist, send, sendAfterPersist } = log.step(inputs);
-    // Memory is all the disk that there is: a node that ends does not come back.
+    // Report the write as persisted at once. Memory suffices, because a node that ends never restarts.
     if (persist !== undefined) this.#input({ type: 'persisted', receipt: persist.receipt });
     for (const { to, message } of [...send, ...sendAfterPersist]) this.#send(to, message);
     for (const { payload } of log.entries(this.#appliedIndex, log.applicableIndex)) {
@@ -205,7 +211,7 @@ export class ReplicatedMachine<Command, Result> implements Machine {
     this.#pending.delete(number);
   }
 
-  /** 0 for whoever is no node. */
+  /** The node's position in the list, counted from 1. 0 if the name is not a node's. */
   #numberOf(name: unknown): number {
     return this.#node.nodeIds.indexOf(name as string) + 1;
   }

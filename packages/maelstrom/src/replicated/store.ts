@@ -1,13 +1,15 @@
 /**
- * A linearizable store that the nodes have together. Each of them runs a whole node of Kvorum, as `kvorum server` does,
- * with Maelstrom's messages for a network and memory for a disk, and in front of it the client that applications use,
- * which reaches this one node only.
+ * A linearizable store that all nodes replicate. Each runs a whole Kvorum node, as `kvorum server` does, with
+ * Maelstrom's messages as its network and memory as its disk. Requests go through the client that applications use,
+ * which here reaches only the local node.
  *
- * Cost: a write is 2(N - 1) messages between N nodes, a read as many, more of them together no more; two to pass a
- * request on to the leader. Failure: goes on wherever one node reaches a majority both ways; who cannot reach it is
- * served by way of one that can, and refuses where there is no way. A write whose leader was lost is repeated within
- * its session, and executed once. What cannot be decided in time is refused for certain if it never got into a log,
- * else its outcome is unknown.
+ * Cost: with N nodes, a write or a read takes 2(N - 1) messages, which concurrent requests share. Forwarding a request
+ * to the leader takes two more.
+ *
+ * Failure: the store is available as long as one node reaches a majority in both directions. A node that cannot reach
+ * the leader sends through one that can, and refuses requests if there is no route. A write whose leader was lost is
+ * retried within its session, and executed once. An operation that times out fails definitely if it never entered a
+ * log; otherwise its outcome is unknown.
  */
 import type { Command, GroupLayout, Layout, NodeLayout, Query } from '@kvorum/common';
 import { defaultLimits, groupOfKey, KvorumError, operationProblem } from '@kvorum/common';
@@ -22,17 +24,20 @@ import { startMember, transportOf } from './member.ts';
 
 const REPLICATION_MAX = 5;
 /**
- * The harness waits for a second, or for the time of ten messages if that is longer; what one takes is not known
- * exactly.
+ * The harness waits for one second, or for ten message delays if that is longer. These limits leave a margin, because
+ * the delay is only an estimate.
  */
 const ANSWER_MS_MAX = 930;
 const ANSWER_HOPS_MAX = 9;
-/** Where no way leads to a majority, a request waits so long for one, and is refused before it can have any effect. */
+/** A request waits this long for a route to a majority. It is then refused, before it can have any effect. */
 const WAY_MS_MAX = 400;
-/** At the start nobody knows of any way; that passes. */
+/** The wait is longer at the start, while the node still measures the message delay. */
 const FIRST_WAY_MS_MAX = 850;
 const WAY_CHECK_MS = 50;
-/** Of the client in front of the node: that one is always there, however long it takes, and the others never are. */
+/**
+ * The client's timings. It never gives up on the local node, because that node is always running and no other is
+ * reachable.
+ */
 const clientTimings = { ...defaultClientTimings, attemptTimeoutMs: 5000, probeAfterMs: Infinity };
 
 export class Store {
@@ -40,10 +45,10 @@ export class Store {
   readonly #layout: Layout;
   readonly #hop: HopTime;
   readonly #links: Links;
-  /** Undefined until it is known how long messages take. */
+  /** Undefined until the message delay is known. */
   #client: ClientCore | undefined;
 
-  /** Of a node that had its `init`. The keys are spread over so many groups, each with a leader of its own. */
+  /** The node must have received its `init`. The keys are spread over `partitions` groups, each with its own leader. */
   constructor(node: MaelstromNode, partitions = 1) {
     this.#node = node;
     this.#layout = layoutOf(node, partitions, Math.min(node.nodeIds.length, REPLICATION_MAX));
