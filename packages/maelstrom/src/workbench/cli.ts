@@ -22,10 +22,10 @@ import { VirtualClock } from './virtual-clock.ts';
 import type { Workload } from './workload.ts';
 import { workloads } from './workloads/index.ts';
 
-/** As the harness has them. */
+/** The exit statuses, which match those of Maelstrom's harness. */
 const exits = { valid: 0, invalid: 1, unknown: 2, flags: 254, aborted: 255 };
 
-/** Many runs tell how far they are about as often. */
+/** The interval at which a series of runs reports its progress. */
 const PROGRESS_MS = 5000;
 
 const program = fileURLToPath(new URL('../../bin/kvorum-maelstrom.js', import.meta.url));
@@ -35,7 +35,7 @@ export async function test(argv: readonly string[]): Promise<number> {
   let flags: TestFlags;
   try {
     flags = parseFlags(argv);
-    // What is wrong with files and the nodes' own flags is told before anything starts.
+    // Report unwritable files and invalid flags of the nodes before anything starts.
     for (const file of [flags.json, flags.report])
       if (file !== undefined) accessSync(existsSync(file) ? file : path.dirname(file), access.W_OK);
     if (flags.bin === undefined) await loadProgram(programOf(flags), flags.args);
@@ -59,7 +59,7 @@ function programOf({ program: given, workload }: TestFlags): string {
   return given ?? (workloads[workload] as Workload).program;
 }
 
-/** What nodes say to people. */
+/** Returns the handler for the nodes' log lines, which prints them with `--log-stderr`. */
 function logOf({ logStderr }: TestFlags): (id: string, line: string) => void {
   return (id, line) => void (logStderr && process.stderr.write(`${id}: ${line}\n`));
 }
@@ -153,7 +153,7 @@ function writeFiles(workload: Workload, flags: TestFlags, { seed, operations, su
   writeFile(report, reportOf({ ...drawn, operations, summary, recorder }, reportWindow));
 }
 
-/** The result stands without it. */
+/** A failed write is reported, but does not fail the run. */
 function writeFile(file: string, text: string): void {
   try {
     writeFileSync(file, text);
@@ -162,7 +162,7 @@ function writeFile(file: string, text: string): void {
   }
 }
 
-/** Of a flag that is given twice the last one counts. */
+/** The command that repeats the run. It appends the seed's flags, which override earlier occurrences. */
 function replayOf({ argv, args, seeds }: TestFlags, seed: number): string {
   const own = argv.slice(0, argv.length - args.length);
   const end = own.indexOf('--');

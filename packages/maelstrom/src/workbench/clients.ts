@@ -1,6 +1,4 @@
-/**
- * Clients of a run: each worker has one that asks its node, one thing at a time.
- */
+/** The clients of a run. Each worker has one client, which sends one request at a time to its node. */
 import type { Clock } from '@kvorum/common';
 import type { Body } from '../node/message.ts';
 import { RpcError } from '../node/rpc-error.ts';
@@ -36,7 +34,7 @@ export class WorkbenchClient {
     network.register(id, ({ body }) => this.#onReply(body));
   }
 
-  /** Nobody can answer it any more. */
+  /** Removes the client from the network, so that nodes can no longer answer it. */
   close(): void {
     this.#network.unregister(this.id);
   }
@@ -54,7 +52,7 @@ export class WorkbenchClient {
       let stray: string | undefined;
       this.#onReply = (reply) => {
         if (reply.in_reply_to === undefined) stray = reply.type;
-        // A copy, or the answer to something that was given up.
+        // Ignore a duplicate, or the reply to a request that has timed out.
         if (reply.in_reply_to !== id) return;
         cancelTimer();
         this.#onReply = () => undefined;
@@ -70,7 +68,7 @@ export class WorkbenchClient {
             );
         }
       };
-      // A copy: what a node does with it changes nothing in the history.
+      // Send a copy, so that a node in this process cannot change the recorded history.
       this.#network.send({ src: this.id, dest, body: { ...structuredClone(body), msg_id: id } });
     });
   }

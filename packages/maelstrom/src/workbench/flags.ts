@@ -16,24 +16,24 @@ import { MEGABYTE } from './traffic.ts';
 import { workloads } from './workloads/index.ts';
 
 export interface TestFlags {
-  /** As they were given. */
+  /** The original arguments. */
   readonly argv: readonly string[];
   readonly workload: string;
-  /** An executable; undefined: `program` of this package. */
+  /** The node's executable. If it is undefined, this package's `program` runs. */
   readonly bin: string | undefined;
   readonly program: string | undefined;
-  /** For every node. */
+  /** The arguments that every node gets. */
   readonly args: readonly string[];
-  /** Share of operations that must be ok; undefined: any. */
+  /** The minimum fraction of operations that must succeed. Undefined means no minimum. */
   readonly availability: number | undefined;
   /** Bytes that a node may send to one node or service in one second. */
   readonly linkBytesMax: number;
   readonly logStderr: boolean;
   readonly json: string | undefined;
-  /** Where to draw the run, and which part of it; undefined: the one that tells most. */
+  /** The report's file, and the span of time that it shows. By default the most relevant span is chosen. */
   readonly report: string | undefined;
   readonly reportWindow: Span | undefined;
-  /** So many runs on virtual time, from `run.seed` on; undefined: one on the wall clock. */
+  /** The number of runs in virtual time, starting at `run.seed`. Undefined means one run in real time. */
   readonly seeds: number | undefined;
   readonly run: RunOptions;
 }
@@ -66,7 +66,7 @@ interface Values {
   readonly seeds?: number;
 }
 
-/** Timers take no more than 2^31 ms, and some wait for twice the mean. */
+/** A timer's delay is limited to 2^31 ms, and some delays are twice the configured mean. */
 const SECONDS_MAX = 1_000_000;
 
 /**
@@ -74,14 +74,14 @@ const SECONDS_MAX = 1_000_000;
  */
 const KAFKA_LINK_TRAFFIC_MAX = 4;
 
-/** Flags of the harness that have no meaning here, and what does instead. */
+/** The harness's flags that the workbench lacks, each with its alternative. */
 const elsewhere = {
   'log-net-send': '--report draws every message',
   'log-net-recv': '--report draws every message',
   'test-count': '--seeds makes many runs, on virtual time',
 };
 
-/** Throws commander's error, after it has said what is wrong. */
+/** Prints what is wrong with invalid flags, and then throws commander's error. */
 export function parseFlags(argv: readonly string[]): TestFlags {
   const command = new Command('kvorum-maelstrom test')
     .description(
@@ -227,7 +227,7 @@ function linkTrafficMaxOf({ maxLinkTraffic, workload, rate }: Values): number {
   return maxLinkTraffic ?? (workload === 'kafka' ? KAFKA_LINK_TRAFFIC_MAX * Math.max(1, rate / 1000) : Infinity);
 }
 
-/** Names as the harness gives them: from n0 on if it is told how many there are, else from n1. */
+/** Names the nodes as the harness does: from n0 if a node count is given, and otherwise from n1. */
 function nodesOf({ nodes, nodeCount }: Values): readonly string[] {
   const first = nodeCount === undefined ? 1 : 0;
   return nodes ?? Array.from({ length: nodeCount ?? 5 }, (_, place) => `n${first + place}`);

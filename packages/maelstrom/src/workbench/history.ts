@@ -1,16 +1,14 @@
-/**
- * What the clients of a run asked, and what they were told.
- */
+/** The history of a run: the clients' requests and their results. */
 
-/** `fail`: it certainly had no effect. `info`: it may have one, at any later time, or none. */
+/** `fail`: the operation certainly had no effect. `info`: it may take effect at any later time, or never. */
 export type Outcome = 'ok' | 'fail' | 'info';
 
 export interface Operation {
-  /** One logical client: after an outcome that is not known, another one goes on in its place. */
+  /** The logical client. After an unknown outcome, its worker continues as a new process. */
   readonly process: number;
-  /** Whom it asks. */
+  /** The node that received the request. */
   readonly node: string;
-  /** What was asked, such as `read`. */
+  /** The operation's name, such as `read`. */
   readonly f: string;
   readonly value: unknown;
   readonly outcome: Outcome;
@@ -19,25 +17,25 @@ export interface Operation {
   readonly error: string | undefined;
   readonly invokedMs: number;
   readonly endedMs: number;
-  /** After the load, when the network was whole again. */
+  /** Whether the operation ran after the load, when the network had healed. */
   readonly isFinal: boolean;
 }
 
-/** Of a workload's checker. */
+/** The result of a workload's checker. */
 export interface Verdict {
-  /** `unknown`: there is too little to judge, or too much. */
+  /** `unknown` means that the checker had too little or too much data to reach a verdict. */
   readonly valid: boolean | 'unknown';
-  /** What is wrong, each in a sentence that names the operations. */
+  /** The violations, each as a sentence that names the operations. */
   readonly problems: readonly string[];
   readonly figures: Readonly<Record<string, unknown>>;
 }
 
-/** Valid if nothing is wrong. */
+/** A verdict that is valid if there are no problems. */
 export function verdictOf(problems: readonly string[], figures: Readonly<Record<string, unknown>> = {}): Verdict {
   return { valid: problems.length === 0, problems, figures };
 }
 
-/** For people: "read by process 3 at n1, 1.204 s to 1.207 s". */
+/** Describes an operation for messages: "read by process 3 at n1, 1.204 s to 1.207 s". */
 export function describe({ f, process, node, invokedMs, endedMs }: Operation): string {
   return `${f} by process ${process} at ${node}, ${seconds(invokedMs)} to ${seconds(endedMs)}`;
 }
@@ -52,7 +50,7 @@ function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(3)} s`;
 }
 
-/** The value that so large a share of them is at most. */
+/** The value that the fraction `share` of the values does not exceed. */
 export function quantile(values: readonly number[], share: number): number {
   const sorted = [...values].sort((a, b) => a - b);
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0;

@@ -1,6 +1,4 @@
-/**
- * Where nodes run: each in a process of its own, in any language; or in this one, on the clock of the run.
- */
+/** The two ways to run nodes: each in its own process, in any language, or all in this process, on the run's clock. */
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,7 +13,7 @@ import { Chance } from './random.ts';
 import type { NodeHost, StartNode } from './run.ts';
 import { RunAborted } from './run.ts';
 
-/** No node outlives this process, unless that is killed. */
+/** The running nodes. They are killed at exit, so none outlives this process unless this process is itself killed. */
 const running = new Set<ChildProcess>();
 /** Whether `killNodes` was called, after which the end of a node is no failure of the run. */
 let isExiting = false;
@@ -30,8 +28,8 @@ export async function killNodes(): Promise<void> {
 }
 
 /**
- * `command` is a whole path: nodes run in the system's temporary directory, as with the harness. `onLog` gets what a
- * node says on standard error, line by line.
+ * `command` must be an absolute path, because nodes run in the system's temporary directory, as they do under the
+ * harness. `onLog` gets each line of a node's standard error.
  */
 export function processHost(
   command: string,
@@ -65,14 +63,14 @@ export function processHost(
       },
       () => fail('wrote a line that is longer than any message can be'),
     );
-    // Without a process there are no streams.
+    // The streams are missing if the process could not be spawned.
     child.stdout?.setEncoding('utf8').on('data', (text: string) => lines.add(text));
     const errors = new Lines(
       (line) => onLog(id, line),
       () => undefined,
     );
     child.stderr?.setEncoding('utf8').on('data', (text: string) => errors.add(text));
-    // It may be gone: that is told above.
+    // A write fails if the node has exited, which the handlers above report.
     child.stdin?.on('error', () => undefined);
     return {
       receive: (message) => void child.stdin?.write(`${JSON.stringify(message)}\n`),
@@ -87,7 +85,8 @@ export function processHost(
 
 function start(id: string, command: string, args: readonly string[]): ChildProcess {
   try {
-    // In a group of its own, to be killed with whatever it starts: a script may be around the node.
+    // The node gets its own process group, so that its children are killed with it. The command may be a wrapper
+    // script.
     return spawn(command, args, { cwd: tmpdir(), detached: true });
   } catch (error) {
     throw new RunAborted(`${id} cannot be started: ${(error as Error).message}`);
@@ -99,7 +98,7 @@ function kill(child: ChildProcess): void {
   try {
     process.kill(-child.pid, 'SIGKILL');
   } catch {
-    // It is gone.
+    // The process has already exited.
   }
 }
 
@@ -115,13 +114,17 @@ function take(line: string, send: (message: Message) => void, fail: (reason: str
 }
 
 const TEXT = /"(?:[^"\\]|\\.)*"/g;
-/** Here 2.0 is 2; to the harness it is not, and it has no use for any other number. */
+/**
+ * Matches a number with a fraction or an exponent. JavaScript reads 2.0 as 2, but the harness does not, and its clients
+ * accept only integers.
+ */
 const FRACTION = /-?\d+[.eE][-+\d.eE]*/;
 
 const IDS = /"(?:msg_id|in_reply_to)"\s*:\s*[^\s,}]+/g;
 
 /**
- * As strict as the harness, which goes deaf instead of saying why. What nodes say to each other is their own affair.
+ * Parses a node's output as strictly as the harness does, but says what is wrong. The bodies of messages between nodes
+ * are not checked.
  */
 function parseOutput(line: string): Message {
   const message = parseEnvelope(line, {});
@@ -132,7 +135,7 @@ function parseOutput(line: string): Message {
   if (id !== undefined && !Number.isSafeInteger(id))
     throw new Error(`"id" must be an integer, not ${JSON.stringify(id)}`);
   if (isClient(dest)) {
-    // An id that was generated and what an error has besides are taken as they are.
+    // A generated id, and an error's extra fields, may be any number.
     const isFree = body.type === 'generate_ok' || body.type === 'error';
     const numbers = isFree ? (line.match(IDS) ?? []).join() : line;
     const [fraction] = FRACTION.exec(numbers.replace(TEXT, '')) ?? [];
@@ -151,7 +154,7 @@ export function simulatedHost(
 ): StartNode {
   return (id, send, fail): NodeHost => {
     let isStopped = false;
-    /** A node that was stopped does nothing more. */
+    /** This clock runs no callback after the node has stopped. */
     const own: Clock = {
       monotonicMs: () => clock.monotonicMs(),
       wallMs: () => clock.wallMs(),

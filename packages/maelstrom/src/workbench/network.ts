@@ -1,10 +1,10 @@
 /**
- * The network between nodes, services and clients. Messages between nodes and to services take time; those of clients
- * do not.
+ * The network between nodes, services and clients. Messages between nodes and to services have a latency; those of
+ * clients do not.
  *
- * Each destination reads one message after the other: the one that is due first, whose time it waits for, so that a
- * slow one that was picked up holds back faster ones. Links are cut where messages are read, one direction at a time;
- * between nodes only.
+ * Each destination reads one message at a time. It picks the one that is due first and waits until it is due, so a slow
+ * message that was already picked delays faster ones. A cut drops messages when they are read. It affects one
+ * direction, and only links between nodes.
  */
 import type { Clock } from '@kvorum/common';
 import type { Message } from '../node/message.ts';
@@ -14,12 +14,12 @@ import { TrafficMeter } from './traffic.ts';
 export const latencyDistributions = ['constant', 'uniform', 'exponential'] as const;
 
 export interface Latency {
-  /** The mean. */
+  /** The mean latency. */
   readonly ms: number;
   readonly distribution: (typeof latencyDistributions)[number];
 }
 
-/** Nobody hears what the first says to the second. */
+/** One direction of a link in which all messages are dropped. */
 export type Cut = readonly [src: string, dest: string];
 
 interface Queued {
@@ -34,17 +34,17 @@ interface Endpoint {
   reading: boolean;
 }
 
-/** A message as somebody sees it pass, for pictures. */
+/** A message's trip through the network, as recorded for the report. */
 export interface Passage {
   readonly message: Message;
   readonly sentMs: number;
   /** When it arrives, or would have. */
   readonly arrivedMs: number;
-  /** `cut`: its link is. `nobody`: whom it was for has gone. */
+  /** `cut`: the link was cut. `nobody`: the recipient no longer exists. */
   readonly fate: 'delivered' | 'cut' | 'nobody';
 }
 
-/** Told of everything, and changes nothing. */
+/** Observes all messages and cuts, without affecting them. */
 export interface NetworkWatcher {
   onPassage(passage: Passage): void;
   /** These links are cut from now on, and no others. */
@@ -57,9 +57,9 @@ export class Network {
   readonly #latency: Latency;
   readonly #endpoints = new Map<string, Endpoint>();
   #cuts = new Set<string>();
-  /** Messages sent in which a client takes part, and all others. */
+  /** The numbers of messages sent: those from or to a client, and all others. */
   readonly counts = { clients: 0, servers: 0 };
-  /** Of the messages in which no client takes part. */
+  /** Measures the messages that are neither from nor to a client. */
   readonly meter = new TrafficMeter();
   watcher: NetworkWatcher | undefined;
 
@@ -114,7 +114,7 @@ export class Network {
       return;
     }
     const deliver = (): void => {
-      // It may have gone meanwhile.
+      // The recipient may have been removed since the message was sent.
       const isThere = this.#endpoints.get(message.dest) === endpoint;
       const fate = isThere ? 'delivered' : 'nobody';
       this.watcher?.onPassage({ message, sentMs, arrivedMs: this.#clock.monotonicMs(), fate });
@@ -139,7 +139,7 @@ export class Network {
   }
 }
 
-/** By its name, as the harness tells. */
+/** Like the harness, recognizes a client by its name. */
 export function isClient(id: string): boolean {
   return id.startsWith('c');
 }

@@ -25,7 +25,7 @@ export function cutsOf(shape: PartitionShape, nodes: readonly string[], chance: 
   }
 }
 
-/** Nobody of one side hears the other. */
+/** Cuts all links between the two sides, in both directions. */
 function between(some: readonly string[], others: readonly string[]): readonly Cut[] {
   return some.flatMap((a) =>
     others.flatMap((b): Cut[] => [
@@ -36,8 +36,9 @@ function between(some: readonly string[], others: readonly string[]): readonly C
 }
 
 /**
- * Every node hears a majority, each another one. Of three nodes each hears the one before it only, so that every link
- * has one direction; of more each hears its neighbours on both sides, the same in both directions.
+ * Every node receives from a majority, and no two from the same one. With three nodes, each receives only from its
+ * predecessor in the ring, so every link works in one direction. With more, each has two-way links to its nearest
+ * neighbours on both sides.
  */
 function ring(nodes: readonly string[]): readonly Cut[] {
   const size = nodes.length;

@@ -1,6 +1,4 @@
-/**
- * Choices by chance, from a seed.
- */
+/** Seeded random choices. */
 import type { Random } from '@kvorum/common';
 import { encodeUtf8, murmur3 } from '@kvorum/common';
 import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
@@ -8,7 +6,7 @@ import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
 export class Chance implements Random {
   readonly #generator: ReturnType<typeof xoroshiro128plus>;
 
-  /** Each purpose has numbers of its own, so that one more for the network does not change the load. */
+  /** Each purpose has its own stream, so that one more draw for the network does not change the load. */
   constructor(seed: number, purpose: string) {
     this.#generator = xoroshiro128plus(murmur3(encodeUtf8(purpose), seed));
   }
@@ -17,12 +15,12 @@ export class Chance implements Random {
     return this.#generator.next() >>> 0;
   }
 
-  /** At least 0, below 1. */
+  /** A number in [0, 1). */
   fraction(): number {
     return this.nextUint32() / 2 ** 32;
   }
 
-  /** A whole number at least 0, below `end`. */
+  /** An integer in [0, end). */
   below(end: number): number {
     return Math.floor(this.fraction() * end);
   }

@@ -1,6 +1,4 @@
-/**
- * Which part of a run is drawn: a page of all of it would be too large for a browser, and for whom it is sent to.
- */
+/** Chooses the part of a run that the report shows. A page of the whole run would be too large to open or to send. */
 import { firstViolationUs } from '@kvorum/report';
 import type { Operation } from './history.ts';
 import { firstTimeIn } from './history.ts';
@@ -14,16 +12,18 @@ export interface Span {
 
 export interface Focus {
   readonly atMs: number;
-  /** "the first problem" */
+  /** The reason for the focus, such as "the first problem". */
   readonly why: string;
 }
 
 const BEFORE_MS = 1000;
 const AFTER_MS = 3000;
-/** So many messages, with the operations that they are about, make a page of less than a megabyte. */
+/** This many messages, with their operations, make a page of less than a megabyte. */
 const MESSAGES_MAX = 6000;
 
-/** The first of these that the span has, if there is one: a problem, a partition, an operation. */
+/**
+ * The point of interest within the span: its first problem, or else its first partition, or else its first operation.
+ */
 export function focusOf(
   workload: Workload,
   operations: readonly Operation[],
@@ -53,7 +53,7 @@ function violationMs(
   return violationUs === undefined ? undefined : violationUs / 1000;
 }
 
-/** Around the focus, as much as fits. */
+/** A span around the focus, halved until it has at most `MESSAGES_MAX` messages. */
 export function spanAround({ atMs }: Focus, { passages }: RunRecorder): Span {
   for (let share = 1; ; share /= 2) {
     const span = { fromMs: Math.max(0, atMs - share * BEFORE_MS), toMs: atMs + share * AFTER_MS };

@@ -1,6 +1,4 @@
-/**
- * The run as the page of @kvorum/report.
- */
+/** Converts a run to a page of @kvorum/report. */
 import type { RecordedFault, Recording } from '@kvorum/report';
 import { writeReport } from '@kvorum/report';
 import type { Operation } from './history.ts';
@@ -18,14 +16,14 @@ export interface DrawnRun {
   readonly workload: Workload;
   readonly options: RunOptions;
   readonly isSimulated: boolean;
-  /** The command that runs it again. */
+  /** The command that repeats the run. */
   readonly replay: string;
   readonly operations: readonly Operation[];
   readonly summary: Summary;
   readonly recorder: RunRecorder;
 }
 
-/** Without a span the one that tells most. */
+/** The report as HTML. Without a span, it shows the time around the most relevant event. */
 export function reportOf(run: DrawnRun, span?: Span): string {
   return writeReport(recordingOf(run, span));
 }
@@ -106,7 +104,7 @@ function faultOf({ fromMs, toMs, cuts }: RecordedPartition, recorder: RunRecorde
   return { kind: 'cut', fromUs: us(fromMs), toUs, processes, links, text: partitionText(cuts) };
 }
 
-/** By the sides that do not hear each other, if there are sides. */
+/** Describes a partition by its sides, or by the number of cut links if it has no separate sides. */
 function partitionText(cuts: readonly Cut[]): string {
   const nodes = [...new Set(cuts.flat())].sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   const isCut = new Set(cuts.map(([src, dest]) => `${src} ${dest}`));

@@ -1,6 +1,4 @@
-/**
- * Watches the network of a run and remembers, for its picture, what passed and what was cut.
- */
+/** Records a run's messages and partitions for the report. */
 import type { Fate, Part, PartKind } from '@kvorum/report';
 import { FIRST_CLIENT, NO_GROUP } from '@kvorum/report';
 import type { Body } from '../node/message.ts';
@@ -27,18 +25,18 @@ export interface RecordedPartition {
 }
 
 export class RunRecorder implements NetworkWatcher {
-  /** The nodes, and each service from its first message on. */
+  /** The names of the nodes, followed by each service from its first message on. */
   readonly names: string[];
   readonly passages: RecordedPassage[] = [];
   readonly partitions: RecordedPartition[] = [];
-  /** Equal ones are one object. */
+  /** Interns the parts, so that equal ones share one object. */
   readonly #parts = new Map<string, Part>();
 
   constructor(nodes: readonly string[]) {
     this.names = [...nodes];
   }
 
-  /** The body is read at once: whoever gets it may change it. */
+  /** Converts the body to text at once, because its recipient may change it. */
   onPassage({ message: { src, dest, body }, sentMs, arrivedMs, fate }: Passage): void {
     const kind = isClient(src) ? 'request' : isClient(dest) ? 'reply' : 'message';
     const part = this.#partOf(kind, textOf(body));
@@ -51,7 +49,7 @@ export class RunRecorder implements NetworkWatcher {
     if (cuts.length > 0) this.partitions.push({ fromMs: atMs, toMs: undefined, cuts });
   }
 
-  /** The number that stands for it in the recording. */
+  /** The process number that stands for the node, service or client in the recording. */
   processOf(id: string): number {
     if (isClient(id)) return FIRST_CLIENT + Number(id.slice(1));
     const known = this.names.indexOf(id);
@@ -66,7 +64,7 @@ export class RunRecorder implements NetworkWatcher {
   }
 }
 
-/** Such as `write key 3, value [1, 2]`. */
+/** A short description of a body, such as `write key 3, value [1, 2]`. */
 export function textOf({ type, ...fields }: Body): string {
   const told = Object.entries(fields)
     .filter(([name]) => name !== 'msg_id' && name !== 'in_reply_to')
@@ -74,7 +72,7 @@ export function textOf({ type, ...fields }: Body): string {
   return shortened(`${type} ${told.join(', ')}`.trimEnd());
 }
 
-/** Looks at no more of a large value than it shows. */
+/** Abbreviates a value. It descends only into the items that it shows. */
 function brief(value: unknown, depth: number): string {
   if (typeof value === 'string') return JSON.stringify(shortened(value));
   if (typeof value !== 'object' || value === null) return String(value);

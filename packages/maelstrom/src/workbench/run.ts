@@ -1,7 +1,7 @@
 /**
- * One run: nodes come up, clients ask them at a rate while the network is cut and healed, everything heals, and the
- * checker judges what the clients were told. All time comes from the clock and all chance from the seed, so that the
- * same run is made with processes on the wall clock and with nodes of this process on virtual time.
+ * One run. The nodes start, and clients send requests at a given rate while the network is partitioned and healed. The
+ * network then heals for the last time, and the checker examines the clients' history. All time comes from the clock
+ * and all randomness from the seed, so the same code runs processes in real time and in-process nodes in virtual time.
  */
 import type { Clock } from '@kvorum/common';
 import type { Message } from '../node/message.ts';
@@ -20,7 +20,7 @@ import { neighboursOf } from './topology.ts';
 import type { Traffic } from './traffic.ts';
 import type { Load, Request, Workload } from './workload.ts';
 
-/** What is asked at the end, by each worker: so often, and for so long. */
+/** The pause between a worker's final requests, and the time limit for all of them. */
 const FINAL_PAUSE_MS = 200;
 const FINAL_MS_MAX = 10_000;
 const RPC_TIMEOUT_MS = 5000;
@@ -36,7 +36,7 @@ export interface RunOptions {
   readonly rate: number;
   readonly workers: number;
   readonly latency: Latency;
-  /** Which partitions there may be; none for a whole network. */
+  /** The shapes that partitions may have. Empty means no partitions. */
   readonly partitions: readonly PartitionShape[];
   readonly nemesisIntervalMs: number;
   readonly topology: Topology;
@@ -46,28 +46,28 @@ export interface RunOptions {
   readonly consistencyModels: readonly string[];
 }
 
-/** A node that runs somewhere. */
+/** A running node, in this process or in its own. */
 export interface NodeHost {
   receive(message: Message): void;
-  /** Ends it; resolves when it is gone. */
+  /** Stops the node, and resolves when it has ended. */
   stop(): Promise<void>;
 }
 
-/** `fail` ends the run: the node did something that the protocol forbids. */
+/** Starts a node. `fail` aborts the run, because the node has violated the protocol. */
 export type StartNode = (id: string, send: (message: Message) => void, fail: (reason: string) => void) => NodeHost;
 
 export interface RunResult {
   readonly operations: readonly Operation[];
   readonly verdict: Verdict;
-  /** Messages in which no client takes part, and all others. */
+  /** The numbers of messages: those in which no client takes part, and all others. */
   readonly messages: { readonly servers: number; readonly clients: number };
   /** The size of the messages in which no client takes part. */
   readonly traffic: Traffic;
-  /** How often the network was cut; undefined: it was to stay whole. */
+  /** The number of partitions. Undefined if the run had no nemesis. */
   readonly partitions: number | undefined;
 }
 
-/** The run did not get as far as a verdict. */
+/** The run ended before it reached a verdict. */
 export class RunAborted extends Error {
   override readonly name = 'RunAborted';
 }
@@ -104,7 +104,10 @@ export async function runWorkload(
   }
 }
 
-/** The real harness would stop listening to a node that does one of these, and say nothing. */
+/**
+ * Sends a node's message, or aborts the run if its sender or recipient is invalid. The real harness would silently stop
+ * reading that node.
+ */
 function sendOf(network: Network, id: string, message: Message, abort: (reason: string) => void): void {
   const refuse = (what: string): void =>
     abort(`${id} sent a message ${what}: ${JSON.stringify(message).slice(0, 300)}`);
@@ -191,7 +194,7 @@ class Run {
     return new Promise((resolve) => void this.#clock.setTimer(ms, resolve));
   }
 
-  /** Starts and ends partitions in turn. Returns how to stop it. */
+  /** Alternately starts and heals partitions. Returns a function that stops doing so. */
   #startNemesis(): () => void {
     const { partitions, nemesisIntervalMs, nodes, seed } = this.#options;
     if (partitions.length === 0) return () => undefined;
@@ -202,7 +205,7 @@ class Run {
       cancel = this.#clock.setTimer(2 * nemesisIntervalMs * chance.fraction(), () => {
         const cuts = isCut ? [] : cutsOf(chance.pick(partitions), nodes, chance);
         this.#network.cut(cuts);
-        // Some shapes leave a few nodes whole.
+        // In a small cluster, some shapes cut no link.
         if (cuts.length > 0) this.#partitions += 1;
         isCut = !isCut;
         wait();
@@ -212,7 +215,7 @@ class Run {
     return () => cancel();
   }
 
-  /** At the rate, as long as there is somebody who is not asking already. */
+  /** Starts operations at the configured rate until `endMs`. It waits whenever all workers are busy. */
   async #keepAsking(endMs: number): Promise<void> {
     const { rate, seed } = this.#options;
     const chance = new Chance(seed, 'pace');
@@ -230,7 +233,7 @@ class Run {
         busy.delete(asking);
       });
       busy.add(asking);
-      // What timers and busy clients cost is made up for, unless it is much.
+      // Catch up on delays from timers and busy workers, but by at most `ARREARS_MS_MAX`.
       nextMs = Math.max(nextMs, this.#clock.monotonicMs() - ARREARS_MS_MAX) + (2000 / rate) * chance.fraction();
     }
     await this.#pause(Math.max(0, endMs - this.#clock.monotonicMs()));

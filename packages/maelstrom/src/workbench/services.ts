@@ -1,13 +1,13 @@
 /**
- * The services that nodes can ask, at the same latency as each other and always in reach: stores with three promises,
- * and a clock. An unknown request gets no answer, as the harness has it.
+ * The services that nodes can call: three key-value stores with different guarantees, and a timestamp oracle. They have
+ * the same latency as nodes, and are never partitioned. As in the harness, an unknown request gets no reply.
  */
 import type { Body, Message } from '../node/message.ts';
 import { canonicalText } from '../node/message.ts';
 import type { Network } from './network.ts';
 import type { Chance } from './random.ts';
 
-/** By the key as text. */
+/** A store's values, by their key as canonical JSON. */
 type State = ReadonlyMap<string, string>;
 
 interface Answer {
@@ -15,7 +15,7 @@ interface Answer {
   readonly state: State;
 }
 
-/** So many states of the sequential store may still be seen by somebody. */
+/** The number of recent states of the sequential store that a request may still see. */
 const STATES_KEPT = 32;
 
 export function registerServices(network: Network, chance: Chance): void {
@@ -41,7 +41,10 @@ function linearizable(): (body: Body) => Body | undefined {
   };
 }
 
-/** What changes nothing may be answered from the past, but not from before what the caller has seen. */
+/**
+ * A sequentially consistent store. A request that changes nothing may be answered from an old state, but never from one
+ * older than its caller has seen.
+ */
 function sequential(chance: Chance): (body: Body, src: string) => Body | undefined {
   const states: State[] = [new Map()];
   let first = 0;
@@ -68,7 +71,10 @@ function sequential(chance: Chance): (body: Body, src: string) => Body | undefin
   };
 }
 
-/** Two copies that take requests by chance and tell each other now and then; the later write of a key stands. */
+/**
+ * A store with two replicas. Each request goes to a random one, which sometimes merges the other's data first. The
+ * later write of a key wins.
+ */
 function lastWriteWins(chance: Chance): (body: Body) => Body | undefined {
   const copies = [
     new Map<string, { time: number; value: string }>(),
@@ -89,7 +95,7 @@ function lastWriteWins(chance: Chance): (body: Body) => Body | undefined {
   };
 }
 
-/** The same state if nothing changed. */
+/** Executes a request. It returns the same state object if nothing has changed. */
 function execute(state: State, body: Body): Answer {
   const key = canonicalText(body['key']);
   const found = state.get(key);

@@ -1,6 +1,4 @@
-/**
- * What a run came to, for people and for programs.
- */
+/** The summary of a run, as text and as JSON. */
 import type { Operation, Outcome, Verdict } from './history.ts';
 import type { RunResult } from './run.ts';
 import { checkTraffic } from './traffic.ts';
@@ -11,10 +9,10 @@ const PROBLEMS_SHOWN_MAX = 5;
 export interface Summary {
   readonly valid: Verdict['valid'];
   readonly problems: readonly string[];
-  /** Operations by what was asked and by what came of them. */
+  /** The numbers of operations, by name and outcome. */
   readonly operations: Readonly<Record<string, Readonly<Record<Outcome, number>>>>;
   readonly okShare: number;
-  /** Messages for each operation: all of them, and those in which no client takes part. */
+  /** Messages per operation: all messages, and those in which no client takes part. */
   readonly messagesPerOperation: number;
   readonly serverMessagesPerOperation: number;
   /**
@@ -22,7 +20,7 @@ export interface Summary {
    */
   readonly serverBytesPerOperation: number;
   readonly peakLinkBytesPerSecond: number;
-  /** Of operations, from when a client asked to when it had its answer or gave up. */
+  /** The operations' latencies, from the request to the reply or the timeout. */
   readonly latencyMs: { readonly median: number; readonly p99: number };
   readonly partitions: RunResult['partitions'];
   readonly figures: Verdict['figures'];
@@ -86,7 +84,7 @@ export function textOf(summary: Summary): string {
   ].join('\n');
 }
 
-/** As many as one reads, and how many more there are. */
+/** The first few problems, and a line that counts the rest. */
 export function firstOf(problems: readonly string[]): readonly string[] {
   const more = problems.length - PROBLEMS_SHOWN_MAX;
   return more > 0 ? [...problems.slice(0, PROBLEMS_SHOWN_MAX), `and ${more} more`] : problems;

@@ -1,11 +1,11 @@
 /**
- * Who is named to whom as a neighbour at the start of a broadcast run; a suggestion, as every node reaches every other
- * one.
+ * The neighbours that each node is told at the start of a broadcast run. They are only a suggestion, because every node
+ * reaches all others.
  */
 export const topologies = ['grid', 'line', 'total', 'tree', 'tree2', 'tree3', 'tree4'] as const;
 export type Topology = (typeof topologies)[number];
 
-/** One node in a line is not even named. */
+/** Each node's neighbours. A line of one node has no entry at all. */
 export function neighboursOf(
   topology: Topology,
   nodes: readonly string[],

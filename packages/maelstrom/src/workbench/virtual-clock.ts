@@ -1,7 +1,4 @@
-/**
- * Time that passes as fast as its events can be run: what takes a minute on the wall takes a moment here, the same
- * every time.
- */
+/** A virtual clock. Time advances as fast as the timers' callbacks run, and in the same order in every run. */
 import TinyQueue from 'tinyqueue';
 import type { CancelTimer, Clock } from '@kvorum/common';
 
@@ -40,7 +37,7 @@ export class VirtualClock implements Clock {
     this.setTimer(0, callback);
   }
 
-  /** Runs until the promise is settled, and returns what it was settled with. */
+  /** Runs timers until the promise has settled, and returns its result. */
   async run<T>(promise: Promise<T>): Promise<T> {
     let settled = false;
     const end = (): void => {
@@ -60,7 +57,7 @@ export class VirtualClock implements Clock {
   }
 }
 
-/** Everything that promises have to say is said. */
+/** Resolves after all pending promise callbacks have run. */
 function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -1,6 +1,4 @@
-/**
- * What a workload is: what its clients ask, and what must hold of the answers.
- */
+/** The interface of a workload: the requests that its clients send, and the check of their results. */
 import type { Call } from '@kvorum/linearizability';
 import type { Body } from '../node/message.ts';
 import type { Operation, Verdict } from './history.ts';
@@ -15,54 +13,54 @@ export interface LoadOptions {
   readonly consistencyModels: readonly string[];
 }
 
-/** Asks the worker's node; rejects with an RpcError or a {@link MalformedReply}. */
+/** Sends a request to the worker's node. Rejects with an RpcError or a {@link MalformedReply}. */
 export type Ask = (body: Body) => Promise<Body>;
 
 export interface Request {
   readonly f: string;
   readonly value: unknown;
-  /** Returns what is remembered as the result. */
+  /** Performs the operation, and returns the result that the history records. */
   readonly run: (ask: Ask) => Promise<unknown>;
-  /** It changes nothing: one without an answer certainly had no effect. */
+  /** Whether the operation changes nothing, so that it counts as failed if it gets no reply. */
   readonly isRead?: boolean;
 }
 
 /** The load of one run. */
 export interface Load {
   next(worker: number): Request;
-  /** Asked of each worker again and again until it has no more, once the network is whole again. */
+  /** A worker's next final request, after the network has healed. It is called until it returns undefined. */
   final?(worker: number): Request | undefined;
-  /** The worker goes on as another process: what the client remembered is gone. */
+  /** Called when the worker continues as a new process, which has none of the old client's state. */
   onNewProcess?(worker: number): void;
   check(operations: readonly Operation[]): Verdict;
 }
 
 export interface Workload {
-  /** Of packages/maelstrom, if no other one is named. */
+  /** The default node program in this package. */
   readonly program: string;
-  /** How long a client waits, milliseconds. */
+  /** How long a client waits for a reply, in milliseconds. */
   readonly timeoutMs?: (latencyMs: number) => number;
-  /** Clients keep their names after a timeout. */
+  /** Whether clients keep their names after an unknown outcome. */
   readonly keepsClients?: boolean;
-  /** Errors say nothing certain. */
+  /** Whether every error counts as an unknown outcome. */
   readonly errorsAreUnknown?: boolean;
-  /** So many workers, or a multiple of it, for each node. */
+  /** The number of workers per node must be a multiple of this. */
   readonly workersPerNode?: number;
-  /** Nodes are told of a topology at the start. */
+  /** Whether nodes receive a `topology` message at the start. */
   readonly hasTopology?: boolean;
-  /** Operations that need no success. */
+  /** The names of the operations that need never succeed. */
   readonly mayFail?: readonly string[];
-  /** The operations on single keys that must be linearizable, times in microseconds. */
+  /** Converts the history to the calls on single keys that must be linearizable, with times in microseconds. */
   readonly calls?: (operations: readonly Operation[]) => readonly Call[];
   start(options: LoadOptions): Load;
 }
 
-/** A reply that is none to what was asked. */
+/** A reply whose type or fields do not match its request. */
 export class MalformedReply extends Error {
   override readonly name = 'MalformedReply';
 }
 
-/** Insists on a reply of this type with exactly these fields. */
+/** Requires a reply of this type with exactly these fields, and returns them. */
 export function fieldsOf<Name extends string>(
   reply: Body,
   type: string,

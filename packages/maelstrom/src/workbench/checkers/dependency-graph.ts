@@ -1,10 +1,8 @@
-/**
- * Who must come before whom, and why; and the cycles that forbid every order.
- */
+/** The graph of dependencies between transactions, and the search for a cycle, which rules out every order. */
 
 /**
- * `ww`: writes the version after its. `wr`: reads its version. `rw`: writes the version after the one that it read.
- * `process`: the same client asked it later. `realtime`: it began when the other had ended.
+ * The kind of an edge from A to B. `ww`: B writes the version after A's. `wr`: B reads A's version. `rw`: B writes the
+ * version after the one that A read. `process`: the same client ran B after A. `realtime`: B began after A had ended.
  */
 export type Dependency = 'ww' | 'wr' | 'rw' | 'process' | 'realtime';
 
@@ -35,18 +33,18 @@ export class DependencyGraph {
   }
 
   /**
-   * A shortest cycle of edges of these kinds, if there is one. With `apart`, no two `rw` edges may follow each other in
-   * it: that is what snapshot isolation forbids.
+   * Finds a short cycle of edges of these kinds, if there is one. With `apart`, only cycles without two consecutive
+   * `rw` edges count, which are those that snapshot isolation forbids.
    */
   findCycle(kinds: ReadonlySet<Dependency>, apart = false): readonly Step[] | undefined {
-    // With `apart`, a node stands for itself after an rw edge, too: as `size + node`.
+    // With `apart`, each node has a second search state, `size + node`, which means that it was reached by an rw edge.
     const size = this.#edges.length;
     const next = (state: number): readonly (Step & { readonly state: number })[] => {
       const afterRw = state >= size;
       const from = afterRw ? state - size : state;
       return [...(this.#edges[from] as Map<number, Edge>).values()].flatMap(({ to, kinds: all }) => {
         const usable = [...all].filter((kind) => kinds.has(kind));
-        // Another kind beside it makes an rw edge of no account.
+        // If two nodes have edges of several kinds, prefer one that is not rw.
         const kind = usable.find((each) => each !== 'rw') ?? usable[0];
         if (kind === undefined || (apart && afterRw && kind === 'rw')) return [];
         return [{ from, kind, to, state: apart && kind === 'rw' ? size + to : to }];
@@ -61,7 +59,7 @@ export class DependencyGraph {
   }
 }
 
-/** Back to the start, breadth first. */
+/** The shortest path from `start` back to itself, by breadth-first search. */
 function shortestWay(
   start: number,
   next: (state: number) => readonly (Step & { readonly state: number })[],
@@ -80,7 +78,10 @@ function shortestWay(
   return [];
 }
 
-/** Strongly connected components of more than one node (Tarjan, 1972), without recursion: histories are long. */
+/**
+ * The strongly connected components of more than one node (Tarjan, 1972). The search is iterative, because a long
+ * history would overflow the call stack.
+ */
 function* components(size: number, next: (node: number) => readonly number[]): Generator<readonly number[]> {
   const index = new Int32Array(size).fill(-1);
   const low = new Int32Array(size);

@@ -1,6 +1,6 @@
 /**
- * The versions of lists: each read shows a list whole, so the longest read of a key tells the order of all its elements
- * but perhaps the last.
+ * Infers the order of versions of append-only lists. A read shows a whole list, so the longest read of a key gives the
+ * order of all its elements, except those that were appended later.
  */
 import { describe } from '../history.ts';
 import type { Operation } from '../history.ts';
@@ -11,7 +11,7 @@ import { indexWrites } from './writes.ts';
 
 type Anomaly = Versions['anomalies'][number];
 
-/** What a transaction read of a key before it appended anything. */
+/** What a transaction read of a key, without its own appends. */
 interface ListRead {
   readonly place: number;
   readonly list: readonly unknown[];
@@ -47,7 +47,10 @@ export function appendVersions(transactions: readonly Transaction[], failed: rea
   return { anomalies, dependencies };
 }
 
-/** By key; notes reads that do not show what the transaction itself had done. */
+/**
+ * The lists that the transaction read, by key and without its own appends. A read that contradicts the transaction's
+ * own operations is added to `anomalies`.
+ */
 function readsOf({ operation, operations }: Transaction, anomalies: Anomaly[]): Map<string, readonly unknown[]> {
   const external = new Map<string, readonly unknown[]>();
   const appended = new Map<string, unknown[]>();
@@ -68,7 +71,7 @@ function readsOf({ operation, operations }: Transaction, anomalies: Anomaly[]): 
   return external;
 }
 
-/** Two that read the same list of a key, and both appended to it: one did not see the other. */
+/** Finds lost updates: two transactions read the same list of a key, and both appended to it. */
 function lostUpdatesOf(transactions: readonly Transaction[], key: string, reads: readonly ListRead[]): Anomaly[] {
   const updated = new Set<number>();
   return reads.flatMap(({ place, list }): Anomaly[] => {
@@ -89,7 +92,7 @@ function dependenciesOf(
   elements: readonly string[],
   longest: readonly unknown[],
   reads: readonly ListRead[],
-  /** Who appended what nobody has read: that comes after all that was. */
+  /** The transactions whose appends no read saw. Those appends follow all that were read. */
   unread: readonly number[],
   anomalies: Anomaly[],
 ): Step[] {

@@ -1,16 +1,16 @@
 /**
- * Whether logs are logs: one record at an offset, one offset for a record, polls in order and without a gap, and
- * everything that was acknowledged is read. The names are those of Jepsen's kafka workload; of its anomalies those are
- * left out that need several operations in one transaction, which nobody sends here: precommitted reads, and cycles
- * (G1c).
+ * Checks Kafka-style logs: each offset has one record, each record has one offset, polls are in order and without gaps,
+ * and every acknowledged record is read. The anomalies have the names of Jepsen's kafka workload. Precommitted reads
+ * and cycles (G1c) are omitted, because they need transactions of several operations, which this workload does not
+ * send.
  *
- * `empty-poll` is no anomaly of Jepsen's: its search for lost writes looks up the highest message read from each key
- * that a poll returned, and throws if there is none.
+ * `empty-poll` is not one of Jepsen's anomalies. It reports a reply on which Jepsen crashes: the search for lost writes
+ * looks up the highest message read from each key that a poll returned, and throws if there is none.
  */
 import type { Operation, Verdict } from '../history.ts';
 import { describe, verdictOf } from '../history.ts';
 
-/** Of a poll, by key. */
+/** The records that a poll returned, by key. */
 export type Records = Readonly<Record<string, readonly (readonly [offset: number, record: unknown])[]>>;
 
 /** What is known of one key. */
@@ -35,7 +35,7 @@ class LogsChecker {
   readonly #sent = new Set<string>();
   /** Keys that were reported as `empty-poll`. */
   readonly #emptyKeys = new Set<string>();
-  /** By process and key: the offsets that it read and got last. */
+  /** By process and key: the last offset that the process polled, and the last one that its send was assigned. */
   readonly #lastPolled = new Map<string, number>();
   readonly #lastSent = new Map<string, number>();
 
@@ -43,7 +43,7 @@ class LogsChecker {
     return [...this.#logs.values()].reduce((sum, log) => sum + log.offsetOf.size, 0);
   }
 
-  /** What stands where. */
+  /** The first pass: records which record is at which offset. */
   note(operation: Operation): void {
     const { f, value, result, outcome } = operation;
     if (f === 'send') {

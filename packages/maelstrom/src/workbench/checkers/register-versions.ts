@@ -1,6 +1,6 @@
 /**
- * The versions of registers: a transaction that read a value and then wrote another one tells that the second followed
- * the first, and the absence of a value comes before all. Nothing else is known of their order.
+ * Infers the order of versions of registers. If a transaction read one value of a key and then wrote another, the
+ * second follows the first. The absent value precedes all others. Nothing else is known about the order.
  */
 import { describe } from '../history.ts';
 import type { Operation } from '../history.ts';
@@ -10,14 +10,14 @@ import { indexWrites } from './writes.ts';
 
 type Anomaly = Versions['anomalies'][number];
 
-/** Of a key and a value, as JSON. */
+/** A key and a value, as JSON. */
 type Version = string;
 
 interface Register {
-  /** Who read the key and saw nothing there, who wrote it. */
+  /** The transactions that found the key absent, and those that wrote it. */
   readonly foundNothing: Set<number>;
   readonly writers: Set<number>;
-  /** By the version that it read: who wrote over that, and what. */
+  /** For each version: the transactions that read it and then overwrote it, with the versions that they wrote. */
   readonly updates: Map<Version, { readonly place: number; readonly next: Version }[]>;
 }
 
@@ -85,7 +85,10 @@ function registerOf(registers: Map<string, Register>, key: unknown): Register {
   return register;
 }
 
-/** By key: what a transaction read of others, and what it wrote last if it read before it wrote. */
+/**
+ * For each key that the transaction read before writing it: the value that it read, and the last value that it wrote
+ * afterwards, if any.
+ */
 function readsOf(
   { operation, operations }: Transaction,
   anomalies: Anomaly[],

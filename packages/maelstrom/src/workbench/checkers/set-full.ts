@@ -1,7 +1,7 @@
 /**
- * Whether every element that was added is there to stay, as Jepsen's set-full checker asks: an element is known once it
- * was acknowledged or read, and lost if a read that began after that lacks it and no read that began later has it. In
- * the end every reader must have everything, where Jepsen is content if the last one has.
+ * Checks that every added element stays in the set, like Jepsen's set-full checker. An element is known once it was
+ * acknowledged or read. It is lost if a read that began after that lacks it, and no later read has it. Every final read
+ * must have all known elements, whereas Jepsen requires that only of the last read.
  */
 import type { Operation, Verdict } from '../history.ts';
 import { describe, quantile } from '../history.ts';
@@ -9,7 +9,9 @@ import { describe, quantile } from '../history.ts';
 interface Element {
   readonly added: Operation;
   knownMs: number;
-  /** When the last read that has it began, and the last one that lacks it though it was known. */
+  /**
+   * When the last read that has the element began, and when the last read began that lacks it although it was known.
+   */
   presentMs: number;
   absentMs: number;
   absent: Operation | undefined;
@@ -44,7 +46,10 @@ export function checkSet(operations: readonly Operation[], add: string): Verdict
   return { valid: true, problems, figures };
 }
 
-/** Notes for each element which reads have it; returns what no read may say at all. */
+/**
+ * Records for each element which reads have it. Returns the violations of single reads: duplicates, and elements that
+ * were never added.
+ */
 function compareReads(operations: readonly Operation[], elements: ReadonlyMap<string, Element>): string[] {
   const problems: string[] = [];
   const reads = operations

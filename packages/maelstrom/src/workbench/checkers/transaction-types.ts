@@ -2,20 +2,20 @@
 import type { Operation } from '../history.ts';
 import type { Step } from './dependency-graph.ts';
 
-/** `r` has null for the value until it was read. */
+/** In a request, the value of a read (`r`) is null. */
 export type TxnOperation = readonly [type: string, key: unknown, value: unknown];
 
-/** One that took effect, or may have. */
+/** A transaction that took effect, or may have. */
 export interface Transaction {
   readonly operation: Operation;
   readonly operations: readonly TxnOperation[];
-  /** Whether its reads are known. */
+  /** Whether the transaction was acknowledged, so that its reads are known. */
   readonly isOk: boolean;
 }
 
-/** What the values that were read tell. */
+/** What can be inferred from the values that were read. */
 export interface Versions {
-  /** Anomalies that need no cycle, by their names. */
+  /** The anomalies that are found without a search for cycles. */
   readonly anomalies: readonly { readonly name: AnomalyName; readonly text: string }[];
   readonly dependencies: readonly Step[];
 }

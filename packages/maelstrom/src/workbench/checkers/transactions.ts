@@ -1,11 +1,10 @@
 /**
- * Whether transactions could have run as a consistency model promises, after Elle (Kingsbury and Alvaro, "Elle:
- * inferring isolation anomalies from experimental observations", VLDB 2020): what was read tells in which order
- * versions were written, that tells which transaction depends on which, and a cycle of dependencies is an anomaly that
- * no order explains.
+ * Checks transactions against a consistency model, as Elle does (Kingsbury and Alvaro, "Elle: inferring isolation
+ * anomalies from experimental observations", VLDB 2020). The reads show the order in which versions were written, and
+ * that order gives the dependencies between transactions. A cycle of dependencies is an anomaly that no order explains.
  *
- * An anomaly that is reported happened. Of registers less is known than of lists, since a value does not tell those
- * before it.
+ * Every reported anomaly is real. Less can be inferred for registers than for lists, because a register's value does
+ * not show the earlier ones.
  */
 import type { Operation, Verdict } from '../history.ts';
 import { describe } from '../history.ts';
@@ -20,9 +19,9 @@ const committed: readonly AnomalyName[] = [...uncommitted, 'G1a', 'G1b', 'incomp
 
 interface Model {
   readonly forbids: readonly AnomalyName[];
-  /** Of which no cycle may consist. */
+  /** The model forbids cycles that consist of edges of these kinds. */
   readonly kinds: readonly Dependency[];
-  /** Only cycles in which no two `rw` follow each other are forbidden. */
+  /** Whether only cycles without two consecutive `rw` edges are forbidden. */
   readonly apart?: boolean;
 }
 
@@ -32,7 +31,7 @@ const models: Readonly<Record<string, Model>> = {
   'monotonic-atomic-view': { forbids: committed, kinds: ['ww', 'wr'] },
   'cursor-stability': { forbids: [...committed, 'lost-update'], kinds: ['ww', 'wr'] },
   'read-atomic': { forbids: [...committed, 'internal'], kinds: ['ww', 'wr'] },
-  /** Elle's name for it; its `causal` asks nothing of transactions. */
+  /** This is Elle's name for the model. Elle's `causal` does not constrain transactions. */
   'causal-cerone': { forbids: [...committed, 'internal'], kinds: ['ww', 'wr'] },
   'repeatable-read': { forbids: [...committed, 'lost-update'], kinds: ['ww', 'wr', 'rw'] },
   'snapshot-isolation': { forbids: [...committed, 'internal', 'lost-update'], kinds: ['ww', 'wr', 'rw'], apart: true },
@@ -82,9 +81,9 @@ export function checkTransactions(
 }
 
 /**
- * What follows from when transactions began and ended. Instead of an edge for each pair there is a chain of moments,
- * one for each end, as nodes of their own: a transaction comes before the moment of its end, that before the next one,
- * and the last moment before a transaction began comes before that.
+ * Adds the `process` and `realtime` edges. To avoid an edge for each pair of transactions, each transaction's end is an
+ * extra node of the graph, and these nodes form a chain in time order. A transaction precedes its own end, and follows
+ * the last end before its start.
  */
 function addOrderOfClients(graph: DependencyGraph, transactions: readonly Transaction[]): void {
   const size = transactions.length;
@@ -114,7 +113,7 @@ function addOrderOfClients(graph: DependencyGraph, transactions: readonly Transa
   }
 }
 
-/** Adya's names: by how many anti-dependencies there are. */
+/** Names the cycle as Adya does, by its number of anti-dependencies (`rw` edges). */
 function nameOf(cycle: readonly Step[]): string {
   const kinds = cycle.map(({ kind }) => kind);
   const antiDependencies = kinds.filter((kind) => kind === 'rw').length;
@@ -134,7 +133,7 @@ function explain(cycle: readonly Step[], transactions: readonly Transaction[]): 
     const { operation, operations } = transactions[place] as Transaction;
     return `${JSON.stringify(operations)} (${describe(operation)})`;
   };
-  // Moments are of no interest: what counts is the first and the last transaction of a row of them.
+  // Skip the extra nodes for the ends of transactions, so that a chain of them reads as one real-time dependency.
   const steps = cycle.filter(({ from, kind }) => kind !== 'realtime' || from < transactions.length);
   return steps
     .map(

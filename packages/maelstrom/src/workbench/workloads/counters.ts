@@ -1,6 +1,4 @@
-/**
- * Counters: additions at any node, of which the final reads must be the sum.
- */
+/** The counter workloads: clients add at any node, and the final reads must return the sum. */
 import type { Operation, Verdict } from '../history.ts';
 import { describe, verdictOf } from '../history.ts';
 import type { Request, Workload } from '../workload.ts';

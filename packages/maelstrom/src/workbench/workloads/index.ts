@@ -1,6 +1,4 @@
-/**
- * The workloads, by the harness' names.
- */
+/** The workloads, by their names in Maelstrom's harness. */
 import type { Workload } from '../workload.ts';
 import { gCounter, pnCounter } from './counters.ts';
 import { kafka } from './kafka.ts';

@@ -1,7 +1,8 @@
 /**
- * Kafka: clients append records to logs, poll from where they are, and commit how far they got. Now and then one takes
- * other keys, or dies and forgets where it was. As in Maelstrom, keys are retired after a number of writes, and some
- * assignments add every key with unread records, so one poll and its commit can name hundreds of keys.
+ * The Kafka workload: clients append records to logs, poll from their positions, and commit their offsets. Occasionally
+ * a client is assigned other keys, or crashes and loses its positions. As in Maelstrom, keys are retired after a number
+ * of writes, and some assignments add every key with unread records, so one poll and its commit can name hundreds of
+ * keys.
  */
 import { RpcError } from '../../node/rpc-error.ts';
 import { isObject } from '../../node/message.ts';
@@ -34,7 +35,7 @@ class KafkaLoad implements Load {
   readonly #ends = new Map<string, number>();
   /** By key: the offset after the highest that any client has polled. */
   readonly #polledEnds = new Map<string, number>();
-  /** Workers that read everything once more, now that the run is over. */
+  /** The workers that have begun their final read of all keys. */
   readonly #finishing = new Set<number>();
   #lastRecord = 0;
 
@@ -51,7 +52,7 @@ class KafkaLoad implements Load {
     return chance.fraction() < 0.5 ? this.#send() : this.#poll(positions);
   }
 
-  /** Every key from the start, and one key that was never written. */
+  /** Polls every key from the start, and also one key that was never written. */
   final(worker: number): Request | undefined {
     if (!this.#finishing.has(worker)) {
       this.#finishing.add(worker);
@@ -118,7 +119,10 @@ class KafkaLoad implements Load {
     };
   }
 
-  /** Keys that were read before go on where they were; the result is the ones that begin anew. */
+  /**
+   * Assigns keys to the worker. Keys that it already had keep their positions. The result lists those that start from
+   * offset 0.
+   */
   #assign(worker: number, keys: readonly string[]): Request {
     return {
       f: 'assign',
@@ -141,7 +145,7 @@ const crash: Request = {
   run: () => Promise.reject(new RpcError('crash', 'the client dies')),
 };
 
-/** -1 for none. */
+/** Validates a key's polled records, and returns their highest offset, or -1 if there are none. */
 function lastOffset(key: string, pairs: unknown): number {
   if (!Array.isArray(pairs)) throw new MalformedReply(`the records of ${key} are no list: ${JSON.stringify(pairs)}`);
   const offsets = pairs.map((pair: unknown): number => {

@@ -7,7 +7,7 @@ import type { Operation, Verdict } from '../history.ts';
 import type { Request, Workload } from '../workload.ts';
 import { fieldsOf } from '../workload.ts';
 
-/** Of a key: then its workers go on with another one. */
+/** After this many processes have used a key, its workers move on to a new one. */
 const PROCESSES_PER_KEY_MAX = 20;
 const VALUES = 5;
 
@@ -18,12 +18,12 @@ export const linKv: Workload = {
   timeoutMs: (latencyMs) => Math.max(1000, 10 * latencyMs),
   calls: callsOf,
   start: ({ nodes, chance }) => {
-    /** Workers that share a key. */
+    /** The number of workers that share a key. */
     const groupSize = 2 * nodes.length;
     let lastKey = -1;
-    /** By group: its key, and the processes that asked for it. */
+    /** For each group of workers: its current key, and the processes that have used that key. */
     const keys = new Map<number, { readonly key: number; readonly processes: Set<string> }>();
-    /** How often each worker went on as another process. */
+    /** How often each worker has continued as a new process. */
     const lives = new Map<number, number>();
     const keyOf = (worker: number): number => {
       const group = Math.floor(worker / groupSize);
@@ -81,7 +81,7 @@ function cas(key: number, from: number, to: number): Request {
   };
 }
 
-/** Operations that were refused had no effect, so they tell nothing. */
+/** Converts the history for the linearizability checker. Refused operations had no effect, and are omitted. */
 function callsOf(operations: readonly Operation[]): Call[] {
   return operations.flatMap((operation): Call[] => {
     const { f, process, value, outcome, result, invokedMs, endedMs } = operation;

@@ -19,7 +19,7 @@ function addAndRead({ add, element, elements }: Words, half: () => boolean): Loa
     isRead: true,
     run: async (ask) => listField(await ask({ type: 'read' }), 'read_ok', elements),
   };
-  /** Workers that have read to the end. */
+  /** The workers that have made their final read. */
   const done = new Set<number>();
   return {
     next: () => {

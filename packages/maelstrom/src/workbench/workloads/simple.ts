@@ -1,6 +1,4 @@
-/**
- * Echo and unique ids: one question, one check.
- */
+/** The workloads echo and unique-ids, which each have one kind of request and one check. */
 import type { Operation, Verdict } from '../history.ts';
 import { describe, verdictOf } from '../history.ts';
 import type { Workload } from '../workload.ts';

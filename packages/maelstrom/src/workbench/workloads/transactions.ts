@@ -1,6 +1,6 @@
 /**
- * Transactions of a few reads and writes over keys of which some are asked for much more often than others; a key that
- * was written often enough makes room for a new one.
+ * The transaction workloads. A transaction has a few reads and writes, and some keys are much more popular than others.
+ * A key is replaced by a new one after a number of writes.
  */
 import type { TxnOperation } from '../checkers/transaction-types.ts';
 import { checkTransactions } from '../checkers/transactions.ts';
@@ -42,7 +42,7 @@ function startTransactions(write: 'append' | 'w', options: LoadOptions): Load {
   };
 }
 
-/** The same operations, with what was read. */
+/** Checks that the reply repeats the request's operations, with the values of the reads filled in. */
 function checkShape(write: 'append' | 'w', asked: readonly TxnOperation[], done: readonly unknown[]): void {
   const isSame = asked.every(([type, key, value], place) => {
     const operation = done[place];
