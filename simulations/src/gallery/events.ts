@@ -1,5 +1,5 @@
 /**
- * Finds in a recording what is to be told of it, in group 1. Throws where it did not happen.
+ * Finds the events of group 1 that a scene describes in its recording. Most functions throw if the event is missing.
  */
 import type { Fate, Recording } from '../report/index.ts';
 
@@ -14,13 +14,13 @@ export function happened(did: boolean, what: string): asserts did {
 
 export interface Wanted {
   readonly kind: string;
-  /** How it begins. */
+  /** A prefix of the message's text. */
   readonly text?: string;
   readonly from?: number;
   readonly to?: number;
   readonly afterUs?: number;
   readonly fate?: Fate;
-  /** Entries of a log come with it. */
+  /** Requires that the message carries log entries. */
   readonly bringsEntries?: true;
 }
 
@@ -30,7 +30,7 @@ export function firstMessage(recording: Recording, wanted: Wanted): Message {
   return found;
 }
 
-/** One that is delivered, unless another fate is wanted; undefined where there is none. */
+/** The first matching message, or undefined. It must have been delivered, unless `wanted` names another fate. */
 export function findMessage(recording: Recording, wanted: Wanted): Message | undefined {
   const { kind, text = '', from, to, afterUs = 0, fate = 'delivered', bringsEntries } = wanted;
   return recording.messages.find(
@@ -49,7 +49,7 @@ export function findMessage(recording: Recording, wanted: Wanted): Message | und
   );
 }
 
-/** The node that leads and loses power. */
+/** The leader that lost power, and the time at which it did. */
 export function downNode({ faults, leaderships }: Recording): { readonly process: number; readonly fromUs: number } {
   const crash = faults.find(({ kind }) => kind === 'crash');
   const process = crash?.processes[0];
@@ -65,12 +65,12 @@ export function leaderAfter({ leaderships }: Recording, afterUs: number): Leader
   return next;
 }
 
-/** How many began after that. */
+/** The number of leaderships that began after `afterUs`. */
 export function leaderships({ leaderships }: Recording, afterUs: number): number {
   return leaderships.filter(({ group, leading, atUs }) => group === GROUP && leading && atUs > afterUs).length;
 }
 
-/** When the first write was acknowledged that was asked for after that. */
+/** The time of the first acknowledgement of a write after `afterUs`. */
 export function answeredWrite({ calls, verdicts }: Recording, afterUs: number): number {
   const times = calls.flatMap(({ kind, result, returnedAt }) =>
     kind !== 'get' && typeof result === 'object' && returnedAt > afterUs ? [returnedAt] : [],
@@ -85,7 +85,7 @@ export interface SplitVote {
   readonly term: string;
 }
 
-/** Two that ask for votes in one term, in which nobody comes to lead; undefined where there are none. */
+/** Finds a split vote: two candidates in a term that has no leader. Returns undefined if there is none. */
 export function splitVote({ messages, leaderships }: Recording): SplitVote | undefined {
   const candidates = new Map<string, Set<number>>();
   for (const { sentUs, from, parts } of messages) {
@@ -100,7 +100,7 @@ export function splitVote({ messages, leaderships }: Recording): SplitVote | und
   return undefined;
 }
 
-/** Who asks three members or more for whom they would vote, and is not told by any. */
+/** Finds a node whose pre-vote request reaches at least three members, none of which grants it. */
 export function canvass({ messages }: Recording, afterUs: number): { readonly process: number; readonly atUs: number } {
   const asks = messages.filter(
     ({ sentUs, fate, parts }) =>

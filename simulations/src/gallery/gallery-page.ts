@@ -1,6 +1,4 @@
-/**
- * The page that leads to the others.
- */
+/** The gallery's index page. */
 import { fragmentOf } from '@kvorum/report';
 import { escapeHtml } from '../lab/page.ts';
 import type { Scene, Sentence } from './scenes.ts';
@@ -10,7 +8,7 @@ export interface Shown {
   readonly sentences: readonly Sentence[];
 }
 
-/** Each sentence leads to its moment. */
+/** Each sentence links to the time in the run that it describes. */
 export function galleryPage(shown: readonly Shown[]): string {
   return `<!doctype html>
 <html lang="en">

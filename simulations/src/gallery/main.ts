@@ -1,6 +1,4 @@
-/**
- * `npm run gallery`: makes the runs that are worth looking at, with a page for each and one that leads to them.
- */
+/** `npm run gallery`: performs the gallery's runs, and writes a page for each and an index. */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Command } from 'commander';

@@ -1,5 +1,6 @@
 /**
- * Runs worth looking at. What is told of each is looked up in its recording: a scene whose event did not happen throws.
+ * The gallery's runs. Each statement about a run is looked up in its recording, so a scene throws if its event did not
+ * happen.
  */
 import type { Moment } from '@kvorum/report';
 import { writeComparison } from '@kvorum/report';
@@ -28,12 +29,12 @@ export interface Sentence extends Moment {
 
 export interface Performance {
   readonly sentences: readonly [Sentence, Sentence, Sentence];
-  /** As HTML. */
+  /** Renders the scene's page as HTML. */
   readonly page: () => string;
 }
 
 export interface Scene {
-  /** Of its file, too. */
+  /** Also the name of the scene's file. */
   readonly name: string;
   readonly title: string;
   perform(): Performance;
@@ -79,12 +80,12 @@ function leaderCrash(): Performance {
   };
 }
 
-/** Hardly one in ten elections is split, and which one depends on every message before it. */
+/** Fewer than one in ten elections has a split vote, and any earlier message can change which. So search for a seed. */
 function splitVotes(): Performance {
   return splitVoteIn(firstRun(leaderOfFourDies, (recording) => splitVote(recording) !== undefined));
 }
 
-/** That of the first seed with which it happens. */
+/** The recording of the first seed for which `happens` is true. */
 function firstRun(run: (seed: number) => Recording, happens: (recording: Recording) => boolean): Recording {
   for (let seed = 1; seed <= SEEDS_MAX; seed += 1) {
     const recording = run(seed);
@@ -185,8 +186,8 @@ function chained(): Performance {
 }
 
 /**
- * Who is sooner depends on the disks: the writes meet only where both members have sent theirs before they hear the
- * other's.
+ * The writes collide only if each member sends its own before it receives the other's. That depends on the disks'
+ * timing, so search for a seed.
  */
 function collision(): Performance {
   const vote = { kind: 'stored', from: 0, text: 'voted for x' } as const;
@@ -351,7 +352,7 @@ function bothProtocols(fault: string, protocols: readonly [string, string]): rea
   return [record(protocols[0]), record(protocols[1])];
 }
 
-/** The moment with what is around it. */
+/** A sentence that links to a window of `widthMs` around `atUs`. */
 function around(atUs: number, text: string, widthMs = 400): Sentence {
   const fromUs = Math.max(0, atUs - widthMs * 250);
   return { text, fromUs, toUs: fromUs + widthMs * 1000, group: GROUP };

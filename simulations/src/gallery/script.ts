@@ -1,6 +1,6 @@
 /**
- * A few operations at chosen nodes and moments, on a network where every hop takes the same time: what a protocol does
- * with them can be followed message by message.
+ * Runs a few operations at chosen nodes and times. Every hop takes the same time, so a reader can follow the protocol
+ * message by message.
  */
 import type { GroupReply } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
@@ -16,7 +16,7 @@ import { calmNetwork } from '../world/network.ts';
 
 const GROUP = 1;
 const HOP_US = 2000;
-/** So that the formation is over. */
+/** The wait for the bootstrap's last messages. */
 const QUIET_MS = 20;
 const ANSWER_MS_MAX = 1000;
 
@@ -52,7 +52,7 @@ export class Script {
     this.run.world.network.faults = { ...calmNetwork, delayUs: [HOP_US, HOP_US] };
   }
 
-  /** Asked at that node, by a client of its own. */
+  /** Sends a put from a client in that node's process. */
   put(process: ProcessId, key: string, value: string): void {
     this.#ask(process, { type: 'put', key: encodeUtf8(key), value: encodeUtf8(value) }, (fields, reply) => {
       const result = reply.type === 'results' ? reply.results[0] : undefined;
@@ -69,7 +69,7 @@ export class Script {
     });
   }
 
-  /** Until all that was asked is answered. */
+  /** Runs until all operations are answered. */
   settle(): void {
     const isAnswered = this.run.world.runUntil(() => this.#open === 0, ANSWER_MS_MAX);
     if (!isAnswered) throw new Error(`${this.#options.title}: an operation was not answered`);

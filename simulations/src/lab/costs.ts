@@ -1,7 +1,7 @@
 /**
- * What one operation costs when nothing is in its way: message delays and disk syncs one after the other, messages and
- * bytes between servers. Counted, not estimated: a hop takes {@link HOP_MS} and a sync {@link SYNC_MS} in the simulated
- * world, and nothing else takes time, so that how long an operation took says how many of each were on its path.
+ * Measures the cost of one operation on an idle cluster: its sequential message delays and disk syncs, and the messages
+ * and bytes between servers. In the simulated world a hop takes {@link HOP_MS}, a sync takes {@link SYNC_MS}, and
+ * nothing else takes time. So an operation's duration gives the exact number of each on its critical path.
  */
 import type { Command, GroupReply, OperationType, Query } from '@kvorum/common';
 import { encodeUtf8 } from '@kvorum/common';
@@ -15,21 +15,26 @@ import { labTimes, labWorld } from './lab-world.ts';
 
 export const HOP_MS = 100;
 export const SYNC_MS = 1;
-/** Far longer than what is measured, which begins in the midst of a round: no heartbeat comes between. */
+/**
+ * A heartbeat round is far longer than a measurement, which starts in the middle of one, so no heartbeat interferes.
+ */
 const ROUND_MS = 1000 * DELAY_MS_MAX;
 const QUIET_HOPS = 12;
 const TIMEOUT_HOPS = 100;
 
-/** Where an operation is asked: at the node that leads the group or changed the key last, or at another one. */
+/**
+ * Where an operation is sent. `home` is the group's leader or, without a leader, the node that last wrote the key.
+ * `elsewhere` is another member.
+ */
 export type Place = 'home' | 'elsewhere';
 
 export interface Cost {
   readonly operation: OperationType;
   readonly place: Place;
-  /** One after the other, on the servers' side. */
+  /** The sequential message delays between servers. */
   readonly delays: number;
   readonly syncs: number;
-  /** Between servers, all that the operation causes. */
+  /** All messages between servers that the operation causes. */
   readonly messages: number;
   readonly bytes: number;
   readonly tookMs: number;
@@ -47,8 +52,8 @@ const operations: readonly (Command | Query)[] = [
 ];
 
 /**
- * Of a group with `replication` members, on so many nodes. With another delay than {@link HOP_MS} only `tookMs` means
- * something. Throws when the group does not serve.
+ * Measures a group of `replication` members in a cluster of `nodes`. With a delay other than {@link HOP_MS}, only
+ * `tookMs` is meaningful. Throws if the group does not serve.
  */
 export function measureCosts(
   protocol: ReplicationProtocol,
@@ -62,14 +67,14 @@ export function measureCosts(
   const elsewhere = members.filter((process) => process !== home).slice(0, 1);
   const clients = new Map([home, ...elsewhere].map((process) => [process, new DirectClient(world, process, GROUP)]));
   const costs: Cost[] = [];
-  // Syncs take their time, too.
+  // The waits are at least those for `HOP_MS`, because syncs take time even if hops are short.
   const hopMs = Math.max(HOP_MS, ...[delay].flat(2));
   for (const operation of operations) {
     if (!protocol.traits.operations.has(operation.type)) continue;
-    // What only the first command of a client or a node needs.
+    // Warm up, because the first command of a client or node needs extra steps.
     for (const client of clients.values()) ask(world, client, operation, hopMs);
     for (const [process, client] of clients) {
-      // Where no one leads, the home is where the key was changed last.
+      // Write at `home` first, so that it is the key's last writer if the protocol has no leader.
       ask(world, clients.get(home) as DirectClient, operation.type === 'get' ? put : operation, hopMs);
       const place = process === home ? 'home' : 'elsewhere';
       costs.push({ operation: operation.type, place, ...measure(world, client, operation, hopMs) });
@@ -79,13 +84,14 @@ export function measureCosts(
 }
 
 /**
- * How many delays two writes take that make the same key at the same time, at different members; the earlier one first.
+ * The message delays of two concurrent writes that create the same key at different members. The write that finishes
+ * earlier comes first.
  */
 export function measureCollision(protocol: ReplicationProtocol, nodes: number): number[] {
   const world = worldOf(protocol, nodes, nodes);
   const clients = [0, 1].map((process) => new DirectClient(world, process, GROUP));
   for (const client of clients) ask(world, client, put, HOP_MS);
-  // Half of the other members hear of the one first, half of the other one, so that neither has enough of them at once.
+  // Half of the other members receive one write first and half the other, so that neither write gets a quorum at once.
   for (let other = 2; other < nodes; other += 1) world.network.slowDown(other % 2, other, 1000);
   const startMs = world.nowMs;
   const tookMs: number[] = [];
@@ -124,7 +130,10 @@ function measure(
   return { delays, syncs: Math.floor((tookMs - delays * HOP_MS) / SYNC_MS), messages, bytes, tookMs };
 }
 
-/** Returns how long the answer took, milliseconds; what follows it has had its time, too. `hopMs`: the longest hop. */
+/**
+ * Runs the operation, and then waits for its remaining messages. Returns its latency in milliseconds. `hopMs` is the
+ * longest delay of a link.
+ */
 function ask(world: World, client: DirectClient, operation: Command | Query, hopMs: number): number {
   const startMs = world.nowMs;
   let reply: GroupReply | undefined;

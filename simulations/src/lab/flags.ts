@@ -16,16 +16,16 @@ import { protocolLegend } from './protocol-descriptions.ts';
 export interface LabFlags {
   readonly protocols: readonly string[];
   readonly nodes: readonly number[];
-  /** Members of the group, if not all nodes. */
+  /** The number of the group's members. Default: all nodes. */
   readonly replication?: number;
-  /** Default: {@link LOAD_DELAY_MS} under load, and what it takes in a local network where something fails. */
+  /** Default: {@link LOAD_DELAY_MS} for costs and load, and the delay of a local network for faults. */
   readonly delay: Delay | undefined;
   readonly clients: number;
-  /** Percent. */
+  /** The percentages of operations on the shared key. */
   readonly conflicts: readonly number[];
   readonly reads: number;
   readonly faults: readonly string[];
-  /** Of all faults, those that the delays are for too few nodes for. */
+  /** The faults that are skipped because they need more nodes than the delay matrix has. */
   readonly impossible?: readonly string[];
   readonly seconds: number;
   readonly seed: number;
@@ -36,7 +36,7 @@ export interface LabFlags {
 }
 
 export const LOAD_DELAY_MS = 10;
-/** With longer ones clients and nodes would need other timeouts than a cluster has by default. */
+/** Longer delays would need longer timeouts than clients and nodes have by default. */
 const FAULTS_DELAY_MS_MAX = 200;
 
 const LAB = invocation('lab');
@@ -128,7 +128,7 @@ function withConfig(command: Command, flags: LabFlags, file: string): LabFlags {
   }
 }
 
-/** A matrix is for as many nodes as it has rows. */
+/** A delay matrix sets the number of nodes to its number of rows. */
 function withNodesOfDelays(command: Command, flags: LabFlags): LabFlags {
   const { delay, nodes } = flags;
   if (typeof delay !== 'object') return flags;
@@ -138,7 +138,7 @@ function withNodesOfDelays(command: Command, flags: LabFlags): LabFlags {
   return { ...flags, nodes: [delay.length] };
 }
 
-/** A matrix says nothing of further nodes. */
+/** Removes the faults that need more nodes than the delay matrix has. */
 function withPossibleFaults(command: Command, flags: LabFlags): LabFlags {
   const { delay, faults } = flags;
   if (typeof delay !== 'object') return flags;

@@ -1,6 +1,4 @@
-/**
- * A cluster in which nothing fails, every hop takes the same time, and every sync.
- */
+/** A simulated cluster without faults, in which hops and syncs take fixed times. */
 import { settingsWith } from '@kvorum/common';
 import { calmNetwork } from '../world/network.ts';
 import type { WorldOptions } from '../world/world.ts';
@@ -8,37 +6,40 @@ import { World } from '../world/world.ts';
 
 type DelayMatrix = readonly (readonly number[])[];
 
-/** One way, milliseconds: between any two processes; or between the nodes, with the clients beside them. */
+/**
+ * A one-way delay in milliseconds. A number applies between any two processes. A matrix applies between nodes, and
+ * clients then have no delay.
+ */
 export type Delay = number | DelayMatrix;
 
 export interface LabWorldOptions extends LabTimes {
   readonly protocol: string;
   readonly nodes: number;
-  /** Groups that hold keys; default: one. */
+  /** Default: 1. */
   readonly partitions?: number;
-  /** Members of the group; default: all nodes. */
+  /** The number of members of each group. Default: all nodes. */
   readonly replication?: number | undefined;
   readonly seed: number;
-  /** How long the next turn of a node takes, microseconds; default: processors cost nothing. */
+  /** Gives the duration of a node's next turn, in microseconds. By default, CPU time is not simulated. */
   readonly turnUs?: WorldOptions['turnUs'];
 }
 
 export interface LabTimes {
-  /** One way, between any two processes, once the cluster is formed. */
+  /** The one-way delay between any two processes, once the cluster has formed. */
   readonly hopMs: number;
-  /** Added between nodes: a row for each one that sends. */
+  /** Extra delays between nodes, with one row per sender. */
   readonly linksMs?: DelayMatrix | undefined;
   readonly syncMs: number;
-  /** Of heartbeats; long enough that a heartbeat gets there and back. */
+  /** The length of a heartbeat round. It must exceed a round trip. */
   readonly roundMs: number;
 }
 
 const ROUNDS_MAX = 50;
-/** So that a heartbeat has time for its way there and back. */
+/** A heartbeat round lasts this many hops, which leaves ample time for a round trip. */
 const HOPS_PER_ROUND = 20;
 const ROUND_MS_MIN = 100;
 const SYNC_MS = 0.5;
-/** Longer than anything is measured. */
+/** Longer than any measurement, so that no session expires. */
 const SESSION_IDLE_MS = 24 * 60 * 60 * 1000;
 
 export function labTimes(delay: Delay): LabTimes {
@@ -47,7 +48,7 @@ export function labTimes(delay: Delay): LabTimes {
   return { hopMs, linksMs, syncMs: SYNC_MS, roundMs };
 }
 
-/** Throws when the group does not serve. */
+/** Creates the world and forms its cluster. Throws if the nodes do not become healthy. */
 export function labWorld(options: LabWorldOptions): World {
   const { protocol, nodes, partitions = 1, replication = nodes, seed, turnUs, syncMs, roundMs } = options;
   const timings = { heartbeatRoundMs: roundMs, electionTimeoutMs: roundMs, sessionIdleMs: SESSION_IDLE_MS };

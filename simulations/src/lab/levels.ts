@@ -1,6 +1,4 @@
-/**
- * What reads cost at each consistency level, and what each can still do behind a cut: `npm run levels`.
- */
+/** `npm run levels`: the cost of reads at each consistency level, and their availability during a partition. */
 import { Command } from 'commander';
 import { marked } from '@kvorum/common';
 import type { Alignment } from '@kvorum/common/internal';
@@ -30,32 +28,32 @@ const HOP_MS = 10;
 const ROUND_TRIP_MS = 2.2 * HOP_MS;
 const ROUND_MS = 200;
 const SECONDS = 20;
-/** Of the chart. */
+/** The milliseconds per character of the chart. */
 const MS_PER_SIGN = 2;
-/** Longer than what a bounded read may lack. */
+/** The partition lasts longer than any bounded read's allowed staleness. */
 const CUT_MS = 6000;
 
 interface LevelFigures {
-  /** Of all clients together. */
+  /** The total of all clients. */
   readonly readsPerSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Shares of the reads, 0 to 1. */
+  /** The fraction of reads that followers served. */
   readonly byFollowers: number;
-  /** Of those that took more than one round trip: the member had to ask, or to wait, or was behind. */
+  /** The fraction of reads that took more than one round trip, because the member had to ask the leader or catch up. */
   readonly waited: number;
-  /** Of those that their member could not serve in time, and the leader did. */
+  /** The fraction of reads that the leader served because their member could not do so in time. */
   readonly fellBack: number;
-  /** The 99th percentile of what answers said of their age; undefined where none did. */
+  /** The 99th percentile of the staleness that replies reported. Undefined if none reported it. */
   readonly ageMs: number | undefined;
-  /** Of what was asked of a follower that is cut off, with its clients. */
+  /** The fraction of reads that succeed at a follower that is partitioned from the other nodes. */
   readonly cutOff: number;
 }
 
 function measure(level: AskedLevel, nodes: number): LevelFigures {
   const world = labWorld({ protocol: 'sequence-paxos', nodes, seed: 1, hopMs: HOP_MS, syncMs: 1, roundMs: ROUND_MS });
   const load = new LevelLoad(world, { clients: 12, keys: 6, pauseMsMax: 20, levels: [level] });
-  // Connections and sessions are behind them.
+  // Warm up, so that connections and sessions are open.
   world.runFor(10 * ROUND_MS);
   const [first, followed, fallenBack] = [load.calls.length, load.byFollowers, marked('read-fell-back')];
   world.runFor(SECONDS * 1000);
@@ -78,7 +76,7 @@ function measure(level: AskedLevel, nodes: number): LevelFigures {
   };
 }
 
-/** Cuts a follower and all clients off from the other nodes; returns which share of the reads it answers. */
+/** Partitions a follower and all clients from the other nodes. Returns the fraction of reads that it answers. */
 function cutOffShare(world: World, load: LevelLoad): number {
   const follower = world.processes.find((process) => world.node(process)?.group(1)?.serves !== true) ?? 0;
   const others = world.processes.filter((process) => process !== follower);
@@ -89,7 +87,7 @@ function cutOffShare(world: World, load: LevelLoad): number {
   const answered = (): number => load.calls.filter(({ kind }) => kind === 'read').length;
   const [askedBefore, answeredBefore] = [load.readsAsked, answered()];
   world.runFor(CUT_MS);
-  // Some were asked before.
+  // The ratio can exceed 1, because some answered reads began before the partition.
   return Math.min(1, (answered() - answeredBefore) / Math.max(1, load.readsAsked - askedBefore));
 }
 
@@ -122,14 +120,14 @@ const rows = measured.map(
     return [level, `${nodes}`, readsPerSecond.toFixed(0), delays, ...latencies, ...shares, age, percent(cutOff)];
   },
 );
-/** The median and what the slowest of a hundred take besides, with three members. */
+/** A chart for three nodes. Each bar shows the median latency, and its extension the 99th percentile. */
 const chart = measured
   .filter(({ nodes }) => nodes === 3)
   .map(({ level, p50Ms, p99Ms }) => {
     const [median, tail] = [p50Ms, p99Ms - p50Ms].map((ms) => Math.round(ms / MS_PER_SIGN));
     return `  ${level.padEnd(16)} ${'█'.repeat(median ?? 0)}${'░'.repeat(tail ?? 0)} ${p50Ms.toFixed(0)} to ${p99Ms.toFixed(0)} ms`;
   });
-/** With a processor for each member, and as many reads under way at each level. */
+/** The number of reads in flight when throughput is measured, with one simulated CPU per member. */
 const OUTSTANDING = 1800;
 const BOUND_MS = 1000;
 const rates = LEVELS.map((level) => {

@@ -1,6 +1,6 @@
 /**
- * What a protocol does under load when nothing fails: how long operations take, how many messages they cost, and how
- * much of that one node bears. Clients ask for one operation after the other; a hop always takes the same time.
+ * Measures a protocol under load without faults: the operations' latency, their messages, and the busiest node's share
+ * of those messages. Each client runs one operation at a time, and the hops' delays are fixed.
  */
 import { decodeAll, METADATA_GROUP } from '@kvorum/common';
 import { paxosRegisterCodec } from '@kvorum/consensus';
@@ -14,10 +14,10 @@ import { labTimes, labWorld } from './lab-world.ts';
 
 export interface LoadOptions {
   readonly nodes: number;
-  /** Members of the group; default: all nodes. */
+  /** The number of the group's members. Default: all nodes. */
   readonly replication?: number | undefined;
   readonly clients: number;
-  /** Of the operations, 0 to 1: on one key that all clients use, and reads. */
+  /** The fraction of operations that go to one key shared by all clients, and the fraction that are reads. */
   readonly conflicts: number;
   readonly reads: number;
   readonly delay: Delay;
@@ -27,17 +27,21 @@ export interface LoadOptions {
 
 export interface LoadFigures {
   readonly operations: number;
-  /** Of simulated time, in which processors cost nothing: with as many clients it is what latency leaves. */
+  /**
+   * Operations per simulated second. CPU time is not simulated, so only latency and the number of clients limit this.
+   */
   readonly perSecond: number;
-  /** From the client's request to its answer, milliseconds. */
+  /** The latencies from the client's request to its reply, in milliseconds. */
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly maxMs: number;
-  /** Frames between servers. */
+  /** The frames between servers per operation. */
   readonly messagesPerOperation: number;
-  /** Sent and received by the node that has most of them: it is what throughput ends at. */
+  /**
+   * The frames per operation that the busiest node sends and receives. That node limits a real cluster's throughput.
+   */
   readonly busiestPerOperation: number;
-  /** How often it was begun: more than once where somebody else got ahead. 1 where a leader orders all. */
+  /** Exceeds 1 if competing proposers force retries. It is 1 if a leader orders all operations. */
   readonly attemptsPerOperation: number;
   /** The consistency level that the history satisfies; `not …` if it violates the one that the protocol promises. */
   readonly level: string;
@@ -63,10 +67,10 @@ export function measureLoad(protocol: string, options: LoadOptions): LoadFigures
     timeoutMs: 100 * roundMs,
     simple: { reads, conflicts },
   });
-  // Connections, sessions and the first choice of a leader are behind them.
+  // Warm up, so that connections and sessions are open and a leader is known.
   world.runFor(roundMs);
   const first = load.calls.length;
-  /** By who made them, and the number of the phase in which they were refused. */
+  /** The refused attempts, each identified by its proposer and the number of its phase. */
   const lostAttempts = new Set<string>();
   const unwatch = world.network.watch((from, to, frame) => {
     if (isClient(from) || isClient(to)) return;

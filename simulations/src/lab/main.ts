@@ -40,7 +40,7 @@ const violated = violations(results);
 if (violated.length > 0) output.warn(violated.join('; '));
 if (violated.length > 0) process.exitCode = 1;
 
-/** A file that cannot be written fails the run, and the other files are still written. */
+/** A file that cannot be written fails the run, but the other files are still written. */
 function save(file: string, text: string): void {
   try {
     writeFileSync(file, text);

@@ -1,7 +1,4 @@
-/**
- * For how long nobody's write is acknowledged when something fails, and how many elections it takes: by fault and
- * protocol.
- */
+/** Measures, for each fault and protocol, how long no write is acknowledged and how many elections occur. */
 import { roundMsFor } from 'kvorum/cluster-file';
 import { levelOf } from '../run/own-level.ts';
 import type { LongestOutage } from '../run/longest-outage.ts';
@@ -14,7 +11,7 @@ import { labTimes, slowDown } from './lab-world.ts';
 
 export interface Outage extends LongestOutage {
   readonly fault: string;
-  /** How much the number of the term grew. */
+  /** How much the term number grew. */
   readonly elections: number;
   /** The consistency level that the history satisfies; `not …` if it violates the one that the protocol promises. */
   readonly level: string;
@@ -24,30 +21,32 @@ interface Fault {
   readonly name: string;
   /** The title of its chart. */
   readonly caption: string;
-  /** A sentence. */
+  /** A sentence that describes the fault. */
   readonly happens: string;
-  /** Where fewer or more would make it another fault. */
+  /** The range of group sizes for which the fault matches its description. */
   readonly nodesMin?: number;
   readonly nodesMax?: number;
-  /** `home`: who leads; where nobody does, any node. `timeoutMs`: of an election. */
+  /**
+   * Injects the fault. `home` is the leader, or any node if the protocol has none. `timeoutMs` is the election timeout.
+   */
   strike(run: Run, home: ProcessId, timeoutMs: number): void;
 }
 
 /** How long each fault lasts, in election timeouts. */
 export const FAULT_TIMEOUTS = 100;
 const BEFORE_TIMEOUTS = 15;
-/** Fewer have no majority without one of them. */
+/** A smaller group loses its majority with any one node. */
 export const FAULT_NODES_MIN = 3;
 /**
- * So long a node misses what is written. The leader stays meanwhile: none makes room for another one so soon after the
- * start.
+ * How long a node is cut off so that its log falls behind. The leader stays during that time, because no leadership is
+ * transferred so soon after the start.
  */
 const BEHIND_TIMEOUTS = 3;
 
 const others = (run: Run, ...but: ProcessId[]): ProcessId[] =>
   run.world.processes.filter((process) => !but.includes(process));
 
-/** The last three: Ng, Haridi and Carbone, "Omni-Paxos" (EuroSys 2023), section 2. */
+/** The last three faults are from Ng, Haridi and Carbone, "Omni-Paxos" (EuroSys 2023), section 2. */
 const faults: readonly Fault[] = [
   {
     name: 'leader killed',
@@ -87,7 +86,8 @@ const faults: readonly Fault[] = [
     name: 'constrained election',
     caption: 'Write outage in a constrained election',
     happens: 'The leader is isolated, and the only node that still reaches a majority has an outdated log.',
-    // Of three nodes one is left besides: with its newer log it gets that node's vote.
+    // With three nodes, the hub and the third node would be a majority, which could elect the third node with its newer
+    // log.
     nodesMin: 4,
     strike(run, home, timeoutMs) {
       const hub = others(run, home)[0] as ProcessId;
@@ -116,12 +116,12 @@ export function faultNamed(name: string): Fault {
   return fault;
 }
 
-/** The size of the group that the fault strikes, if there may be so many. */
+/** The group's size for this fault: `nodes`, clamped to the fault's range. */
 export function nodesStruck({ nodesMin = FAULT_NODES_MIN, nodesMax = Infinity }: Fault, nodes: number): number {
   return Math.max(nodesMin, Math.min(nodes, nodesMax));
 }
 
-/** One group of so many nodes, which have not started yet. */
+/** A run with one partition on all `nodes`, which are not started yet. */
 export function runOfGroup(nodes: number, protocol: string, seed: number): Run {
   const shape = { nodes, replication: nodes, partitions: 1, seconds: 10 };
   const scenario: Scenario = { name: 'one group', summary: '', ...shape, run: () => undefined };
@@ -136,7 +136,7 @@ export interface OutageOptions {
   readonly delay?: Delay | undefined;
 }
 
-/** What a node waits for another one where messages take so long, milliseconds. */
+/** The election timeout that nodes use at this message delay, in milliseconds. */
 export function electionTimeoutMs(delay: Delay = 0): number {
   return roundMsFor(Math.max(...[delay].flat(2)));
 }

@@ -1,6 +1,4 @@
-/**
- * The results of the lab as one page with charts, which needs nothing else.
- */
+/** The results of the lab as one self-contained page with charts. */
 import { count } from '../cli/figures.ts';
 import type { Definition } from '../cli/wrap.ts';
 import type { Bar, Chart, ChartGroup } from './charts.ts';

@@ -1,7 +1,6 @@
 /**
- * How many reads a second a group answers when each member has a processor of its own: every frame takes both its ends
- * time, and a turn of a node takes as long as what came in and went out since the one before. What limits a group then
- * is the member that has most to do.
+ * Measures a group's read throughput when each member has one CPU. Every frame costs CPU time at both ends, and a
+ * node's turn lasts as long as the frames since its previous turn have cost. The busiest member then limits the group.
  */
 import type { Command } from '@kvorum/common';
 import { encodeUtf8 } from '@kvorum/common';
@@ -12,8 +11,8 @@ import type { SimulatedClient } from '../world/clients.ts';
 import { labWorld } from './lab-world.ts';
 
 /**
- * Processor time of real servers: 57 µs for a read that comes alone, 12.8 µs for each of a hundred that come together,
- * with an answer of a hundred bytes (`npm run bench -- follower-reads`, also with `--outstanding 12`).
+ * The CPU costs per frame and per byte, fitted to real servers. There a single read takes 57 µs, and a read in a batch
+ * of 100 takes 12.8 µs, with a reply of 100 bytes (`npm run bench -- follower-reads`, also with `--outstanding 12`).
  */
 const FRAME_US = 22;
 const BYTE_US = 0.07;
@@ -31,7 +30,7 @@ export interface Reading {
   readonly nodes: number;
   /** Default: linearizable. */
   readonly freshness?: Freshness | undefined;
-  /** Reads under way, of all clients together. */
+  /** The number of reads in flight, over all clients. */
   readonly outstanding: number;
 }
 

@@ -1,6 +1,4 @@
-/**
- * What the lab measures, as rows: one for each table that people see, and for the files that programs read.
- */
+/** The lab's measurements as rows, from which the tables and the JSON output are made. */
 import { protocols } from '@kvorum/server/core';
 import type { Cost } from './costs.ts';
 import { measureCosts } from './costs.ts';
@@ -18,12 +16,12 @@ interface Measured {
 
 export interface Results {
   readonly costs: readonly (Measured & Cost)[];
-  /** `conflicts`: percent. */
+  /** `conflicts` is a percentage. */
   readonly loads: readonly (Measured & LoadFigures & { readonly conflicts: number })[];
   readonly outages: readonly ({ readonly protocol: string } & Outage)[];
 }
 
-/** `onStep` is told what comes next. */
+/** `onStep` is called with a description before each measurement. */
 export function measureAll(flags: LabFlags, onStep: (what: string) => void): Results {
   const sizes = flags.protocols.flatMap((protocol) => flags.nodes.map((nodes) => ({ protocol, nodes })));
   const costs = sizes.flatMap(({ protocol: name, nodes }) => {

@@ -1,6 +1,4 @@
-/**
- * The same fault, seed and clients under several protocols, for one page.
- */
+/** Records the same fault, seed and clients under several protocols, for a page that compares them. */
 import type { ComparedRun, Comparison } from '@kvorum/report';
 import type { Recording } from '../report/index.ts';
 import { Recorder, recordRun } from '../report/index.ts';
@@ -10,11 +8,13 @@ import type { Delay } from './lab-world.ts';
 import { labTimes, slowDown } from './lab-world.ts';
 import { electionTimeoutMs, faultNamed, nodesStruck, runOfGroup } from './outages.ts';
 
-/** All begin at the same time, whatever their formation took. */
+/**
+ * The fault starts at this fixed time in all runs, however long their bootstrap took. Times are in election timeouts.
+ */
 const STRIKE_TIMEOUTS = 10;
 const FAULT_TIMEOUTS = 20;
 const AFTERWARDS_TIMEOUTS = 5;
-/** Of the page: what is seen before the fault, and of it. */
+/** How much time the page first shows before and after the fault's start. */
 const SHOWN_BEFORE_TIMEOUTS = 1;
 const SHOWN_AFTER_TIMEOUTS = 6;
 const CLIENTS = 3;
@@ -25,18 +25,18 @@ export interface FaultToRecord {
   readonly fault: string;
   readonly nodes: number;
   readonly seed: number;
-  /** Default: so few that their messages can be told apart. */
+  /** The default is small enough that the clients' messages can be told apart. */
   readonly clients?: number;
   /** Default: 0.1 to 0.6 ms. */
   readonly delay?: Delay | undefined;
-  /** The command that makes it again. */
+  /** The command that repeats the run. */
   readonly replay: string;
 }
 
-/** Of runs with the same fault. */
+/** Builds the comparison of runs that had the same fault. */
 export function besideEachOther(runs: readonly RecordedFault[], fault: string): Comparison {
   const names = runs.map(({ protocol }) => protocol).join(' beside ');
-  // What some faults need before them takes the same time everywhere.
+  // Some faults begin with a preparation, which takes the same time in all runs.
   const strikeMs = Math.max(...runs.map(({ struckMs }) => struckMs));
   const timeoutMs = Math.max(...runs.map((run) => run.timeoutMs));
   const us = (timeouts: number): number => (strikeMs + timeouts * timeoutMs) * 1000;
@@ -52,11 +52,11 @@ export function besideEachOther(runs: readonly RecordedFault[], fault: string): 
 export interface RecordedFault {
   readonly protocol: string;
   readonly recording: Recording;
-  /** When the fault was complete, milliseconds. */
+  /** When the fault was fully injected, in milliseconds. */
   readonly struckMs: number;
-  /** Of an election. */
+  /** The election timeout. */
   readonly timeoutMs: number;
-  /** Without an acknowledged write. */
+  /** The longest time without an acknowledged write. */
   readonly longestMs: number;
   readonly standsStill: boolean;
 }

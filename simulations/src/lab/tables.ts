@@ -13,7 +13,7 @@ import type { Results } from './results.ts';
 export interface Table {
   readonly title: string;
   readonly note: string;
-  /** The first one is the head. */
+  /** The first row is the header. */
   readonly rows: readonly (readonly string[])[];
   readonly alignments: readonly Alignment[];
   readonly legend: readonly Definition[];
@@ -120,7 +120,7 @@ export function outageConditions({ clients, delay }: LabFlags): string {
   );
 }
 
-/** What happens, and to how many nodes. */
+/** Describes the fault and the size of the group. */
 export function faultDescription(name: string, { nodes }: LabFlags): string {
   const fault = faultNamed(name);
   return `${nodesStruck(fault, Math.max(FAULT_NODES_MIN, ...nodes))} nodes. ${fault.happens}`;

@@ -1,6 +1,5 @@
 /**
- * Clients that only write, one write after the other, each to a key of its own: how long each write takes on a
- * simulated network like that of one machine room.
+ * Measures the latency of writes on a simulated local network. Each client writes to its own key, one write at a time.
  */
 import { defaultWorkload, Workload } from '../workload/workload.ts';
 import { labWorld } from './lab-world.ts';
@@ -9,7 +8,7 @@ export interface Writes {
   readonly protocol: string;
   readonly nodes: number;
   readonly clients: number;
-  /** Of each client. */
+  /** The number of writes per client. */
   readonly writes: number;
   readonly seed: number;
 }
@@ -19,7 +18,7 @@ const SYNC_MS = 0.5;
 const HEARTBEAT_ROUND_MS = 100;
 const STEP_MS = 1000;
 
-/** Milliseconds. */
+/** Returns each write's latency, in milliseconds. */
 export function simulateWrites({ protocol, nodes, clients, writes, seed }: Writes): number[] {
   const times = { hopMs: HOP_MS, syncMs: SYNC_MS, roundMs: HEARTBEAT_ROUND_MS };
   const world = labWorld({ protocol, nodes, seed, ...times });

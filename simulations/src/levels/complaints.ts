@@ -1,17 +1,15 @@
-/**
- * Whether what clients saw keeps a consistency level, and whether all servers have the same in the end.
- */
+/** Checks that the clients' history satisfies a consistency level, and that all servers end with the same values. */
 import type { GetCall, Observed, PutCall, Written } from '@kvorum/linearizability';
 import type { Final, LevelRead, LevelWrite } from '../checkers/index.ts';
 import { checkHistory, checkLevels, convergenceComplaints, sequentialComplaints } from '../checkers/index.ts';
 
-/** One that was answered, when its group had come to that revision; times are microseconds. */
+/** An answered call, with its group's revision at that time. Times are in microseconds. */
 export type LevelsCall = { readonly group: number; readonly revision: number } & (
   | (GetCall & { readonly result: Observed })
   | (PutCall & { readonly result: Written })
 );
 
-/** What any protocol can be held to. The other levels are about revisions, which only a log gives. */
+/** The levels that can be checked for any protocol. The others are defined by revisions, which only a log has. */
 export const levelsWithoutLog: readonly string[] = ['linearizable', 'sequential', 'eventual'];
 
 /** Each client's calls are in the order in which it made them. */

@@ -1,10 +1,8 @@
-/**
- * The example that `kvorum levels` runs without a file, and the same as the text of a file.
- */
+/** The example that `kvorum levels` runs without a file, and its text as a file. */
 import { METADATA_PROTOCOL } from '@kvorum/common';
 import type { ClientPlan, LevelsFile } from './levels-file.ts';
 
-/** Its level is one that every protocol can be checked against. */
+/** The example uses a level that can be checked for every protocol. */
 export const example: LevelsFile = {
   servers: 3,
   protocol: METADATA_PROTOCOL,
@@ -27,7 +25,7 @@ export const EXAMPLE_NEXT_STEPS = [
   '  kvorum levels levels.json',
 ];
 
-/** One request per line. */
+/** The example as the text of a file, with one request per line. */
 export function exampleText(): string {
   const clients = example.clients.map(
     ({ number, server, requests }) => `    {

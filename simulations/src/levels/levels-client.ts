@@ -1,6 +1,6 @@
 /**
- * A client that reaches one server only, which passes on what it does not serve itself. It asks for one thing after the
- * other.
+ * A client that reaches only one server, which forwards what it cannot serve itself. The client sends one request at a
+ * time.
  */
 import { decodeUtf8, encodeUtf8, groupOfKey } from '@kvorum/common';
 import type { ClientCore, Freshness, Operation, OperationResult } from '@kvorum/client/core';
@@ -10,7 +10,7 @@ import type { World } from '../world/world.ts';
 import type { LevelsCall } from './complaints.ts';
 import type { PlannedRequest } from './levels-file.ts';
 
-/** After that a client knows whom it reaches. */
+/** After this time, a client knows which servers it can reach. */
 export const CONNECT_MS = 1500;
 const TIMEOUT_MS = 60_000;
 const SLEEP_US_MAX = 1_000_000;
@@ -22,7 +22,7 @@ export class LevelsClient {
   readonly #sleeps: RandomStream;
   #busy = false;
 
-  /** It can be asked for something after {@link CONNECT_MS}. */
+  /** The client is ready for requests after {@link CONNECT_MS}. */
   constructor(world: World, number: number, server: ProcessId) {
     const { core, process } = world.client();
     this.#world = world;
@@ -39,7 +39,10 @@ export class LevelsClient {
     return this.#busy;
   }
 
-  /** Returns its calls, which are all there once it is no longer busy. `freshness`: of its reads. */
+  /**
+   * Starts the requests. Returns a list of calls that is complete once the client is no longer busy. `freshness`
+   * applies to its reads.
+   */
   start(requests: readonly PlannedRequest[], freshness: Freshness | undefined): readonly LevelsCall[] {
     const calls: LevelsCall[] = [];
     const { schedule } = this.#world;
@@ -51,7 +54,7 @@ export class LevelsClient {
       else {
         this.#ask(request, freshness, (call) => {
           calls.push(call);
-          // The times tell, too, that one came after the other.
+          // Wait 1 µs, so that the timestamps also show the order of the calls.
           schedule.after(1, () => next(place + 1));
         });
       }
@@ -70,7 +73,7 @@ export class LevelsClient {
     const operation: Operation =
       request.type === 'get' ? { type: 'get', key } : { type: 'put', key, value: encodeUtf8(request.value) };
     const onOutcome = (outcome: OperationResult | Error): void => {
-      // Nothing fails in this world.
+      // This world has no faults, so an error is a bug.
       if (outcome instanceof Error) throw outcome;
       const { layout } = this.#core;
       const group = layout === undefined ? 0 : groupOfKey(layout, key);

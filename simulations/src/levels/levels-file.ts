@@ -1,6 +1,6 @@
 /**
- * The file that says which clients ask what of which servers, and which consistency level their reads are to have. It
- * is that of a course project, whose files run as they are.
+ * Reads a levels file. It lists each client's server and requests, and the consistency level of the reads. The format
+ * is that of a course project, whose files run unchanged.
  */
 import { defaultLimits, encodeUtf8, METADATA_PROTOCOL } from '@kvorum/common';
 import { levelNames, parseLevel } from '@kvorum/client/core';
@@ -13,14 +13,14 @@ import { levelsWithoutLog } from './complaints.ts';
 export interface LevelsFile {
   readonly servers: number;
   readonly protocol: string;
-  /** As reads name it, such as `bounded:500`. */
+  /** The level in the syntax of reads, such as `bounded:500`. */
   readonly level: string;
   readonly clients: readonly ClientPlan[];
 }
 
 export interface ClientPlan {
   readonly number: number;
-  /** The only one that it talks to, from 0. */
+  /** The only server that the client reaches, numbered from 0. */
   readonly server: number;
   readonly requests: readonly PlannedRequest[];
 }
@@ -28,7 +28,7 @@ export interface ClientPlan {
 export type PlannedRequest =
   | { readonly type: 'set'; readonly key: string; readonly value: string }
   | { readonly type: 'get'; readonly key: string }
-  /** For up to a second. */
+  /** Sleeps for a random time of up to a second. */
   | { readonly type: 'sleep' };
 
 const CLIENTS_MAX = 100;
@@ -44,8 +44,8 @@ const requestTypes: Readonly<Record<string, PlannedRequest['type']>> = {
 };
 
 /**
- * `chosen` counts instead of what the file says. Throws a FileProblem, whose message says where in the file it is and
- * what to do.
+ * `chosen` overrides the file's values. Throws a FileProblem, whose message gives the position in the file and a
+ * remedy.
  */
 export function readLevelsFile(
   file: string,

@@ -1,6 +1,4 @@
-/**
- * A run of a levels file, for people.
- */
+/** Formats the run of a levels file as text. */
 import type { Alignment } from '@kvorum/common/internal';
 import { textTable } from '@kvorum/common/internal';
 import { milliseconds } from '../cli/figures.ts';

@@ -1,6 +1,6 @@
 /**
- * How often clients see what a level forbids or allows: `npm run litmus -- --seeds 1000`. Ends with status 1 when
- * something forbidden was seen.
+ * `npm run litmus -- --seeds 1000`: counts how often each anomaly occurs at each level. Exits with status 1 if an
+ * anomaly occurs at a level that forbids it.
  */
 import { Command } from 'commander';
 import { terminalOutput } from '../cli/console.ts';

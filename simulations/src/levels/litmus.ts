@@ -1,7 +1,7 @@
 /**
- * Litmus tests: small files whose clients may see something surprising at a weak level, and must not at a stronger one
- * (Alglave and others, "Litmus: Running Tests Against Hardware", TACAS 2011). Each is run with many seeds, on links of
- * which every one takes another time.
+ * Litmus tests: small levels files whose clients may see an anomaly at a weak level, and must not at a stronger one
+ * (Alglave and others, "Litmus: Running Tests Against Hardware", TACAS 2011). Each runs with many seeds, which choose
+ * the delay of every link.
  */
 import { fileURLToPath } from 'node:url';
 import { labTimes } from '../lab/lab-world.ts';
@@ -21,7 +21,7 @@ export const litmusLevels = [
 
 export type LitmusLevel = (typeof litmusLevels)[number];
 
-/** What a level forbids, these do. */
+/** For each level, the levels that are at least as strong. */
 const asStrongAs = {
   linearizable: ['linearizable', 'linearizable:any'],
   sequential: ['linearizable', 'linearizable:any', 'sequential'],
@@ -31,9 +31,9 @@ const asStrongAs = {
 
 export interface LitmusTest {
   readonly name: string;
-  /** In simulations/examples/levels. */
+  /** The name of a file in simulations/examples/levels, without `.json`. */
   readonly file: string;
-  /** The weakest level that forbids the surprise. */
+  /** The weakest level that forbids the anomaly. */
   readonly forbiddenAt: keyof typeof asStrongAs;
 }
 
@@ -52,13 +52,13 @@ export function forbids(level: LitmusLevel, { forbiddenAt }: LitmusTest): boolea
 }
 
 /**
- * Between any two, clients too; and what a link between servers adds, so that one hears of a write long before another
- * one does.
+ * The delay between any two processes, and the extra delays that a link between servers may have. One server may thus
+ * receive a write long before another.
  */
 const HOP_MS = 10;
 const DELAYS_MS = [0, 0, 100];
 
-/** Returns the seeds, from `first` on, at which the clients saw the surprise. */
+/** Returns the seeds, from `first` on, with which the clients saw the anomaly. */
 export function surprises(test: LitmusTest, level: LitmusLevel, first: number, seeds: number): number[] {
   const path = fileURLToPath(new URL(`../../examples/levels/${test.file}.json`, import.meta.url));
   const file = { ...readLevelsFile(path), level };

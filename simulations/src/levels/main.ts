@@ -1,6 +1,4 @@
-/**
- * `kvorum levels`: runs what a file says, and ends with status 1 when its consistency level was not kept.
- */
+/** `kvorum levels`: runs a levels file, and exits with status 1 if the history violates its consistency level. */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { levelNames, parseLevel } from '@kvorum/client/core';
 import { protocols } from '@kvorum/server/core';
@@ -16,7 +14,7 @@ import { readLevelsFile } from './levels-file.ts';
 import { levelsText } from './levels-text.ts';
 import { runLevelsFile } from './run-levels-file.ts';
 
-/** Clients give up a request after a second, and some take six messages one after the other. */
+/** Clients give up an attempt after a second, and some requests take six sequential messages. */
 const DELAY_MS_MAX = 100;
 
 const FILE_HELP = `

@@ -1,6 +1,4 @@
-/**
- * Runs what a levels file says: the production nodes and clients in a simulated world in which nothing fails.
- */
+/** Runs a levels file with the production nodes and clients, in a simulated world without faults. */
 import { encodeUtf8, groupOfKey } from '@kvorum/common';
 import type { Freshness } from '@kvorum/client/core';
 import { parseLevel } from '@kvorum/client/core';
@@ -14,7 +12,7 @@ import { levelComplaints } from './complaints.ts';
 import { CONNECT_MS, LevelsClient } from './levels-client.ts';
 import type { LevelsFile, PlannedRequest } from './levels-file.ts';
 
-/** What came of a file; `--json` prints it as it is. */
+/** The result of a run. `--json` prints this object unchanged. */
 export interface LevelsRun {
   readonly protocol: string;
   readonly level: string;
@@ -24,34 +22,34 @@ export interface LevelsRun {
     readonly server: number;
     readonly requests: readonly AnsweredRequest[];
   }[];
-  /** What the servers have once nothing happens any more. */
+  /** The servers' final values. */
   readonly finals: readonly Final[];
-  /** Where the level was not kept; none if it was. */
+  /** The violations of the level. Empty if there are none. */
   readonly complaints: readonly string[];
 }
 
 export interface AnsweredRequest {
   readonly type: 'set' | 'get';
   readonly key: string;
-  /** Written or found; null: there was nothing. */
+  /** The value that was written or read. Null if the key was absent. */
   readonly value: string | null;
-  /** 0 for nothing. */
+  /** 0 if the key was absent. */
   readonly version: number;
-  /** From when all clients began. */
+  /** The request's start, counted from the start of all clients. */
   readonly atMs: number;
   readonly tookMs: number;
 }
 
 /**
- * Where there is a log, keys are spread: levels differ most between groups. Total-order broadcast has one order for
- * each group.
+ * Protocols with a log get several partitions, because the levels differ most across groups. The others get one,
+ * because total-order broadcast orders only within a group.
  */
 const PARTITIONS = 4;
 const STEP_MS = 10;
-/** Until all servers have heard of everything. */
+/** The heartbeat rounds after which every write has reached all servers. */
 const QUIET_ROUNDS = 10;
 
-/** `heldTo`: the level that the complaints are about, if not that of the file. */
+/** `heldTo` is the level against which the history is checked. It defaults to the file's level. */
 export function runLevelsFile(file: LevelsFile, seed: number, times: LabTimes, heldTo = file.level): LevelsRun {
   const { protocol, servers, level } = file;
   const hasLog = protocols.get(protocol)?.traits.order === 'log';
@@ -60,7 +58,7 @@ export function runLevelsFile(file: LevelsFile, seed: number, times: LabTimes, h
   const observers = world.processes.map((server) => new LevelsClient(world, server, server));
   world.runFor(CONNECT_MS);
 
-  /** Until all have their answers, and the servers have told each other. */
+  /** Runs until all clients have their replies, and the servers have exchanged all writes. */
   const settle = (): void => {
     while ([...clients.map(({ client }) => client), ...observers].some(({ busy }) => busy)) world.runFor(STEP_MS);
     world.runFor(QUIET_ROUNDS * times.roundMs);
@@ -72,7 +70,7 @@ export function runLevelsFile(file: LevelsFile, seed: number, times: LabTimes, h
 
   const requests = file.clients.flatMap((plan) => plan.requests);
   const keys = [...new Set(requests.flatMap((request) => (request.type === 'sleep' ? [] : [request.key])))];
-  // With its first write to a group a client opens a session there, which is not what a level costs.
+  // Open the sessions first. A client's first write to a group opens one, which must not count as the level's cost.
   const writes = keysOfGroups(world, keys).map((key): PlannedRequest => ({ type: 'set', key, value: '' }));
   for (const { client } of clients) client.start(writes, undefined);
   settle();
@@ -102,7 +100,7 @@ export function runLevelsFile(file: LevelsFile, seed: number, times: LabTimes, h
   };
 }
 
-/** A key in each group, and none that is taken. */
+/** One key in each partition, none of which is in `taken`. */
 function keysOfGroups(world: World, taken: readonly string[]): string[] {
   const layout = world.node(0)?.layout;
   const keys = new Map<number, string>();
