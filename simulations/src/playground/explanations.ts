@@ -37,7 +37,7 @@ const BY_KIND: Readonly<Record<PartKind, string>> = {
   message: 'The replicas exchange a control message.',
 };
 
-/** Requests and replies that are no reads or writes, by their text. */
+/** The explanations of requests and replies other than reads and writes, by their text. */
 const BY_TEXT: Readonly<Record<string, string>> = {
   'check-in': 'A new node asks to join the cluster, until it gets the layout.',
   'checked-in':

@@ -22,7 +22,7 @@ export interface Frame {
   /** The `via` of each client that has sent a request. */
   readonly clients: readonly number[];
   readonly messages: readonly Message[];
-  /** The latest ones, newest first. */
+  /** The latest events, newest first. */
   readonly events: readonly Line[];
   readonly operations: readonly OperationView[];
   readonly verdict: Verdict;
@@ -57,7 +57,7 @@ export interface NodeState {
 }
 
 export interface Cell {
-  /** The index in the log, or the register's tag or ballot. */
+  /** The entry's index in the log, or the register's tag or ballot. */
   readonly position: string;
   readonly text: string;
   /** The ballot that proposed the entry. Empty for a register. */
@@ -88,9 +88,9 @@ export interface Message {
   readonly to: Endpoint;
   readonly sentMs: number;
   readonly arrivesMs: number;
-  /** Why it does not arrive, if so. */
+  /** The reason why the message is lost. Undefined if it arrives. */
   readonly loss: string | undefined;
-  /** Heartbeats, and the messages of other groups. */
+  /** True for heartbeats, and for the messages of other groups. */
   readonly isBackground: boolean;
   readonly label: string;
   readonly parts: readonly string[];
@@ -117,6 +117,6 @@ export interface Verdict {
   /** `unknown`: the checker has reached its limit of steps. */
   readonly type: 'linearizable' | 'violation' | 'unknown';
   readonly operations: number;
-  /** Of a violation: a few operations that have no legal order. */
+  /** For a violation: a few operations that have no legal order. */
   readonly proof: readonly OperationView[];
 }

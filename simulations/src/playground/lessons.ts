@@ -5,7 +5,7 @@ import { ANY_NODE, CONNECT_MS, START_MS } from './plan.ts';
 export interface Lesson {
   readonly id: string;
   readonly title: string;
-  /** It opens at `atMs`. */
+  /** The run, whose `atMs` is the time at which the lesson opens. */
   readonly run: SharedRun;
   /**
    * The notes. Each is shown from its time on, and reports no outcome that comes later. The last states the result, and

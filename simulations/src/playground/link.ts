@@ -120,7 +120,7 @@ export function readLink(text: string): SharedRun & { readonly release: string }
   >;
 }
 
-/** The sentence for a link of another release, or undefined. */
+/** The warning for a link from another release. Undefined if the releases match. */
 export function releaseWarning(ofLink: string, own: string): string | undefined {
   return ofLink === own
     ? undefined

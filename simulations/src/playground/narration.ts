@@ -11,7 +11,7 @@ import { START_MS } from './plan.ts';
 export type EndpointOf = (process: number) => Endpoint;
 
 const PERIODIC: readonly PartKind[] = ['heartbeat', 'layout', 'compare'];
-/** The first word of their text says more than their kind. */
+/** For these kinds, the first word of the text is a better label than the kind. */
 const GENERAL: readonly PartKind[] = ['request', 'message', 'prepare-key', 'store', 'stored'];
 const LOGGED = /^(n\d+): /;
 const LOSSES: Partial<Record<RecordedMessage['fate'], string>> = {
@@ -87,11 +87,11 @@ export function operationLines(operation: RecordedOperation): Line[] {
 export function protocolLines(recording: Recording, group: number): (Line & { readonly isElection: boolean })[] {
   const told = new Set<string>();
   const isWorthTelling = (note: string, atUs: number): boolean => {
-    // The player tells of the faults itself.
+    // The player describes the faults itself.
     if (!LOGGED.test(note)) return atUs < START_MS * 1000;
     const groups = Array.from(note.matchAll(/group (\d+)/g), ([, number]) => Number(number));
     if (note.includes('leads group') || (groups.length > 0 && !groups.includes(group))) return false;
-    // Every node logs these.
+    // Every node logs these lines, so show each only once.
     const [news] = /the layout has epoch \d+|has configuration \d+/.exec(note) ?? [];
     return news === undefined || told.size < told.add(news).size;
   };

@@ -16,7 +16,7 @@ export const NODES_MIN = 3;
 export const NODES_MAX = 7;
 /** The nodes that can join later. */
 export const SPARES = 2;
-/** The time of one message. */
+/** The one-way delay of a message. */
 export const HOP_MS = 10;
 export const DELAY_MS_MAX = 1000;
 /** The cluster has formed by then. No action is earlier, so that the nodes get their names in order. */
@@ -52,7 +52,7 @@ export type TimedAction = Action & { readonly atMs: number };
 export interface Plan {
   readonly protocol: ProtocolName;
   readonly nodes: number;
-  /** One partition is on all nodes. Each of several is on three. */
+  /** A single partition is replicated on all nodes. With several, each has three replicas. */
   readonly partitions: number;
   readonly seed: number;
   /**

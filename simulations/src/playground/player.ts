@@ -12,9 +12,9 @@ import { Operations } from './operations.ts';
 import type { Action, Intervention, Plan } from './plan.ts';
 import { CONNECT_MS, END_MS, HOP_MS, isRequest, SPARES } from './plan.ts';
 
-/** Short enough that a latency is a whole number of message delays. */
+/** Commits are so short that a latency is almost exactly a whole number of message delays. */
 const COMMIT_US = 50;
-/** Between the starts of the founders. */
+/** The time between the starts of two founders. */
 const STAGGER_US = 30_000;
 
 export function shapeOf({ protocol, nodes, partitions }: Plan): Omit<Scenario, 'run'> {
@@ -41,7 +41,7 @@ export class Player {
   readonly #plan: Plan;
   readonly #membership: Membership;
   readonly #onActed: () => void;
-  /** Milliseconds, by the two nodes of a direction. */
+  /** The extra delays in milliseconds, by sender and receiver. */
   readonly #delays = new Map<string, number>();
   #next = 0;
 
@@ -104,7 +104,7 @@ export class Player {
     return needsProcess && this.#run.world.node(node - 1) === undefined ? `n${node} is down` : undefined;
   }
 
-  /** Returns a sentence about it. */
+  /** Performs the intervention, and returns a sentence that describes it. */
   #intervene(action: Intervention): string {
     const { world } = this.#run;
     const { node = 0, other = 0 } = action as { node?: number; other?: number };

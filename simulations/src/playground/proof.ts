@@ -5,7 +5,7 @@ import type { Verdict } from './frame.ts';
 import type { RecordedOperation } from './operations.ts';
 import { callAt } from './operations.ts';
 
-/** The checker runs between two frames. */
+/** The checker must be quick, because it runs between two frames of the animation. */
 const LIMITS = { stepsMax: 20_000 };
 
 export interface Finding {
@@ -35,8 +35,8 @@ export function firstFinding(operations: readonly RecordedOperation[]): Finding 
 }
 
 /**
- * A put that nobody has seen can take effect right before any put that lies within its time. So it does not change the
- * verdict, and only multiplies the orders that the checker tries.
+ * Removes each unread put whose interval contains that of another put of the key. It can take effect right before that
+ * put, so it does not change the verdict, and only multiplies the orders that the checker tries.
  */
 function withoutHiddenPuts(operations: readonly RecordedOperation[], atUs: number): readonly RecordedOperation[] {
   const calls = new Set(operations.map((each) => callAt(each, atUs)));
@@ -56,7 +56,7 @@ function verdictAt(operations: readonly RecordedOperation[], atUs: number): Verd
   ).verdict;
 }
 
-/** A reader can check a proof by its values. One that rests on versions would look legal. */
+/** Removes the versions, because the reader sees only values. A proof that rests on versions would look legal. */
 function withoutVersions(call: Call): Call {
   const { result } = call;
   return typeof result === 'string' || result.version === undefined
@@ -65,8 +65,8 @@ function withoutVersions(call: Call): Call {
 }
 
 /**
- * A legal history stays legal without a read, or without a write that nobody has seen. So what remains of an illegal
- * one is a proof.
+ * Removes operations as long as the violation remains. A legal history stays legal without a read or an unread write,
+ * so the remaining operations prove the violation.
  */
 function minimize(operations: readonly RecordedOperation[], atUs: number): readonly RecordedOperation[] {
   let proof = operations;

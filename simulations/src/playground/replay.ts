@@ -27,7 +27,7 @@ const CONVERGENCE_MS_MAX = 5000;
 export interface Replay {
   /** What the page shows at the link's time. */
   readonly frame: Frame;
-  /** Both are of the plan alone. */
+  /** The recording and the trace cover only the plan, not the load that follows it. */
   readonly recording: Recording;
   readonly trace: readonly string[];
   readonly verdicts: readonly RunVerdict[];

@@ -20,7 +20,7 @@ export const NO_REPLICA: ReplicaState = { role: '', ballot: '', hue: NEUTRAL_HUE
 
 const ENTRIES_SHOWN = 6;
 
-/** Differs whenever `replicaState` does, and is much cheaper. */
+/** A string that changes whenever `replicaState` does, and is much cheaper to compute. */
 export function signatureOf({ world }: Run, process: ProcessId, group: number): string {
   const node = world.node(process);
   const { serves, leader, term, log } = node?.group(group) ?? {};

@@ -34,7 +34,7 @@ export function Controls(props: Props & { readonly shownKey: Key; readonly onKey
   const [level, setLevel] = useState<Level>('linearizable');
   const vias = [ANY_NODE, ...nodesOf(props)];
   const via = vias.includes(chosenVia) ? chosenVia : ANY_NODE;
-  // A value of its own for each write lets a read show which one it saw.
+  // A unique value for each write lets a read show which write it saw.
   const numbers = run.plan.actions.map((action) =>
     'value' in action && /^\d{1,9}$/.test(action.value) ? Number(action.value) : 0,
   );

@@ -7,7 +7,7 @@ import { followsLesson, movedTo, started } from './session.ts';
 import type { SessionProps } from './setup.tsx';
 
 interface Props extends SessionProps {
-  /** The session that the picture shows. It lags behind `session` while the simulator computes. */
+  /** The session that the picture shows. This lags behind `session` while the simulator computes. */
   readonly drawn: Session;
   /** Further buttons, which are shown only during a lesson. */
   readonly children: ComponentChildren;

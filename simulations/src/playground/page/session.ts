@@ -11,12 +11,12 @@ declare const RELEASE: string;
 export interface Session {
   readonly run: SharedRun;
   readonly isPlaying: boolean;
-  /** It stays when the reader takes over, so that they can restart it. */
+  /** The lesson stays set when the reader takes over, so that they can restart it. */
   readonly lesson: Lesson | undefined;
   readonly notice: string | undefined;
 }
 
-/** Leaves the last action the time to end. */
+/** The latest time of an action, which leaves it a second to end. */
 const LAST_ACTION_MS = END_MS - 1000;
 
 export function started(lesson: Lesson | undefined): Session {

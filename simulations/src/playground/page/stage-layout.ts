@@ -30,7 +30,7 @@ export interface PlacedMessage {
   readonly message: Message;
   readonly at: Point;
   readonly isLost: boolean;
-  /** Its label, unless it is in the background or the picture is full. */
+  /** The message's label. Undefined for a background message, or if the picture is full. */
   readonly label: Label | undefined;
 }
 
@@ -52,7 +52,7 @@ const NODES: Point = [150, 112];
 const CLIENTS: Point = [216, 170];
 const ROUTING_CLIENT: Point = [-200, -160];
 const BOUNDS = { left: -242, top: -186, right: 242 };
-/** The part of its way after which a lost message stops. */
+/** The fraction of its path at which a lost message stops. */
 const LOST_AT = 0.45;
 /** The pixels per unit below which the labels of messages stop shrinking with the picture. */
 const LEGIBLE_SCALE = 0.7;

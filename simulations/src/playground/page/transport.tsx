@@ -11,7 +11,7 @@ import type { Session } from './session.ts';
 
 interface Props {
   readonly session: Session;
-  /** Empty while those of the current time are missing. */
+  /** Empty while the frames of the current time are missing. */
   readonly frames: readonly Frame[];
   readonly speed: number;
   readonly onSpeed: (speed: number) => void;
@@ -22,11 +22,11 @@ interface Props {
 type Press = 'back' | 'step';
 
 const SPEEDS = [1 / 200, 1 / 100, 1 / 50, 1 / 20, 1 / 5, 1];
-/** A step when no event is in sight. */
+/** The size of a step when no next event is known. */
 const STEP_MS = 1000;
 /** The slider grows by this much, and shrinks only with a new plan, so that it does not change under the pointer. */
 const SLIDER_MS = 5000;
-/** A key that is held down does not run on for long. */
+/** Limits the queued presses, so that stepping stops soon after a held key is released. */
 const WAITING_MAX = 8;
 const ARROWS: Readonly<Record<string, Press>> = { ArrowLeft: 'back', ArrowRight: 'step' };
 

@@ -4,9 +4,9 @@ import type { Frame } from '../frame.ts';
 import { HOP_MS } from '../plan.ts';
 
 const FRAME_MS = 1000 / 30;
-/** After a slow frame, or in a hidden tab, the run does not jump. */
+/** Limits one step, so that the run does not jump after a slow frame or in a hidden tab. */
 const ELAPSED_MS_MAX = 100;
-/** The wait for an event that is known to come passes this much faster. */
+/** Playback is this much faster while it only waits for the next known event. */
 const IDLE_SPEEDUP = 8;
 
 /**

@@ -1,4 +1,4 @@
-/** Tells a wait that the reader notices from one that is too short to mention. */
+/** Distinguishes a wait that the reader notices from one that is too short to mention. */
 import { useLayoutEffect, useState } from 'preact/hooks';
 
 /** A status for a shorter wait would flicker at every step, and interrupt a screen reader. */
