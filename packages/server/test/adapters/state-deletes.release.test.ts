@@ -133,7 +133,7 @@ describe('with 8 MiB of deleted values around two keys', () => {
         parts += 1;
         if (parts === lostAfter) receiver.onLost(2, { ...message, type: 'snapshot-lost' });
       }
-      sender.close();
+      sender.stop();
       expect(parts).toBeGreaterThanOrEqual(8);
       const [first, ...others] = received.dump(GROUP);
       expect(first).toEqual(installedRecord(proof));

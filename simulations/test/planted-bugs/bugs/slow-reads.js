@@ -17,7 +17,7 @@ export const slowReadBugs = [
   mutant(
     'hanging-read-leads',
     'A node goes on leading while one of its reads hangs.',
-    'HostedGroups.#onHeartbeatRound',
+    'DiskFitness.onHeartbeatRound',
     'this.#ifStalled(stateStorage.longestLoadMs)',
     'undefined',
     { bound: 'still leads' },

@@ -29,16 +29,18 @@ export interface DirectoryMember {
   readonly self: NodeId;
   readonly layout: Layout;
   readonly isNamed: boolean;
-  readonly isImpaired: boolean;
-  readonly isShunned: boolean;
-  readonly fitness: { readonly reachesQuorum: boolean; readonly hasCaughtUp: boolean };
   readonly heartbeats: {
     incarnationOf(node: NodeId): number;
     silentForMs(node: NodeId): number;
   };
-  verdictOf(node: NodeId): Verdict;
+  readonly parts: {
+    readonly complaints: { readonly isShunned: boolean };
+    readonly disk: { readonly isImpaired: boolean };
+    readonly fitness: { readonly reachesQuorum: boolean; readonly hasCaughtUp: boolean };
+    readonly heartbeats: { hasEnded(node: NodeId): boolean };
+    readonly liveness: { verdictOf(node: NodeId, nowMs: number): Verdict };
+  };
   answers(node: NodeId): boolean;
-  hasEnded(node: NodeId): boolean;
   missedForMs(node: NodeId): number;
 }
 
@@ -112,7 +114,7 @@ export class RedisDirectory {
   /** The port to send clients to; undefined if there is none, or this node is in no position to know. */
   get primary(): RedisPortView | undefined {
     const member = this.#host.member();
-    if (member === undefined || !member.isNamed || !member.fitness.reachesQuorum) return undefined;
+    if (member === undefined || !member.isNamed || !member.parts.fitness.reachesQuorum) return undefined;
     const report = this.#reportOf(member, this.#named);
     return report && viewOf(member, this.#named, report);
   }
@@ -201,7 +203,7 @@ export class RedisDirectory {
   }
 
   #dismissIfReplaced(member: DirectoryMember): void {
-    const isShunned = member.isShunned && !this.#isExcused;
+    const isShunned = member.parts.complaints.isShunned && !this.#isExcused;
     if (this.#named === member.self) this.#mayHaveSentinelClients = true;
     else if (this.#mayHaveSentinelClients && isShunned && this.#serves(member, this.#named)) {
       this.#mayHaveSentinelClients = false;
@@ -258,12 +260,12 @@ export class RedisDirectory {
 
   #serves(member: DirectoryMember, node: NodeId): boolean {
     if (node !== member.self) return this.#reports.get(node)?.canServe === true && !isSilent(member, node);
-    return member.isNamed && member.fitness.reachesQuorum && this.#port.isListening() && !this.#host.isStopping();
+    return member.isNamed && member.parts.fitness.reachesQuorum && this.#port.isListening() && !this.#host.isStopping();
   }
 
   #penaltyOf(member: DirectoryMember, node: NodeId): number {
     if (node !== member.self) return this.#reports.get(node)?.penalty ?? 0;
-    let penalty = member.isImpaired || !member.fitness.hasCaughtUp ? FAULT_PENALTY : 0;
+    let penalty = member.parts.disk.isImpaired || !member.parts.fitness.hasCaughtUp ? FAULT_PENALTY : 0;
     for (const { id, leaving } of member.layout.nodes) {
       const isBlamed = this.#reports.get(id)?.blamed.includes(node) === true && !this.#isExcused;
       if (id === node) penalty += leaving === undefined ? 0 : FAULT_PENALTY;
@@ -278,7 +280,9 @@ export class RedisDirectory {
       address: this.#port.address(),
       canServe: this.#serves(member, member.self),
       penalty: this.#penaltyOf(member, member.self),
-      blamed: [...this.#reports.keys()].filter((node) => member.verdictOf(node).mustStepDown),
+      blamed: [...this.#reports.keys()].filter(
+        (node) => member.parts.liveness.verdictOf(node, this.#host.clock.monotonicMs()).mustStepDown,
+      ),
       term: this.#term,
       primary: this.#serves(member, this.#primary) ? this.#primary : 0,
       subscribers: this.#subscribers,
@@ -292,7 +296,7 @@ export class RedisDirectory {
 }
 
 function isSilent(member: DirectoryMember, node: NodeId): boolean {
-  return member.hasEnded(node) || member.missedForMs(node) >= LOST_AFTER_MS;
+  return member.parts.heartbeats.hasEnded(node) || member.missedForMs(node) >= LOST_AFTER_MS;
 }
 
 /** Whether either node has been removed, or the sender has restarted, possibly without a Redis port. */

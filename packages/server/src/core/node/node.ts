@@ -198,12 +198,12 @@ export class NodeCore {
 
   /** @internal */
   get quotas(): QuotaStatus[] {
-    return this.#local.groups?.quotas ?? [];
+    return this.#local.groups?.parts.quotaGuard.status ?? [];
   }
 
   /** Tells the cluster that a gateway of this process works on a large request. See grace-period.ts. @internal */
   announceLargeRequest(): void {
-    this.#local.groups?.announceLargeRequest();
+    this.#local.groups?.parts.liveness.announceLargeRequest();
   }
 
   /** Makes this process's Redis port known to the other members. @internal */
@@ -222,7 +222,7 @@ export class NodeCore {
   /** Whether this member reaches a quorum, or this spare or removed node reaches a member. @internal */
   get reachesCluster(): boolean {
     const { groups } = this.#local;
-    return groups?.isNamed === true ? groups.fitness.reachesQuorum : this.#joiner.isAnswered;
+    return groups?.isNamed === true ? groups.parts.fitness.reachesQuorum : this.#joiner.isAnswered;
   }
 
   /**
@@ -284,7 +284,7 @@ export class NodeCore {
   revisionOf(group: GroupId, scope: KeyScope): number | undefined {
     const { groups } = this.#local;
     const replica = groups?.replicas.get(group);
-    return replica !== undefined && groups?.fitness.isCaughtUp(replica) === true
+    return replica !== undefined && groups?.parts.fitness.isCaughtUp(replica) === true
       ? replica.logState?.coordination?.keysRevision(replica.logState.revision, scope)
       : undefined;
   }
@@ -318,10 +318,12 @@ export class NodeCore {
       stopping: this.#isStopAnnounced,
       security: this.#access.status,
       wallMs: this.#ports.clock.wallMs(),
+      monotonicMs: this.#ports.clock.monotonicMs(),
     };
     const status = nodeStatus(this.#local, this.#options, this.#endpoint, transport, resources);
     const warnings = [...(this.#options.warnings?.() ?? []), ...this.#access.warnings];
-    const scrub = this.#ports.scrub && { ...this.#ports.scrub.status, obstacle: this.#local.groups?.rebuildObstacle };
+    const obstacle = this.#local.groups?.parts.rebuildGuard.obstacle;
+    const scrub = this.#ports.scrub && { ...this.#ports.scrub.status, obstacle };
     const damage = scrub && describeDamage(scrub);
     if (damage !== undefined) warnings.push(`a file is damaged: ${damage}`);
     const redisPrimary = this.#redis?.primary;

@@ -77,7 +77,7 @@ export class RequestDispatcher {
         else if (body.request.type === 'read' && body.request.snapshot !== undefined) {
           const invalid = groups.router.check(body.request);
           if (invalid === undefined)
-            groups.snapshots.read(body.request, this.#waiterOf(body.request, responder, link), link);
+            groups.parts.snapshots.read(body.request, this.#waiterOf(body.request, responder, link), link);
           else responder.reply(invalid);
         } else
           groups.router.submit(
@@ -91,7 +91,7 @@ export class RequestDispatcher {
         if (groups === undefined) responder.reply(NOT_A_MEMBER);
         else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
         else if (body.type === 'snapshot')
-          groups.snapshots.open(responder, link, body.resumable, this.#prefixesOf(link).length > 0);
+          groups.parts.snapshots.open(responder, link, body.resumable, this.#prefixesOf(link).length > 0);
         else groups.exports.start(body.group, responder, link.usage);
         return;
       case 'watch':

@@ -6,6 +6,7 @@ import { clusterVersionOf, formatAddress, keysWith, METADATA_GROUP, NO_KEY } fro
 import type { NodeStatus, ReplicaFigures, RevertReach } from '@kvorum/common/internal';
 import { BACKUP_RECORD_GROUP, supports } from '@kvorum/common/internal';
 import type { Ballot } from '@kvorum/consensus';
+import { symptomsOf } from '../cluster/peers/peer-health.ts';
 import type { LocalNode } from './lifecycle/local-node.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { ClientEndpoint } from '../requests/client-endpoint.ts';
@@ -21,6 +22,7 @@ interface OtherParts {
   readonly stopping: boolean;
   readonly security: SecurityStatus;
   readonly wallMs: number;
+  readonly monotonicMs: number;
 }
 
 export function nodeStatus(
@@ -28,10 +30,11 @@ export function nodeStatus(
   options: Pick<NodeOptions, 'address' | 'release' | 'zone'>,
   endpoint: Pick<ClientEndpoint, 'connections' | 'badFrames'>,
   transport: Pick<PeerTransport, 'protocolVersionOf'>,
-  { joinProblem, diskFull, space, stopping, security, wallMs }: OtherParts,
+  { joinProblem, diskFull, space, stopping, security, wallMs, monotonicMs }: OtherParts,
 ): NodeStatus {
   const formation = state.type === 'new' ? state.formation : undefined;
   const { node, clusterId, instance, incarnation } = identity;
+  const parts = groups?.parts;
   return {
     node,
     clusterId,
@@ -54,22 +57,22 @@ export function nodeStatus(
       zone: entry.zone,
       leaving: entry.leaving,
       suspected: groups.suspects(entry.id),
-      ...groups.symptomsOf(entry.id),
+      ...symptomsOf(groups.parts.heartbeats.healthOf(entry.id), monotonicMs),
       peerProtocol: transport.protocolVersionOf?.(entry.id) || undefined,
-      clockOffsetMs: groups.clocks.offsetMsOf(entry.id),
+      clockOffsetMs: groups.parts.clocks.offsetMsOf(entry.id),
     })),
     heartbeatDelayMs: groups?.heartbeatDelayMs,
     diskStalled: groups?.isDiskStalled ?? false,
     diskFull,
     diskLow: space?.isLow ?? false,
-    slowDisk: groups?.slowDisk,
-    erratic: groups?.isShunned || undefined,
+    slowDisk: parts?.diskSpeed.status,
+    erratic: parts?.complaints.isShunned || undefined,
     stopping,
-    reachesQuorum: groups?.fitness.reachesQuorum,
-    caughtUpSinceStart: groups?.fitness.hasCaughtUp,
-    newcomer: groups?.fitness.isNewcomer || undefined,
-    erasure: groups?.erasure,
-    quotas: groups?.layout.quotas && groups.quotas,
+    reachesQuorum: parts?.fitness.reachesQuorum,
+    caughtUpSinceStart: parts?.fitness.hasCaughtUp,
+    newcomer: parts?.fitness.isNewcomer || undefined,
+    erasure: parts?.eraser.status,
+    quotas: groups?.layout.quotas && groups.parts.quotaGuard.status,
     security,
     clients: endpoint.connections,
     badFrames: endpoint.badFrames + (groups?.badFrames ?? 0),
@@ -80,7 +83,7 @@ export function nodeStatus(
       configuration: replica.log?.configuration?.number,
       voters: replica.log?.configuration?.members,
       voting: replica.isVoter,
-      caughtUp: replica.members.includes(node) ? groups?.fitness.isCaughtUp(replica) : undefined,
+      caughtUp: replica.members.includes(node) ? parts?.fitness.isCaughtUp(replica) : undefined,
       keysRevision: replica.logState?.coordination?.keysRevision(replica.logState.revision, 'all'),
       historyLimits: replica.logState?.coordination?.history.limits,
       hiddenKeysRevision: replica.logState?.coordination?.keysRevision(replica.logState.revision, 'hidden'),

@@ -30,6 +30,7 @@ interface WaveHost {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly loop: { readonly isCommitting: boolean; holdCommits(isHeld: boolean): void };
   layout(): Layout;
+  heartbeatDelayMs(): number;
   /** Whether the node is alive and need not step down. */
   servesWell(node: NodeId): boolean;
   send(to: NodeId, message: Announcement): void;
@@ -114,10 +115,10 @@ export class SyncWaves {
   }
 
   /** Starts a wave of ticks shortly before a group that this node leads would tick alone. */
-  onHeartbeatRound(roundMs: number): void {
+  onHeartbeatRound(): void {
     const { clock, replicas } = this.#host;
     const nowMs = clock.monotonicMs();
-    const soonMs = nowMs + LOOK_AHEAD_ROUNDS * roundMs;
+    const soonMs = nowMs + LOOK_AHEAD_ROUNDS * this.#host.heartbeatDelayMs();
     const hosted = [...replicas.values()];
     if (!hosted.some((replica) => replica.serves && replica.tickNeed(soonMs) === 'due')) return;
     const ticking = hosted.filter((replica) => replica.tickNeed(nowMs) !== 'none');

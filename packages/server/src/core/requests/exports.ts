@@ -277,7 +277,7 @@ export class Exports {
   }
 
   /** Closes every view, and tells the clients, whose connections may outlive the replicas. */
-  close(): void {
+  stop(): void {
     for (const responder of this.#flushing) this.#refuse(responder, CLOSED);
     this.#flushing.clear();
     for (const { responder } of this.#blocked) this.#refuse(responder, CLOSED);

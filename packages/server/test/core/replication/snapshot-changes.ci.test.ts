@@ -146,7 +146,7 @@ class Transfer {
   }
 
   restartSender(): void {
-    this.#sender.close();
+    this.#sender.stop();
     this.#packets = [];
     this.#incarnation += 1;
     this.#receiver.onHeartbeatRound();

@@ -16,6 +16,8 @@ export interface BalancerHost {
   readonly self: NodeId;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly liveness: PeerLiveness;
+  /** In a quiet round, no replica has changed and the disk is sound. */
+  readonly quietRounds: { readonly isQuiet: boolean };
   readonly healthOf: (peer: NodeId) => PeerHealth;
   /** Whether any other member would be a better leader, because of this node's disk. */
   shouldHandOver(replica: GroupReplica): boolean;
@@ -50,13 +52,10 @@ export class LeaderBalancer {
     this.#requestTransfers();
   }
 
-  /**
-   * Requests the transfers that are due. The replicas must have seen the round.
-   * `isQuiet`: no replica has changed since the last round, and the disk is sound.
-   */
-  onHeartbeatRound(isQuiet = false): void {
+  /** Requests the transfers that are due. The replicas must have seen the round. */
+  onHeartbeatRound(): void {
     this.#preferredLeaders.onRound();
-    if (isQuiet && !this.#leadsForOthers && !this.isLeaving) return;
+    if (this.#host.quietRounds.isQuiet && !this.#leadsForOthers && !this.isLeaving) return;
     if (this.#requestTransfers()) return;
     this.#onHandedOver?.();
     this.#onHandedOver = undefined;

@@ -42,9 +42,10 @@ export class Complaints {
     this.#host.heartbeats.healthOf(from).complainedMs = this.#clock.monotonicMs();
   }
 
-  onHeartbeatRound(nowMs: number): void {
+  onHeartbeatRound(): void {
     if (!supports(this.#host.layout(), 'complaints')) return;
     const peers = this.#host.groupPeers();
+    const nowMs = this.#clock.monotonicMs();
     let complaints = 0;
     for (const peer of peers) {
       const { isErratic, isFarAway, complainedMs } = this.#host.heartbeats.healthOf(peer);

@@ -64,6 +64,12 @@ export class PeerLiveness {
     return { isAlive: true, mayLead: !mustStepDown && this.#reachable.length > 0, mustStepDown };
   }
 
+  /** Whether the node is this one, or has answered a heartbeat and is not suspected. */
+  answers(node: NodeId): boolean {
+    const { heartbeats } = this.#host;
+    return node === this.#options.self || (heartbeats.incarnationOf(node) > 0 && !heartbeats.suspects.has(node));
+  }
+
   get groupPeers(): readonly NodeId[] {
     return this.#groupPeers;
   }

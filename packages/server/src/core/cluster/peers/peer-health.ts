@@ -77,8 +77,16 @@ export function hasOutage(peer: Readonly<PeerHealth>, nowMs: number): boolean {
   return peer.suspectedMs !== undefined || declinesToLead || impairmentOf(peer, nowMs) !== undefined;
 }
 
+/** What the status says about a peer's health, besides the suspicion. */
+export function symptomsOf(
+  peer: Readonly<PeerHealth>,
+  nowMs: number,
+): Pick<PeerStatus, 'refusesConnections' | 'impairment'> {
+  return { refusesConnections: peer.hasEnded || undefined, impairment: impairmentOf(peer, nowMs) };
+}
+
 /** Why the peer serves badly even while it answers, if it does. */
-export function impairmentOf(peer: Readonly<PeerHealth>, nowMs: number): PeerStatus['impairment'] {
+function impairmentOf(peer: Readonly<PeerHealth>, nowMs: number): PeerStatus['impairment'] {
   if (nowMs < peer.slowDiskUntilMs) return 'slow-disk';
   if (peer.isErratic) return 'erratic';
   if (peer.backlog.isFlooded(nowMs)) return 'flooded';

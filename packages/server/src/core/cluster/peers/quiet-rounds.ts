@@ -6,21 +6,43 @@
  * State: the answers of the last round, and how often they have been repeated. Invariant: a quiet round follows two
  * rounds with the same answers, so the node has seen what its replicas made of the first.
  */
-import type { GroupId } from '@kvorum/common';
+import type { Clock, GroupId } from '@kvorum/common';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { HeartbeatReplies } from './liveness.ts';
 
-type Replicas = ReadonlyMap<GroupId, Pick<GroupReplica, 'staysIdle'>>;
+interface QuietRoundsHost {
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly replicas: ReadonlyMap<GroupId, Pick<GroupReplica, 'staysIdle'>>;
+  /** Whether nothing but the peers' answers and their own input could concern the replicas in this round. */
+  isUntroubled(nowMs: number): boolean;
+}
 
 export class QuietRounds {
+  readonly #host: QuietRoundsHost;
   #lastReplies: HeartbeatReplies | undefined;
   #repeats = 0;
+  #isQuiet = false;
 
-  /** Ends a round, and returns whether it is quiet. `isSound`: the node has no trouble with its disk or its links. */
-  onRound(replies: HeartbeatReplies, isSound: boolean, replicas: Replicas, nowMs: number): boolean {
-    this.#repeats = isSound && this.#isRepeat(replies) ? this.#repeats + 1 : 0;
-    this.#lastReplies = isSound ? replies : undefined;
-    if (this.#repeats < 2 || replicas.size === 0) return false;
+  constructor(host: QuietRoundsHost) {
+    this.#host = host;
+  }
+
+  /** Whether the latest round is quiet. */
+  get isQuiet(): boolean {
+    return this.#isQuiet;
+  }
+
+  onHeartbeatRound(replies: HeartbeatReplies): void {
+    const nowMs = this.#host.clock.monotonicMs();
+    const isUntroubled = this.#host.isUntroubled(nowMs);
+    this.#repeats = isUntroubled && this.#isRepeat(replies) ? this.#repeats + 1 : 0;
+    this.#lastReplies = isUntroubled ? replies : undefined;
+    this.#isQuiet = this.#repeats >= 2 && this.#replicasStayIdle(nowMs);
+  }
+
+  #replicasStayIdle(nowMs: number): boolean {
+    const { replicas } = this.#host;
+    if (replicas.size === 0) return false;
     for (const replica of replicas.values()) {
       if (!replica.staysIdle(nowMs)) return false;
     }

@@ -36,19 +36,25 @@ const RECORD_KEY_BYTES = hiddenKinds.owner.length + ATTACHMENT_ID_BYTES;
 
 export class FirstCounts {
   readonly #host: QuotaHost;
+  readonly #quietRounds: { readonly isQuiet: boolean };
   readonly #prefetcher: Prefetcher;
   readonly #flushing = new Set<GroupReplica>();
   readonly #counts: Count[] = [];
   #cancelStep: CancelTimer | undefined;
 
-  constructor(host: QuotaHost) {
+  constructor(host: QuotaHost, quietRounds: { readonly isQuiet: boolean }) {
     this.#host = host;
+    this.#quietRounds = quietRounds;
     this.#prefetcher = new Prefetcher(host.stateStorage, () => this.#schedule(0));
   }
 
   /** The counts that hold a pin. */
   get names(): string[] {
     return this.#counts.map(({ replica }) => `the first count of a quota in group ${replica.group}`);
+  }
+
+  onHeartbeatRound(): void {
+    if (!this.#quietRounds.isQuiet) this.update();
   }
 
   /** Brings the tallies of all replicas in line with the layout. */

@@ -65,6 +65,7 @@ export class Coordinator {
     this.#dependencies.finisher.onHeartbeatRound();
     this.large.onHeartbeatRound();
     for (const [name, refused] of this.#refused) if ((refused.roundsLeft -= 1) === 0) this.#refused.delete(name);
+    if (this.large.isActive) this.#dependencies.host.announceLargeRequest();
   }
 
   /** The running transactions send nothing more. Each ends when its requests in flight are answered. */

@@ -8,6 +8,8 @@ export interface TransactionHost {
   layout(): Layout;
   /** The memory that the parts of a large transaction may take. */
   partBytesMax(): number;
+  /** Tells the peers that this node works on a large request, and may answer their heartbeats late. */
+  announceLargeRequest(): void;
   /** Sends the request to its group's leader, which may be on another node. */
   sendToLeader(request: GroupRequest, waiter: Waiter): void;
   /**

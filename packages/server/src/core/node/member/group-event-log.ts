@@ -2,8 +2,7 @@
  * Logs group events. The same event in several groups during one turn becomes a single line, because a node that dies
  * changes the leader of many groups at once.
  *
- * State: the lines of this turn; each group's leader and why this node last started an election in it; how long the
- * disk has been stalled.
+ * State: the lines of this turn; each group's leader and why this node last started an election in it.
  */
 import type { GroupId, Logger, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
@@ -34,8 +33,7 @@ export type ElectionCause = 'no-leader' | 'silent' | 'unable' | 'asked';
 
 export interface GroupEventLogHost {
   readonly self: NodeId;
-  /** Whether the disk is full or unresponsive. */
-  readonly isDiskStalled: boolean;
+  readonly disk: { readonly isStalled: boolean };
   suspects(node: NodeId): boolean;
 }
 
@@ -50,8 +48,6 @@ export class GroupEventLog {
   readonly #reasonsToLead = new Map<GroupId, string>();
   /** The leader that asked this node to take over, by group. */
   readonly #askedBy = new Map<GroupId, NodeId>();
-  /** How long the disk had been stalled at the last heartbeat round; undefined while it responds. */
-  #hungMs: number | undefined;
 
   constructor(logger: Logger, host: GroupEventLogHost) {
     this.#logger = logger;
@@ -78,7 +74,7 @@ export class GroupEventLog {
         return;
       case 'quorum-lost':
         // A leader with a stalled disk gives up its quorum on purpose, so that another member takes over.
-        if (this.#host.isDiskStalled)
+        if (this.#host.disk.isStalled)
           return add(
             'warn',
             (groups, ballots) => `stops leading ${groups} with ${ballots}: its disk is stalled or full`,
@@ -135,33 +131,6 @@ export class GroupEventLog {
     }
   }
 
-  /**
-   * Logs that the disk began to hang, or responds again. Each argument is undefined unless its operation is overdue.
-   */
-  onHeartbeatRound(hungCommitMs: number | undefined, hungReadMs?: number, hungFlushMs?: number): void {
-    const before = this.#hungMs;
-    this.#hungMs = hungCommitMs ?? hungReadMs ?? hungFlushMs;
-    if (before === undefined && this.#hungMs !== undefined) {
-      const waitedMs = Math.round(this.#hungMs);
-      const [what, effect] =
-        hungCommitMs !== undefined
-          ? ['a WAL write', 'acknowledges no writes and leads no group']
-          : hungReadMs !== undefined
-            ? ['a read', 'leads no group']
-            : ['a flush', 'lets other nodes lead'];
-      this.#logger.warn(
-        `the disk is stalled: ${what} has not completed for ${waitedMs} ms. This node ${effect} until it does; check the disk of the data directory`,
-        { event: 'disk.stalled', waitedMs },
-      );
-    } else if (before !== undefined && this.#hungMs === undefined) {
-      const waitedMs = Math.round(before);
-      this.#logger.info(`the disk responds again, after a stall of at least ${waitedMs} ms`, {
-        event: 'disk.recovered',
-        waitedMs,
-      });
-    }
-  }
-
   /** Records that this node starts an election in the group, and returns the cause. */
   onStanding(group: GroupId): ElectionCause {
     // The node that asked was the leader, even if this node has seen no leader since it started.
@@ -191,7 +160,7 @@ export class GroupEventLog {
   }
 
   /** Writes the lines of this turn. */
-  flush(): void {
+  endTurn(): void {
     if (this.#lines.size === 0) return;
     for (const { kind, level, wording, groups, terms } of this.#lines.values()) {
       const plural = groups.length > 1 ? 's' : '';

@@ -11,9 +11,9 @@ import type { GroupReplica } from '../../replication/group-replica.ts';
 
 export interface FitnessHost {
   readonly self: NodeId;
-  readonly layout: Layout;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
-  readonly heartbeatDelayMs: number;
+  layout(): Layout;
+  heartbeatDelayMs(): number;
   answers(node: NodeId): boolean;
   copiedBytesOf(group: GroupId): number | undefined;
 }
@@ -41,10 +41,11 @@ export class NodeFitness {
   #hasCaughtUp = false;
   #isNewcomer: boolean;
 
-  constructor(clock: Pick<Clock, 'monotonicMs'>, timings: Timings, host: FitnessHost, firstLayout: Layout) {
+  constructor(clock: Pick<Clock, 'monotonicMs'>, timings: Timings, host: FitnessHost) {
     this.#clock = clock;
     this.#timings = timings;
     this.#host = host;
+    const firstLayout = host.layout();
     const isMember = firstLayout.groups.some(({ members }) => members.includes(host.self));
     this.#isNewcomer = !isMember && hasMovesTo(host.self, firstLayout);
   }
@@ -81,13 +82,15 @@ export class NodeFitness {
     return progress?.catchUp.isCaughtUp === true && this.#isFresh(progress.reportedIn, this.#clock.monotonicMs());
   }
 
-  onHeartbeatRound(byGroup: ReadonlyMap<GroupId, Answers>, nowMs: number): void {
+  /** Takes the evidence of a heartbeat round. */
+  onAnswers(byGroup: ReadonlyMap<GroupId, Answers>, nowMs: number): void {
     const host = this.#host;
-    this.#isNewcomer &&= hasMovesTo(host.self, host.layout);
+    const layout = host.layout();
+    this.#isNewcomer &&= hasMovesTo(host.self, layout);
     this.#round = { atMs: nowMs };
     this.#isLevel = true;
     let isBehind = false;
-    for (const { id, members } of host.layout.groups) {
+    for (const { id, members } of layout.groups) {
       const replica = host.replicas.get(id);
       const answers = byGroup.get(id) ?? NO_ANSWERS;
       if (replica !== undefined && !this.#track(replica, answers, nowMs)) this.#isLevel = false;
@@ -134,7 +137,7 @@ export class NodeFitness {
   #isFresh({ atMs }: Round, nowMs: number): boolean {
     const { heartbeatRoundMs } = this.#timings;
     return (
-      nowMs - atMs <= Math.max(EVIDENCE_ROUNDS * heartbeatRoundMs, EVIDENCE_LONG_ROUNDS * this.#host.heartbeatDelayMs)
+      nowMs - atMs <= Math.max(EVIDENCE_ROUNDS * heartbeatRoundMs, EVIDENCE_LONG_ROUNDS * this.#host.heartbeatDelayMs())
     );
   }
 }

@@ -7,20 +7,17 @@ import { nodeName } from '@kvorum/common';
 import type { QuotaStatus } from '@kvorum/common/internal';
 import { GroupMeasures } from './group-measures.ts';
 import type { ElectionCause } from './group-event-log.ts';
-import type { ClockWatch } from '../../cluster/peers/clock-watch.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { ElsewhereReason } from '../../requests/router.ts';
 import { RequestMetrics } from '../../requests/request-metrics.ts';
+import type { VisibleParts } from './visible-parts.ts';
 
 interface MeasuredMember {
   readonly self: NodeId;
   readonly layout: Layout;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
-  readonly clocks: Pick<ClockWatch, 'offsetMsOf'>;
   /** @internal */
-  readonly quotas?: readonly QuotaStatus[];
-  /** @internal */
-  readonly isDiskSlow?: boolean;
+  readonly parts: Pick<VisibleParts, 'clocks' | 'disk' | 'quotaGuard'>;
   suspects(node: NodeId): boolean;
 }
 
@@ -99,11 +96,11 @@ export class NodeMeasures {
     for (const { id } of peers) {
       const labels = { peer: nodeName(id) };
       this.metrics.gauge('peer_suspected', labels).set(groups.suspects(id) ? 1 : 0);
-      const offsetMs = groups.clocks.offsetMsOf(id);
+      const offsetMs = groups.parts.clocks.offsetMsOf(id);
       if (offsetMs !== undefined) this.metrics.gauge('peer_clock_offset_seconds', labels).set(offsetMs / 1000);
     }
-    this.metrics.gauge('disk_slow').set(groups.isDiskSlow === true ? 1 : 0);
-    this.#collectQuotas(groups.quotas ?? []);
+    this.metrics.gauge('disk_slow').set(groups.parts.disk.isSlowOrHung ? 1 : 0);
+    this.#collectQuotas(groups.parts.quotaGuard.status);
   }
 
   #collectQuotas(quotas: readonly QuotaStatus[]): void {

@@ -33,6 +33,8 @@ interface BudgetsHost {
   readonly self: NodeId;
   readonly settings: Settings;
   readonly replicas: ReadonlyMap<GroupId, GuardedReplica>;
+  /** In a quiet round, no replica and no peer's liveness has changed. */
+  readonly quietRounds: { readonly isQuiet: boolean };
   layout(): Layout;
   isAlive(peer: NodeId): boolean;
   send(to: NodeId, report: Report): void;
@@ -83,10 +85,9 @@ export class MemberBudgets {
     this.#hasNewReport = true;
   }
 
-  /** `isQuiet`: no replica and no peer's liveness has changed since the last round. */
-  onHeartbeatRound(isQuiet = false): void {
+  onHeartbeatRound(): void {
     this.#rounds += 1;
-    if (isQuiet && !this.#hasNewReport && !this.#isReportDue) return;
+    if (this.#host.quietRounds.isQuiet && !this.#hasNewReport && !this.#isReportDue) return;
     this.#hasNewReport = false;
     const replicas = [...this.#host.replicas.values()].filter(({ group }) => group !== METADATA_GROUP);
     if (replicas.length === 0) return;

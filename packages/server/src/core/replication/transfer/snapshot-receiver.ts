@@ -488,7 +488,7 @@ export class SnapshotReceiver {
     this.#fetches.delete(group);
   }
 
-  close(): void {
+  stop(): void {
     for (const group of this.#fetches.keys()) this.forget(group);
   }
 }

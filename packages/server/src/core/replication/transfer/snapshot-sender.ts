@@ -225,7 +225,7 @@ export class SnapshotSender {
     this.#end((sending) => sending.group === group);
   }
 
-  close(): void {
+  stop(): void {
     this.#end(() => true);
   }
 

@@ -46,7 +46,7 @@ it.each([
     });
   };
   const withQuietRounds = observe();
-  vi.spyOn(QuietRounds.prototype, 'onRound').mockReturnValue(false);
+  vi.spyOn(QuietRounds.prototype, 'isQuiet', 'get').mockReturnValue(false);
   expect(withQuietRounds).toEqual(observe());
   expect(new Set(withQuietRounds).size).toBeGreaterThan(1);
 });

@@ -212,6 +212,7 @@ export class LoneGroups {
         layout: () => this.layout,
         shareSync: () => undefined,
         partBytesMax: () => 64 * 1024,
+        announceLargeRequest: () => undefined,
         sendToLeader: (request, waiter) =>
           this.#intercept(request, waiter, (to) => {
             if (this.down.has(request.group)) to.reply(notLeader(request.group, 0));

@@ -18,7 +18,7 @@ import {
   MemoryStateStorage,
   murmurDigest,
 } from '@kvorum/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { b, createMachine, keyIn, layoutOf, put, ScriptedProtocol } from '@kvorum/test-support/core/values';
 import type { AppliedState, PeerMessage, ProtocolTable, ReplicaEvent } from '../../../../src/core/index.ts';
 import {
@@ -125,6 +125,23 @@ class Rig {
 }
 
 const scripted = (name = METADATA_PROTOCOL): ScriptedProtocol => new ScriptedProtocol(name);
+
+describe("a member's parts", () => {
+  it.each([
+    ['onHeartbeatRound', (rig: Rig) => rig.clock.advance(3 * defaultSettings.timings.heartbeatRoundMs)],
+    ['endTurn', (rig: Rig) => rig.groups.endTurn()],
+    ['stop', (rig: Rig) => rig.groups.stop()],
+  ])('are all called equally often, if they have the hook %s', (hook, cause) => {
+    const rig = new Rig(layoutOf(1, [1, 2, 3]), scripted().table);
+    const spies = Object.entries(rig.groups.parts)
+      .filter(([, part]) => hook in part)
+      .map(([name, part]) => ({ name, spy: vi.spyOn(part, hook) }));
+    cause(rig);
+    const calls = Math.max(...spies.map(({ spy }) => spy.mock.calls.length));
+    expect(calls).toBeGreaterThan(0);
+    expect(spies.filter(({ spy }) => spy.mock.calls.length !== calls).map(({ name }) => name)).toEqual([]);
+  });
+});
 
 describe('an incoming layout', () => {
   it('closes removed replicas at once, opens new ones once it is on disk, and keeps the rest', () => {

@@ -71,6 +71,7 @@ it.each([4, 5])(
       self: 1,
       settings: { limits },
       replicas,
+      quietRounds: { isQuiet: false },
       layout: () => ({ clusterVersion, groups: [] }),
       send: vi.fn(),
     };
@@ -95,6 +96,7 @@ it('marks a host as full by the estimated lease size only if it is down or has a
     isAlive: () => isUp,
     settings: settingsWith({}),
     replicas,
+    quietRounds: { isQuiet: false },
     layout: () => ({ clusterVersion: 5, groups: [], nodes: [{ id: 1 }, { id: 2 }] }),
     send: vi.fn(),
   };

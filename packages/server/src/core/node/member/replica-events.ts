@@ -1,0 +1,130 @@
+/** Hands each event of a member's replicas to the parts that it concerns, and to the log. Stateless. */
+import type { GroupId } from '@kvorum/common';
+import { METADATA_GROUP } from '@kvorum/common';
+import type { LayoutManager } from '../../cluster/membership/layout-manager.ts';
+import type { LeaderBalancer } from '../../cluster/membership/leader-balancer.ts';
+import type { LearnerGroups } from '../../cluster/membership/learner-groups.ts';
+import type { PeerLiveness } from '../../cluster/peers/liveness.ts';
+import type { ClusterSnapshots } from '../../features/snapshots/cluster-snapshots.ts';
+import type { WatchHub } from '../../features/watch/watch-hub.ts';
+import type { Flusher } from '../../replication/flush/flusher.ts';
+import type { ReplicaEvent } from '../../replication/replication-protocol.ts';
+import type { SnapshotReceiver } from '../../replication/transfer/snapshot-receiver.ts';
+import type { SnapshotSender } from '../../replication/transfer/snapshot-sender.ts';
+import type { Exports } from '../../requests/exports.ts';
+import type { GroupEventLog } from './group-event-log.ts';
+import type { HostOptions, HostPorts } from './host-options.ts';
+import type { LayoutApplier } from './layout-applier.ts';
+import type { NodeLoop } from './node-loop.ts';
+import type { PeerDispatcher } from './peer-dispatch.ts';
+
+type EventPorts = Pick<HostPorts, 'clock' | 'logStorage'>;
+type EventOptions = Pick<HostOptions, 'measures' | 'onElected' | 'onOtherLog' | 'onLearnt'>;
+
+interface EventHandlers {
+  readonly balancer: LeaderBalancer;
+  readonly dispatcher: PeerDispatcher;
+  readonly eventLog: GroupEventLog;
+  readonly exports: Exports;
+  readonly flusher: Flusher;
+  readonly layoutApplier: LayoutApplier;
+  readonly layouts: LayoutManager;
+  readonly learning: LearnerGroups;
+  readonly liveness: PeerLiveness;
+  readonly loop: NodeLoop;
+  readonly receiver: SnapshotReceiver;
+  readonly sender: SnapshotSender;
+  readonly snapshots: ClusterSnapshots;
+  readonly watches: WatchHub;
+}
+
+export class ReplicaEvents {
+  readonly #ports: EventPorts;
+  readonly #options: EventOptions;
+  readonly #handlers: EventHandlers;
+
+  constructor(ports: EventPorts, options: EventOptions, handlers: EventHandlers) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#handlers = handlers;
+  }
+
+  onEvent(group: GroupId, event: ReplicaEvent): void {
+    if (event.type === 'applied') return this.#onApplied(group);
+    const { measures } = this.#options;
+    const { eventLog, layouts, layoutApplier, liveness, balancer, dispatcher, learning, loop, receiver } =
+      this.#handlers;
+    switch (event.type) {
+      case 'leading':
+        eventLog.tell(group, event);
+        this.#options.onElected?.(group, event.term.number, eventLog.reasonToLead(group));
+        if (group === METADATA_GROUP) layouts.onLeadingMetadata();
+        layoutApplier.proposeConfigurations();
+        return;
+      case 'heartbeat-changed':
+        liveness.broadcast(group);
+        return;
+      case 'standing':
+        measures.elections[eventLog.onStanding(group)].add(1);
+        return;
+      case 'leader-changed':
+        balancer.onLeaderChanged(group, event.term, event.former);
+        measures.leaderChanges.add(1);
+        break;
+      case 'leader-transferred':
+        balancer.onTransferred(group);
+        measures.leaderTransfers.add(1);
+        break;
+      case 'asked-to-lead':
+        balancer.onAskedToLead(group, event.from);
+        break;
+      case 'quorum-lost':
+      case 'stepped-down':
+      case 'implausible':
+      case 'learner-waits':
+      case 'reconfigured':
+        break;
+      case 'bad-message':
+        dispatcher.onBadFrame(event.from, event.reason);
+        return;
+      case 'other-log':
+        // A diverged follower stops the node, which must not happen in the middle of a turn.
+        if (event.follows) this.#ports.clock.defer(() => this.#options.onOtherLog(group, event.from));
+        else eventLog.tell(group, event);
+        return;
+      case 'learner-done':
+        learning.delete(group);
+        eventLog.tell(group, event);
+        // The entries that the replica received in this step are not durable yet.
+        this.#ports.clock.defer(() => loop.whenCommitted(() => this.#options.onLearnt([group])));
+        return;
+      case 'retention-exceeded':
+        measures.retentionExceeded.add(1);
+        break;
+      case 'snapshot-needed':
+        // A transfer that cannot be written would only pin the sender's tables and logs. The leader offers it again.
+        if (this.#ports.logStorage.isFull) return;
+        if (receiver.fetch(group, event.from, event.atLeast)) eventLog.tell(group, event);
+        return;
+    }
+    eventLog.tell(group, event);
+  }
+
+  onClosed(group: GroupId): void {
+    const { liveness, sender, receiver, eventLog, watches } = this.#handlers;
+    liveness.onReplicaChanged();
+    sender.forget(group);
+    receiver.forget(group);
+    eventLog.forget(group);
+    watches.closeGroup(group);
+  }
+
+  #onApplied(group: GroupId): void {
+    const { flusher, watches, exports, snapshots, layouts } = this.#handlers;
+    flusher.onApplied(group);
+    watches.onApplied(group);
+    exports.onApplied(group);
+    snapshots.pins.onApplied(group);
+    if (group === METADATA_GROUP) layouts.onMetadataApplied();
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * Opens a member's replicas, and gives each the node's services: the shared budgets and, for a data group, its watches
+ * and the header of its entries.
+ *
+ * State: the memory of the keys that large transactions hold in all groups.
+ */
+import type { GroupId, GroupLayout, Layout } from '@kvorum/common';
+import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
+import type { ApplyHold } from '../../cluster/membership/apply-hold.ts';
+import type { LeaderBalancer } from '../../cluster/membership/leader-balancer.ts';
+import type { LearnerGroups } from '../../cluster/membership/learner-groups.ts';
+import type { PeerLiveness } from '../../cluster/peers/liveness.ts';
+import type { WatchHub } from '../../features/watch/watch-hub.ts';
+import type { DiskGuard } from '../../replication/admission/disk-guard.ts';
+import type { MemberBudgets } from '../../replication/admission/member-budgets.ts';
+import type { MemoryGuard } from '../../replication/admission/memory-guard.ts';
+import type { ReplicaHost } from '../../replication/group-replica.ts';
+import { GroupReplica } from '../../replication/group-replica.ts';
+import type { NodeServices } from '../../replication/node-services.ts';
+import { noServices } from '../../replication/node-services.ts';
+import type { ReadScheduler } from '../../replication/reads/read-scheduler.ts';
+import { UnknownProtocol } from '../../replication/replication-protocol.ts';
+import type { WorkBudget } from '../../replication/work-budget.ts';
+import type { EntryHeader } from '../../state/batch.ts';
+import type { HostOptions, HostPorts } from './host-options.ts';
+import type { NodeLoop } from './node-loop.ts';
+import type { ReplicaEvents } from './replica-events.ts';
+
+interface FactoryHost {
+  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  readonly applyHold: ApplyHold;
+  readonly balancer: LeaderBalancer;
+  readonly budgets: MemberBudgets;
+  readonly diskGuard: DiskGuard;
+  readonly events: ReplicaEvents;
+  readonly learning: LearnerGroups;
+  readonly liveness: PeerLiveness;
+  readonly loop: NodeLoop;
+  readonly memoryGuard: MemoryGuard;
+  readonly readScheduler: ReadScheduler;
+  readonly watches: WatchHub;
+  readonly workBudget: WorkBudget;
+  layout(): Layout;
+}
+
+export class ReplicaFactory {
+  readonly #ports: HostPorts;
+  readonly #options: HostOptions;
+  readonly #host: FactoryHost;
+  readonly #keyHolds = { bytes: 0 };
+
+  constructor(ports: HostPorts, options: HostOptions, host: FactoryHost) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#host = host;
+  }
+
+  /** Throws CorruptRecord, UnknownFormat or UnknownProtocol if the group's log or state is unusable. */
+  create(layout: GroupLayout): GroupReplica {
+    const { self, settings, protocols, incarnation, createMachine, measures } = this.#options;
+    const { logStorage, stateStorage, clock } = this.#ports;
+    const { loop, events, liveness, learning, watches, diskGuard, balancer } = this.#host;
+    const { metrics } = measures;
+    const protocol = protocols.get(layout.protocol);
+    if (protocol === undefined) throw new UnknownProtocol(layout, protocols.keys());
+    const { id: group, members, configuration } = layout;
+    const identity = { group, self, members, configuration, incarnation, isLearner: learning.has(group) };
+    const context = { ...identity, clock, settings, metrics, logStorage, stateStorage, createMachine };
+    const host: ReplicaHost = {
+      wake: (id) => loop.wake(id),
+      wakeToWrite: (id) => loop.wakeToWrite(id),
+      onEvent: (id, event) => events.onEvent(id, event),
+      onChange: () => liveness.onReplicaChanged(),
+    };
+    const budgets = this.#budgetsOf(group);
+    const open = (services: NodeServices): GroupReplica =>
+      new GroupReplica(protocol, { ...context, ...services }, host);
+    const openDataGroup = (changes: NodeServices['changes']): GroupReplica =>
+      open({
+        ...budgets,
+        changes,
+        isObserved: () => watches.isWatched(group),
+        shouldPaceExpiry: () => diskGuard.shouldPaceDeletes(group),
+        spareForHistory: () => diskGuard.spareForHistory(group),
+        historyShares: () => historySharesOf(this.#host.layout()),
+        header: () => this.#headerOf(replica),
+      });
+    const replica: GroupReplica = group === METADATA_GROUP ? open(budgets) : watches.openGroup(group, openDataGroup);
+    balancer.onOpened(replica);
+    liveness.onReplicaChanged();
+    return replica;
+  }
+
+  /** The services that every group gets. */
+  #budgetsOf(group: GroupId): NodeServices {
+    const { replicas, workBudget, readScheduler, applyHold, memoryGuard } = this.#host;
+    return {
+      ...noServices,
+      workBudget,
+      readScheduler,
+      isDiskBehind: () => applyHold.holds(group) || memoryGuard.shouldWait(group),
+      mayApply: () => !applyHold.holds(group) && memoryGuard.mayApply(group),
+      hostedGroups: () => replicas.size,
+      keyHolds: this.#keyHolds,
+      limitsExpiry: () => supports(this.#host.layout(), 'expiryLimits'),
+      overdueGroups: () => [...replicas.values()].filter(({ logState }) => logState?.hasOverdue === true).length,
+    };
+  }
+
+  #headerOf({ group, logState }: GroupReplica): EntryHeader | undefined {
+    const layout = this.#host.layout();
+    const shares = historySharesOf(layout);
+    if (shares === 0) return undefined;
+    const wallMs = Math.max(0, Math.floor(this.#ports.clock.wallMs()));
+    const spareBytes = this.#host.diskGuard.spareForHistory(group);
+    const clusterVersion = supports(layout, 'overdueAbsent') ? clusterVersionOf(layout) : undefined;
+    const limits = clusterVersion === undefined ? undefined : this.#host.budgets.limitsOf(group);
+    const { keptReplyBytesMax, sessionBytesMax } = limits ?? {};
+    const deferred = clusterVersion === undefined ? undefined : logState?.coordination?.history.uncounted;
+    const ignoresTags = layout.routing === 'key' ? supports(layout, 'retainedPages') : undefined;
+    return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, deferred, sessionBytesMax, ignoresTags };
+  }
+}
+
+/** The number of groups that share the history's budget; 0 if the cluster keeps no history. */
+function historySharesOf(layout: Layout): number {
+  return supports(layout, 'history') ? layout.groups.length - 1 : 0;
+}

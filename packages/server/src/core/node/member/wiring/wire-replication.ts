@@ -1,0 +1,93 @@
+/** Layer 2 of a member's parts: those that copy, flush and pace its replicas, and those that judge its fitness. */
+import type { GroupId } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
+import { ApplyHold } from '../../../cluster/membership/apply-hold.ts';
+import { RebuildGuard } from '../../../cluster/membership/rebuild-guard.ts';
+import { judgePeer } from '../../../cluster/peers/peer-health.ts';
+import { QuietRounds } from '../../../cluster/peers/quiet-rounds.ts';
+import type { FlusherHost } from '../../../replication/flush/flusher.ts';
+import { Flusher } from '../../../replication/flush/flusher.ts';
+import { ReadScheduler } from '../../../replication/reads/read-scheduler.ts';
+import { SnapshotReceiver } from '../../../replication/transfer/snapshot-receiver.ts';
+import { SnapshotSender } from '../../../replication/transfer/snapshot-sender.ts';
+import { WorkBudget } from '../../../replication/work-budget.ts';
+import { DiskFitness } from '../disk-fitness.ts';
+import { DiskStallLog } from '../disk-stall-log.ts';
+import { NodeFitness } from '../node-fitness.ts';
+import type { SharedHost } from './shared-host.ts';
+import type { MembershipParts } from './wire-membership.ts';
+import type { Wiring } from './wiring.ts';
+import { TRANSFERS_PER_INCARNATION } from './wiring.ts';
+
+/** The parts of layers 1 and 2. */
+export type ReplicationParts = MembershipParts & ReturnType<typeof wireReplication>;
+
+export function wireReplication({ ports, options, loop }: Wiring, shared: SharedHost, earlier: MembershipParts) {
+  const { learning, heartbeats, liveness, diskSpeed } = earlier;
+  const { self, clock, settings, replicas, layout } = shared;
+  const { metrics, checkpointDuration } = options.measures;
+
+  const transferHost = {
+    ...shared,
+    scrub: ports.scrub,
+    othersOf: (group: GroupId) => replicas.get(group)?.hosts.filter((node) => node !== self) ?? [],
+    canSizeParts: () => supports(layout(), 'sizedParts'),
+    onInstalled: (group: GroupId) => replicas.get(group)?.input({ type: 'snapshot-installed' }),
+  };
+  const firstTransfer = options.incarnation * TRANSFERS_PER_INCARNATION;
+  const sender = new SnapshotSender(ports.stateStorage, transferHost, settings, metrics);
+  const receiver = new SnapshotReceiver(ports, transferHost, firstTransfer, settings, metrics);
+
+  const flusherHost: FlusherHost = {
+    self,
+    replicas,
+    retainFrom: (group) => sender.retainFrom(group),
+    onWritten: (mutation) => {
+      if (supports(layout(), 'transfersFollowFlushes')) sender.onFlushed(mutation);
+    },
+  };
+  const flusher = new Flusher(clock, ports.stateStorage, flusherHost, settings, checkpointDuration);
+  const workBudget = new WorkBudget(clock, settings.limits, (group) => loop.wake(group));
+  const readScheduler = new ReadScheduler(clock, ports.stateStorage, settings, () => layout().groups.length);
+
+  const rebuildHost = {
+    ...shared,
+    flusher,
+    protocols: options.protocols,
+    isLearner: () => !learning.isEmpty,
+    rebuild: () => options.onRebuild?.(),
+  };
+  const rebuildGuard = new RebuildGuard(ports, rebuildHost, firstTransfer);
+  const applyHold = new ApplyHold(ports, {
+    ...shared,
+    hasObstacle: () => rebuildGuard.obstacle !== undefined,
+    wake: (group) => loop.wake(group),
+  });
+
+  const disk = new DiskFitness(ports, { ...shared, diskSpeed, flusher });
+  const diskStallLog = new DiskStallLog(ports.logger, disk);
+  const fitness = new NodeFitness(clock, settings.timings, {
+    ...shared,
+    answers: (node) => liveness.answers(node),
+    copiedBytesOf: (group) => receiver.receivedBytesOf(group),
+  });
+  const isUntroubled = (nowMs: number): boolean => {
+    const troubled = heartbeats.peersWith((peer) => peer.backlog.isDelayed || judgePeer(peer, nowMs).mustStepDown);
+    return troubled.size === 0 && !disk.isImpaired && !disk.isLow && !receiver.isFetching && fitness.isLevel;
+  };
+  const quietRounds = new QuietRounds({ clock, replicas, isUntroubled });
+
+  return {
+    sender,
+    receiver,
+    flusher,
+    workBudget,
+    readScheduler,
+    rebuildGuard,
+    applyHold,
+    disk,
+    diskStallLog,
+    fitness,
+    quietRounds,
+  };
+}
