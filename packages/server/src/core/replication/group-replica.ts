@@ -8,7 +8,7 @@
 import type { GroupId, GroupLayout, GroupRequest, LogFields, NodeId, Version, Writer } from '@kvorum/common';
 import { hostsOf, isRead, NumberMap } from '@kvorum/common';
 import type { LogTypes, Term } from '@kvorum/consensus';
-import { admitRequest } from './admission/admit-request.ts';
+import { passIntentWaits, passReservations } from './admission/admit-request.ts';
 import { IntentWaits } from './admission/intent-waits.ts';
 import { Reservations } from './admission/reservations.ts';
 import { extended } from '../support/extended.ts';
@@ -111,7 +111,7 @@ export class GroupReplica extends DeprecatedGroupView {
           ...this.#waiting.values().map(({ request }) => request),
           ...(this.intentWaits?.requests ?? []),
         ],
-        pass: (request, waiter) => admitRequest('intent-waits', this, request, waiter),
+        pass: (request, waiter) => passIntentWaits(this, request, waiter),
         served: () => ({ node: seat.self, ballot: this.term.number, revision: this.logState?.revision ?? 0 }),
         wake: () => host.wake(seat.group),
       });
@@ -221,7 +221,7 @@ export class GroupReplica extends DeprecatedGroupView {
 
   /** Admits a request that has passed the node's guards, or needs none. */
   submit(request: GroupRequest, waiter: Waiter): void {
-    admitRequest('reservations', this, request, waiter);
+    passReservations(this, request, waiter);
   }
 
   /** Queues an admitted request for the next step. @internal */

@@ -1,6 +1,6 @@
 /**
  * The order in which a request passes the stages between the router and a replica's step. Each stage may answer it or
- * hold it. A stage that has held a request resumes it after itself. Stateless.
+ * hold it, and otherwise calls the next one. A stage that has held a request resumes it after itself. Stateless.
  */
 import type { ExecuteRequest, GroupRequest, OperationType } from '@kvorum/common';
 import { operationsIn } from '@kvorum/common';
@@ -30,39 +30,51 @@ interface StagedReplica extends GuardedReplica {
 }
 
 /**
- * Takes a validated request through the stages, beginning at `from`. `type` is the command type that validation has
- * read. The coordinator's own requests come without it, and so skip stage 1.
+ * 1. The coordinator takes a transaction across groups, and a participant's inquiry about one.
+ *
+ * `type` is the command type that validation has read. The coordinator's own requests come without it, and so pass.
  */
 export function admitRequest<Replica extends StagedReplica>(
-  from: NodeStages<Replica> | 'reservations' | 'intent-waits',
+  stages: NodeStages<Replica>,
   replica: Replica,
   request: GroupRequest,
   waiter: Waiter,
   type?: OperationType,
 ): void {
-  let admitted: Waiter | undefined = waiter;
-  if (typeof from === 'object') {
-    const { transactions, memoryGuard, diskGuard, quotaGuard } = from;
-    // 1. The coordinator takes a transaction across groups, and a participant's inquiry about one.
-    if (request.type === 'execute') {
-      if (type === 'distributed') return transactions.start(replica, request, waiter);
-      if (type === 'part' || type === 'end-parts') return transactions.large.take(replica, request, waiter);
-      if (type === 'resolve') return transactions.resolve(replica, request, waiter);
-    }
-    // 2. The guards refuse or delay a write that would exceed the memory budget, use the disk reserve, or exceed a
-    //    quota.
-    const refused = memoryGuard?.refusalOf(replica, request);
-    if (refused !== undefined) return waiter.reply(refused);
-    admitted = diskGuard.admit(replica, request, waiter);
-    if (admitted === undefined || quotaGuard?.take(replica, request, admitted) === true) return;
+  if (request.type === 'execute') {
+    const { transactions } = stages;
+    if (type === 'distributed') return transactions.start(replica, request, waiter);
+    if (type === 'part' || type === 'end-parts') return transactions.large.take(replica, request, waiter);
+    if (type === 'resolve') return transactions.resolve(replica, request, waiter);
   }
-  if (typeof from === 'object' || from === 'reservations') {
-    replica.operations += operationsIn(request);
-    // 3. The reservations answer a `reserve` command, and hold a write of reserved keys.
-    if (request.type === 'execute' && replica.reservations?.take(request, admitted) === true) return;
-  }
-  // 4. The intent waits hold a prepare whose locks a waiting request wants.
-  if (replica.intentWaits?.holdBack(request, admitted) === true) return;
+  passGuards(stages, replica, request, waiter);
+}
+
+/** 2. The guards refuse or delay a write that would exceed the memory budget or a quota, or use the disk reserve. */
+function passGuards<Replica extends StagedReplica>(
+  { memoryGuard, diskGuard, quotaGuard }: NodeStages<Replica>,
+  replica: Replica,
+  request: GroupRequest,
+  waiter: Waiter,
+): void {
+  const refused = memoryGuard?.refusalOf(replica, request);
+  if (refused !== undefined) return waiter.reply(refused);
+  const admitted = diskGuard.admit(replica, request, waiter);
+  if (admitted === undefined) return;
+  if (quotaGuard?.take(replica, request, admitted) === true) return;
+  passReservations(replica, request, admitted);
+}
+
+/** 3. The reservations answer a `reserve` command, and hold a write of reserved keys. */
+export function passReservations(replica: StagedReplica, request: GroupRequest, waiter: Waiter): void {
+  replica.operations += operationsIn(request);
+  if (request.type === 'execute' && replica.reservations?.take(request, waiter) === true) return;
+  passIntentWaits(replica, request, waiter);
+}
+
+/** 4. The intent waits hold a prepare whose locks a waiting request wants. */
+export function passIntentWaits(replica: StagedReplica, request: GroupRequest, waiter: Waiter): void {
+  if (replica.intentWaits?.holdBack(request, waiter) === true) return;
   // Within its step, a log replica may still hold a write for the disk (cold-writes.ts).
-  replica.enqueue(request, admitted);
+  replica.enqueue(request, waiter);
 }
