@@ -1,4 +1,4 @@
-/** Branches as flags: `31250:77:timing,40000:5:all`. */
+/** The syntax of `--branches`: `31250:77:timing,40000:5:all`. */
 import type { Branch } from '../world/random-stream.ts';
 import { randomParts } from '../world/random-stream.ts';
 
@@ -6,7 +6,7 @@ export function formatBranches(branches: readonly Branch[]): string {
   return branches.map(({ atMs, seed, part }) => `${atMs}:${seed}:${part}`).join(',');
 }
 
-/** Undefined if the text is something else. */
+/** Returns undefined if the text is malformed. */
 export function parseBranches(text: string): Branch[] | undefined {
   const branches = text.split(',').map((branch) => {
     const [, atMs, seed, name] = /^(\d{1,9}):(\d{1,10}):(\w+)$/.exec(branch) ?? [];

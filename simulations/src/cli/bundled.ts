@@ -9,7 +9,7 @@ declare const BUNDLED_SOURCE: Source | undefined;
 /** The source that the bundle was built from; undefined outside of the bundle. */
 export const bundledSource = typeof BUNDLED_SOURCE === 'undefined' ? undefined : BUNDLED_SOURCE;
 
-/** The command that starts one of the simulator's programs, up to its flags. */
+/** The command that starts one of the simulator's programs, to which flags can be appended. */
 export function invocation(program: string): string {
   return bundledSource === undefined ? `npm run ${program} --` : `kvorum ${program}`;
 }

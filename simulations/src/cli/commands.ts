@@ -1,6 +1,4 @@
-/**
- * The commands that make a run again.
- */
+/** The commands that replay and shrink a run. */
 import type { RunOptions, Scenario } from '../run/run.ts';
 import { invocation } from './bundled.ts';
 import { formatBranches } from './branches.ts';
@@ -33,7 +31,7 @@ function flagsOf({ scenario, options, complaints }: FailedRun): string {
   if (operations !== undefined) flags.push(`--operations ${operations}`);
   if (without !== undefined && without.length > 0) flags.push(`--without ${formatRanges(without)}`);
   if (branches !== undefined) flags.push(`--branches ${formatBranches(branches)}`);
-  // One run alone would not show it.
+  // Nondeterminism shows only when the run is repeated.
   if (complaints.some((complaint) => complaint.startsWith(NOT_REPEATABLE))) flags.push('--repeat 100');
   return flags.join(' ');
 }

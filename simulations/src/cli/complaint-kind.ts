@@ -1,10 +1,11 @@
 /**
- * What a complaint is about, without the particulars: two runs fail alike if their complaints are of one kind.
+ * A complaint without its numbers, hashes and quoted strings. Two runs fail in the same way if their complaints have
+ * the same kind.
  */
 
 export function complaintKind(complaint: string): string {
   const [firstLine = ''] = complaint.split('\n', 1);
-  // Checkers put what did not hold first and what they saw of it behind a semicolon.
+  // Checkers state the violated property first, and the evidence after a semicolon.
   const [claim = ''] = firstLine.split(';', 1);
   return claim
     .replaceAll(/"(?:[^"\\]|\\.)*"/g, '"…"')

@@ -29,8 +29,8 @@ export function warnOfJobs(jobs: number, output: Output): void {
 }
 
 /**
- * Aborted by Ctrl-C or a polite end of the process, which the second time ends it at once; and when the output cannot
- * be written any more, as after `| head`. No signal or uncaught error ends the process before its workers.
+ * Returns a signal that is aborted by SIGINT or SIGTERM, or when the output is closed, as by `| head`. A second SIGINT
+ * or SIGTERM ends the process. Signals and uncaught errors end the process only after its workers have ended.
  */
 export function interruption(): AbortSignal {
   const controller = new AbortController();
@@ -66,5 +66,5 @@ function endBySignal(name: NodeJS.Signals): void {
   process.kill(process.pid, name);
 }
 
-/** Exit status of what was stopped: that after Ctrl-C, as shells have it. */
+/** The exit status after an interruption, which is what shells use for Ctrl-C. */
 export const INTERRUPTED = 130;

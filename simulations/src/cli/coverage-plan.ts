@@ -7,18 +7,18 @@ import type { Batch } from './plan.ts';
 import type { Tally } from './tally.ts';
 import { marksNeverHit } from './tally.ts';
 
-/** Scenarios that run with the same seeds, and what their runs must reach together. */
+/** Scenarios that run with the same seeds, and what their runs must cover together. */
 export interface Stage {
   readonly scenarios: readonly string[];
   /** The default is 1. */
   readonly firstSeed?: number;
-  /** These always run. Further seeds follow while something is `missing`. */
+  /** The number of seeds that always run. Further seeds follow while something is `missing`. */
   readonly seeds: number;
-  /** Of the runs of each scenario, so many are made twice to compare trace hashes, rounded up. The default is 1. */
+  /** The percentage of each scenario's runs that are repeated to compare trace hashes, rounded up. The default is 1. */
   readonly repeatPercent?: number;
-  /** Instead of what the scenarios say. */
+  /** Overrides the scenarios' options. */
   readonly overrides?: Partial<Batch['options']>;
-  /** Checked operations, at least. Further seeds do not count towards them. */
+  /** The minimum number of checked operations. Further seeds do not count towards it. */
   readonly operationsMin?: number;
   /** Names what must happen in some run and has not happened yet. */
   readonly missing?: (tally: Tally) => readonly string[];

@@ -1,9 +1,9 @@
 /**
- * Delta debugging (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002): the items without
- * which the failure is gone.
+ * Delta debugging: finds the items that a failure needs (Zeller and Hildebrandt, "Simplifying and Isolating
+ * Failure-Inducing Input", 2002).
  */
 
-/** The items must fail together. What is left fails, and stops failing if any single one of it is left out. */
+/** All `items` together must fail. Returns a subset that still fails, and that passes if any one item is removed. */
 export async function ddmin<T>(
   items: readonly T[],
   fails: (kept: readonly T[]) => Promise<boolean>,
@@ -15,7 +15,7 @@ export async function ddmin<T>(
     const chunks = split(kept, parts);
     const smaller = await firstFailing(candidates(kept, chunks), fails);
     if (smaller !== undefined) {
-      // A chunk is split afresh; a complement goes on in pieces of the size it had.
+      // A failing chunk is split in two again. A failing complement keeps the current size of chunks.
       parts = chunks.includes(smaller) ? 2 : Math.max(parts - 1, 2);
       kept = smaller;
     } else if (parts < kept.length) {
@@ -32,7 +32,9 @@ function split<T>(items: readonly T[], parts: number): (readonly T[])[] {
   return Array.from({ length: parts }, (_, part) => items.slice(at(part), at(part + 1)));
 }
 
-/** Each chunk on its own, then all but one. With two chunks these are the same. */
+/**
+ * The subsets to try: each chunk, and then each chunk's complement. With two chunks, the complements are the chunks.
+ */
 function candidates<T>(items: readonly T[], chunks: readonly (readonly T[])[]): (readonly T[])[] {
   if (chunks.length === 2) return [...chunks];
   const complements = chunks.map((chunk) => items.filter((item) => !chunk.includes(item)));

@@ -15,7 +15,7 @@ export interface EvidenceFacts {
   readonly node: string;
   readonly processes: number;
   readonly wallMs: number;
-  /** Runs that were asked for. */
+  /** The number of runs that were requested. */
   readonly wanted: number;
   /** First and last seed of each scenario. */
   readonly seeds: Readonly<Record<string, readonly [number, number]>>;

@@ -1,6 +1,4 @@
-/**
- * A failed run, and a failed run that was made smaller, as text.
- */
+/** Formats a failed run, and the result of shrinking it. */
 import type { Deed } from '../faults/nemesis.ts';
 import type { RunOptions, Scenario } from '../run/run.ts';
 import { processName } from '../world/process-name.ts';
@@ -25,7 +23,7 @@ export function failureText(context: Context, { options, detailed }: Task, outco
     `FAILED ${scenario.name}, seed ${options.seed}, commit ${commit}, trace hash ${outcome.traceHash}`,
     `  options: ${optionsText(scenario, options)}`,
     ...complaintLines(outcome),
-    // A trace that was asked for was printed already.
+    // With `--trace`, the trace has already been printed.
     ...(detailed ? [] : traceLines(outcome)),
     `  replay: ${replayCommand(run)}`,
     `  shrink: ${shrinkCommand(run)}`,

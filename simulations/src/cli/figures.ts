@@ -1,6 +1,4 @@
-/**
- * Figures as people read them.
- */
+/** Formats numbers for output. */
 
 export function count(value: number): string {
   return Math.round(value).toLocaleString('en-US');
@@ -15,7 +13,7 @@ export function milliseconds(ms: number): string {
   return `${count(ms)} ms`;
 }
 
-/** Of a share from 0 to 1. */
+/** Formats a fraction from 0 to 1 as a percentage. */
 export function percent(share: number): string {
   return `${Math.round(share * 100)} %`;
 }

@@ -1,6 +1,4 @@
-/**
- * What flags take, with errors that say what is wrong.
- */
+/** Parsers for the values of flags, with errors that say what is wrong. */
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Command } from 'commander';
@@ -34,11 +32,11 @@ export function wholeSeconds(text: string): number {
 
 export interface FirstSeed {
   readonly seed: number;
-  /** What it comes from. */
+  /** The commit from which the seed was derived, if any. */
   readonly commit?: string;
 }
 
-/** Where the seeds of commits begin, how many commits have seeds of their own, and how many each. */
+/** The seeds that are derived from commits: the first one, the number of ranges, and the size of each range. */
 const COMMIT_SEEDS_FIRST = 1_000_000;
 const COMMITS = 1_000_000;
 const SEEDS_PER_COMMIT = 1000;
@@ -103,7 +101,7 @@ export function branchList(text: string): Branch[] {
   return branches;
 }
 
-/** A file that can be written when the runs are over. */
+/** Checks before the runs that the file can be written. */
 export function outputFile(file: string): string {
   const directory = dirname(file);
   if (isDirectory(file)) throw new InvalidArgumentError('It is a directory: name a file.');
@@ -124,7 +122,7 @@ function isDirectory(path: string): boolean {
   }
 }
 
-/** Flags only: refuses the name of a scenario that stands alone. */
+/** Refuses positional arguments, and suggests the flag that names scenarios. */
 export function refuseArguments(command: Command, flag: string): void {
   if (command.args.length === 0) return;
   const usage = `${invocation(command.name())} ${flag} ${command.args.join(',')}`;

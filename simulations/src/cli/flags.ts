@@ -28,15 +28,15 @@ export interface Flags {
   /** The playground's link, which replaces the scenarios. */
   readonly link: string | undefined;
   readonly chosen: readonly Scenario[];
-  /** Sentences about scenarios that are left out, since they tell nothing of the protocol. */
+  /** A sentence for each scenario that is skipped because it does not apply to the protocol. */
   readonly unsuited: readonly string[];
   readonly seed: number;
-  /** The commit that the first seed comes from; undefined where it was named. */
+  /** The commit from which the first seed was derived. Undefined if the seed was given as a number. */
   readonly seedOf: string | undefined;
   readonly seeds: number;
-  /** Instead of what the scenario says. */
+  /** Overrides the scenarios' options. */
   readonly overrides: Partial<Omit<RunOptions, 'seed'>>;
-  /** What runs reach is counted, and with `steer` gone after. */
+  /** `reached` reports the runs' coverage, and `steer` also guides the search by it. */
   readonly reached: boolean;
   readonly steer: boolean;
   readonly trace: boolean;
@@ -44,9 +44,9 @@ export interface Flags {
   readonly jobs: number;
   readonly repeatPercent: number;
   readonly requireMarks: boolean;
-  /** Of the marks that are required, these may be missed. */
+  /** The marks that are exempt from `requireMarks`. */
   readonly rareMarks: readonly string[];
-  /** Checked operations of all runs together, at least. */
+  /** The minimum number of checked operations over all runs. */
   readonly requireOperations: number;
   /** Events that some run must have counted. */
   readonly requireCounts: readonly string[];
@@ -80,7 +80,7 @@ interface Parsed {
   readonly shiviz?: string;
 }
 
-/** Random streams take seeds of 32 bits: larger ones would be the same runs again. */
+/** Random streams take seeds of 32 bits, so larger seeds would repeat runs. */
 const SEED_MAX = 2 ** 32 - 1;
 
 const SIMULATE = invocation('simulate');
@@ -160,7 +160,9 @@ export function simulateCommand(scenarios: readonly Scenario[]): Command {
     .addHelpText('after', EXAMPLES);
 }
 
-/** Ends the program, or throws if the command was told so, when flags contradict each other. */
+/**
+ * Parses the flags. If they contradict each other, it ends the program, or throws if the command has `exitOverride`.
+ */
 export function readFlags(command: Command, argv: readonly string[], scenarios: readonly Scenario[]): Flags {
   const parsed = command.parse(argv, { from: 'user' }).opts<Parsed>();
   refuseArguments(command, '--scenario');
@@ -216,7 +218,7 @@ function besideLink(command: Command): string | undefined {
   return other && `the link holds the whole run: leave out ${other.long}`;
 }
 
-/** What is wrong with the flags together. */
+/** Describes an invalid combination of flags. Returns undefined if there is none. */
 function contradiction({
   scenario: named,
   seed: first,

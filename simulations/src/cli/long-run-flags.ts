@@ -10,7 +10,7 @@ import { runsOf } from './plan.ts';
 /** What a long run does. */
 export interface LongRunPlan {
   readonly batches: readonly Batch[];
-  /** Goes on from runs that reached what few do. */
+  /** Whether to branch from runs that reach rare states. */
   readonly steer: boolean;
 }
 
@@ -85,14 +85,14 @@ export function readLongRunFlags(command: Command, argv: readonly string[]): Lon
 }
 
 /**
- * A run of a chaos scenario takes some ten times less than one under heavy load, and is worth most by being one of
- * many.
+ * A chaos scenario gets this many times the seeds of another. Its runs take about a tenth as long as those under heavy
+ * load, and find bugs mainly by their number.
  */
 const CHAOS_SHARE = 20;
 
 /**
- * Shares of the seeds, each from the first one on; the first scenarios have one more if it does not come out even. A
- * scenario without seeds keeps its batch, because a command that omits it would share the seeds differently.
+ * Divides the seeds among the scenarios, each starting at `firstSeed`. The first scenarios get the remainder. A
+ * scenario without seeds keeps its batch, because a command that omits it would divide the seeds differently.
  */
 function spread(
   scenarios: readonly Scenario[],
@@ -116,7 +116,7 @@ function isChaos(name: string): boolean {
   return name.startsWith('chaos-');
 }
 
-/** What starts this run again. */
+/** The command that starts or resumes this long run. */
 export function longRunText({ batches, steer }: LongRunPlan, scenarios: readonly Scenario[]): string {
   const flags = [`--seeds ${runsOf(batches)}`, `--scenarios ${batches.map((batch) => batch.scenario).join(',')}`];
   const [batch] = batches;

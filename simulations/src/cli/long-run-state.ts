@@ -1,6 +1,4 @@
-/**
- * What a long run saves of itself, so that the same command goes on where it stopped.
- */
+/** The saved state of a long run, from which the same command resumes. */
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { formatRanges, parseRanges } from './number-ranges.ts';
@@ -12,12 +10,12 @@ export interface LongRunState extends LongRunPlan {
   /** The figures must belong to one version of the source. */
   readonly source: Source;
   readonly repeatPercent: number;
-  /** Places in the plan of the runs that ended. */
+  /** The indexes in the plan of the runs that have ended. */
   readonly done: Set<number>;
   readonly tally: Tally;
-  /** Of its latest part. */
+  /** The number of worker processes since the run was last started or resumed. */
   processes: number;
-  /** Of all its parts. */
+  /** The total wall time, including that before interruptions. */
   wallMs: number;
 }
 
@@ -61,7 +59,7 @@ function parsed(file: URL): Saved {
   return saved as Saved;
 }
 
-/** Replaces the file as a whole: a state that was half written would lose hours. */
+/** Replaces the file atomically, because a partly written state would lose hours of work. */
 export function saveState(file: URL, state: LongRunState): void {
   const next = new URL(`${file.href}.next`);
   writeFileSync(next, `${JSON.stringify({ format: FORMAT, ...state, done: formatRanges(state.done) })}\n`);

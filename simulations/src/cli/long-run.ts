@@ -62,7 +62,7 @@ export async function longRun(flags: LongRunFlags, surroundings: LongRunSurround
     savedMs = log.elapsedMs;
     saveState(stateFile, state);
   };
-  // What it learnt is not saved: gone on with, it learns anew.
+  // The steering's knowledge is not saved, so a resumed run learns it again.
   const steering = state.steer ? new Steering(state.batches) : undefined;
   await runTasks(remaining(state, steering), lanes, interrupted, (task, outcome) => {
     log.add(task, outcome);
@@ -103,7 +103,7 @@ function begin(flags: LongRunFlags, { source }: LongRunSurroundings): LongRunSta
   };
 }
 
-/** What it goes on from, if anything; a string says why it does not begin or go on. */
+/** Returns the saved state to resume from, undefined for a new run, or a string that says why the run is refused. */
 function savedState(flags: LongRunFlags, surroundings: LongRunSurroundings): LongRunState | string | undefined {
   try {
     const saved = flags.restart ? undefined : loadState(surroundings.stateFile);
@@ -114,7 +114,7 @@ function savedState(flags: LongRunFlags, surroundings: LongRunSurroundings): Lon
   }
 }
 
-/** Why it does not begin or go on. */
+/** Returns why the run can neither start nor resume, or undefined if it can. */
 function refuse(
   flags: LongRunFlags,
   { source, scenarios }: LongRunSurroundings,

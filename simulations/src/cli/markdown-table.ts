@@ -1,7 +1,7 @@
 import type { Alignment } from '@kvorum/common/internal';
 import { textTable } from '@kvorum/common/internal';
 
-/** A table in the form that Oxfmt leaves alone. The first row is the head. */
+/** A table in the form that Oxfmt leaves alone. The first row is the header. */
 export function markdownTable(rows: readonly (readonly string[])[], alignments: readonly Alignment[]): string[] {
   const rule = alignments.map((alignment, column) => {
     const width = Math.max(3, ...rows.map((row) => row[column]?.length ?? 0));

@@ -1,6 +1,4 @@
-/**
- * What somebody who mistyped a name may have meant.
- */
+/** Suggests names for a mistyped one. */
 import { editDistance } from '@kvorum/common/internal';
 
 const SHOWN_MAX = 3;

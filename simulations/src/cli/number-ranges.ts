@@ -1,6 +1,4 @@
-/**
- * Sets of whole numbers as people type them: `0-4,6,9-30`.
- */
+/** Parses and formats sets of integers, such as `0-4,6,9-30`. */
 
 const LARGEST = 10_000_000;
 

@@ -1,6 +1,4 @@
-/**
- * The report page and the ShiViz log of one run: the run is made once more, with a recorder that watches it.
- */
+/** Writes the report page and the ShiViz log of one run, by repeating the run with a recorder. */
 import { writeFileSync } from 'node:fs';
 import type { Call } from '../checkers/index.ts';
 import type { Recording, ReportVerdict } from '../report/index.ts';
@@ -17,7 +15,7 @@ export interface PictureFiles {
 }
 
 export interface Drawn {
-  /** That of the run without a recorder. */
+  /** The hash of the recorded run, which must equal that of the run without a recorder. */
   readonly traceHash: string;
   readonly written: readonly string[];
   /** A sentence for each file that could not be written. */

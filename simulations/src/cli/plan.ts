@@ -1,6 +1,4 @@
-/**
- * Which runs a command makes: scenarios, each with seeds, in order.
- */
+/** The plan of a command's runs: a sequence of scenarios, each with a range of seeds. */
 import type { RunOptions } from '../run/run.ts';
 import type { Task } from './task.ts';
 
@@ -12,15 +10,15 @@ export interface Batch {
 }
 
 export interface PlannedTask extends Task {
-  /** Its place in the whole plan, from 0 on. */
+  /** The task's index in the whole plan, from 0. */
   readonly place: number;
 }
 
 export interface Extras {
-  /** Of the runs of each batch, so many are made twice, rounded up. */
+  /** The percentage of each batch's runs that are repeated, rounded up. */
   readonly repeatPercent: number;
   readonly detailed: boolean;
-  /** What they reach is wanted. */
+  /** Whether the runs record their coverage. */
   readonly reached?: boolean;
 }
 
@@ -32,7 +30,7 @@ export function* plannedTasks(
   for (const { scenario, firstSeed, seeds, options } of batches) {
     const repeats = Math.ceil((seeds * repeatPercent) / 100);
     for (let i = 0; i < seeds; i += 1) {
-      // Spread evenly: with 1 of 100 it is the last.
+      // The repeated runs are spread evenly. If there is only one, it is the last.
       const repeat = Math.floor(((i + 1) * repeats) / seeds) > Math.floor((i * repeats) / seeds);
       yield { place, scenario, options: { ...options, seed: firstSeed + i }, repeat, detailed, reached };
       place += 1;

@@ -1,5 +1,6 @@
 /**
- * How far the runs are: one line that is rewritten on a terminal, a line now and then elsewhere.
+ * Shows the progress of the runs. A terminal gets one line that is rewritten, and any other output gets an occasional
+ * new line.
  */
 import { clockTime, count, duration, several, speed } from './figures.ts';
 
@@ -8,7 +9,7 @@ const LOG_PAUSE_MS = 30_000;
 const ERASE_LINE = '\r\u001b[K';
 
 export interface Figures {
-  /** What runs just now. */
+  /** Names the current run. */
   readonly label: string;
   readonly done: number;
   readonly total: number;
@@ -16,7 +17,7 @@ export interface Figures {
   readonly faults: number;
   readonly simulatedMs: number;
   readonly failures: number;
-  /** Runs and simulated time of an earlier start of the same command. */
+  /** The runs and the simulated time from before the command was resumed. */
   readonly doneBefore: number;
   readonly simulatedMsBefore: number;
 }
@@ -42,7 +43,7 @@ export interface Terminal {
   readonly columns?: number;
 }
 
-/** Where progress is written. Everything else that is printed meanwhile goes through `around`. */
+/** The line of progress. While it is shown, all other output must go through `around`. */
 export class ProgressLine {
   readonly #terminal: Terminal;
   readonly #nowMs: () => number;
@@ -52,11 +53,11 @@ export class ProgressLine {
   constructor(terminal: Terminal, nowMs: () => number = () => performance.now()) {
     this.#terminal = terminal;
     this.#nowMs = nowMs;
-    // The first line comes after the pause, too: a short command needs none.
+    // The first line also waits for the pause, so a short command prints none.
     this.#writtenMs = nowMs();
   }
 
-  /** Written if it is time to; `text` is only worked out then. */
+  /** Writes the line if an update is due. `text` is called only then. */
   update(text: () => string): void {
     const terminal = this.#terminal.isTTY === true;
     const nowMs = this.#nowMs();
@@ -71,7 +72,7 @@ export class ProgressLine {
     this.#terminal.write(`${ERASE_LINE}${this.#shown}`);
   }
 
-  /** Takes the line away while something is printed. */
+  /** Erases the line, calls `print`, and restores the line. */
   around(print: () => void): void {
     if (this.#shown !== '') this.#terminal.write(ERASE_LINE);
     print();

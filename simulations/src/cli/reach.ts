@@ -1,9 +1,9 @@
-/** What runs together reached: how many runs reached each thing. */
+/** The combined coverage of many runs: how many of them reached each mark, and each pair of state and message. */
 import { textTable } from '@kvorum/common/internal';
 import { several } from './figures.ts';
 import type { Outcome } from './task.ts';
 
-/** What fewer of a hundred runs reach is worth a line. */
+/** An item is listed as rare if fewer than this percentage of the runs reach it. */
 const RARE_PERCENT = 2;
 const MARK = /^mark /;
 const COMBINATION = /^(.+), (\w+ log): (.+) of (its leader|another)$/;
@@ -27,7 +27,7 @@ export class Reach {
     for (const name of Object.keys(reached)) this.#runs.set(name, (this.#runs.get(name) ?? 0) + 1);
   }
 
-  /** What was reached in all, and in how many runs what is rare. */
+  /** The totals of the coverage, and the rare items with their numbers of runs. */
   text(): string[] {
     const marks = [...this.#runs.keys()].filter((name) => MARK.test(name)).length;
     const rare = [...this.#runs]

@@ -1,6 +1,4 @@
-/**
- * Follows runs as they end: adds them up, prints the ones that failed, and says how far it is.
- */
+/** Handles runs as they end: adds them to the tally, prints the failed ones, and updates the progress. */
 import type { Scenario } from '../run/run.ts';
 import type { Output } from './console.ts';
 import { failureLine, failureText } from './failure-text.ts';
@@ -9,15 +7,15 @@ import type { Tally } from './tally.ts';
 import { addOutcome, totalOf } from './tally.ts';
 import type { Outcome, Task } from './task.ts';
 
-/** Printed in full; what one bug breaks, it breaks in many seeds, and of the others there is one line each. */
+/** The number of failures that are printed in full. One bug fails many seeds, so each further failure gets one line. */
 const PRINTED_MAX = 10;
 
 export interface RunLogSettings {
   readonly scenarios: readonly Scenario[];
   readonly commit: string;
-  /** Runs that were asked for. */
+  /** The number of runs that were requested. */
   readonly wanted: number;
-  /** May hold earlier runs. */
+  /** The tally to add to, which may already hold earlier runs. */
   readonly tally: Tally;
   readonly output: Output;
 }

@@ -1,9 +1,7 @@
-/**
- * Spreads tasks over lanes: each lane takes the next task as soon as it is free.
- */
+/** Distributes tasks over lanes. A lane is one worker, and takes the next task as soon as it is free. */
 import type { Outcome, Task } from './task.ts';
 
-/** Runs one task at a time; undefined when it was stopped meanwhile. */
+/** Runs one task at a time. Resolves to undefined if the lane was stopped during the task. */
 export type RunTask<T = Task> = (task: T) => Promise<Outcome | undefined>;
 
 /** Outcomes come in the order in which the runs end. Returns early when the signal is aborted. */

@@ -1,8 +1,8 @@
 /**
- * Makes a failing run smaller while the same failure remains: a shorter time, fewer faults, fewer nodes, fewer clients,
- * fewer operations, and again from the start until nothing helps any more.
+ * Shrinks a failing run while preserving its failure. It tries a shorter duration, and fewer faults, nodes, clients and
+ * operations, and repeats that until no step helps.
  *
- * Invariant: the best run so far was really made and failed in the same way.
+ * Invariant: the best run so far has actually been run, and has failed in the same way.
  */
 import type { Deed } from '../faults/nemesis.ts';
 import type { RunOptions } from '../run/run.ts';
@@ -11,7 +11,7 @@ import { ddmin } from './ddmin.ts';
 import type { Outcome } from './task.ts';
 import { NODES_MIN } from './task.ts';
 
-/** Undefined when it was stopped meanwhile. */
+/** Resolves to undefined if the run was interrupted. */
 export type TryRun = (options: RunOptions) => Promise<Outcome | undefined>;
 
 export interface Failing {
@@ -23,22 +23,25 @@ export interface Reduced extends Failing {
   /** The kind of complaint that every step kept. */
   readonly failure: string;
   readonly runs: number;
-  /** Not as small as it could be: it was stopped, or it took too many runs. */
+  /** Whether shrinking ended early, because it was interrupted or took too many runs. */
   readonly cutShort: boolean;
 }
 
 export interface ShrinkSettings {
   readonly run: TryRun;
-  /** What the scenario has unless the options say otherwise. */
+  /** The scenario's default number of nodes. */
   readonly nodes: number;
   readonly onRun?: (runs: number, best: Failing) => void;
 }
 
 const RUNS_MAX = 2000;
 const ROUNDS_MAX = 10;
-/** Scenarios have few clients; those with more are hardly easier to understand with six. */
+/** The highest limit on clients that is tried. A higher one would hardly make a run easier to understand. */
 const CLIENTS_TRIED = 5;
-/** Leaving faults out can bring new ones at the end, which are then left out too. */
+/**
+ * Bounds the retries for one set of faults. Omitting faults can cause new ones at the end of the run, which a retry
+ * omits too.
+ */
 const NEW_FAULTS_MAX = 5;
 
 export async function shrink(first: Failing, settings: ShrinkSettings): Promise<Reduced> {
@@ -50,7 +53,7 @@ export async function shrink(first: Failing, settings: ShrinkSettings): Promise<
 class Shrinking {
   readonly #settings: ShrinkSettings;
   readonly #failure: string;
-  /** Options that did not fail like this. */
+  /** The options that were tried and did not reproduce the failure. */
   readonly #inVain = new Set<string>();
   #best: Failing;
   /** The highest number of a fault in any run so far. */
@@ -68,7 +71,8 @@ class Shrinking {
   get result(): Reduced {
     const { options, outcome } = this.#best;
     const spared = outcome.deeds.filter((deed) => deed.spared).map((deed) => deed.number);
-    // A number that does not occur leaves nothing out. A run that died told no numbers at all.
+    // List only the omitted faults that occur in the run. A run whose process died reported none, so it keeps its
+    // option.
     const without = outcome.deeds.length === 0 ? options.without : spared;
     return {
       options: { ...options, without: without?.length === 0 ? undefined : without },
@@ -82,7 +86,7 @@ class Shrinking {
   async reduce(): Promise<void> {
     for (let round = 0; round < ROUNDS_MAX; round += 1) {
       const before = this.#best;
-      // First what makes all further runs cheaper.
+      // Shorten the run first, because that makes all further runs cheaper.
       await this.#halve(this.#best.options.seconds, (seconds) => ({ seconds }));
       await ddmin(keptFaults(this.#best.outcome), (kept) => this.#failsWithFaults(kept));
       await this.#fewest(NODES_MIN, this.#best.options.nodes ?? this.#settings.nodes, (nodes) => ({ nodes }));
@@ -93,7 +97,10 @@ class Shrinking {
     }
   }
 
-  /** A value below the present one that still fails, while the next smaller one does not: for a wide range. */
+  /**
+   * Binary search, for a wide range: finds a value up to `present` that still fails while the next smaller one does
+   * not.
+   */
   async #halve(present: number, change: (value: number) => Partial<RunOptions>): Promise<void> {
     let enough = present;
     let tooFew = 0;
@@ -104,7 +111,7 @@ class Shrinking {
     }
   }
 
-  /** The smallest value from `least` to below the present one that still fails: for a narrow range. */
+  /** Linear search, for a narrow range: finds the smallest value from `least` to below `present` that still fails. */
   async #fewest(least: number, present: number, change: (value: number) => Partial<RunOptions>): Promise<void> {
     for (let value = least; value < present; value += 1) if (await this.#try(change(value))) return;
   }
@@ -120,7 +127,7 @@ class Shrinking {
     return false;
   }
 
-  /** Makes the change if the same failure remains; tells whether it did. */
+  /** Applies the change if the run still fails in the same way. Returns whether it was applied. */
   async #try(change: Partial<RunOptions>, accept: (outcome: Outcome) => boolean = () => true): Promise<boolean> {
     const options = { ...this.#best.options, ...change };
     const name = JSON.stringify(options);
@@ -141,12 +148,12 @@ class Shrinking {
   }
 }
 
-/** Those that did something, by the end of the run: some wait for their moment. */
+/** The faults that had an effect by the end of the run. */
 export function firedFaults({ deeds }: Outcome): Deed[] {
   return deeds.filter((deed) => deed.fired);
 }
 
-/** Those that were not left out. One that came to nothing can still have kept another from firing. */
+/** The faults that were not omitted. Even one without an effect may have prevented the effect of another. */
 function keptFaults({ deeds }: Outcome): number[] {
   return deeds.filter((deed) => !deed.spared).map((deed) => deed.number);
 }

@@ -23,7 +23,7 @@ import type { Outcome, Task } from './task.ts';
 import { NOT_REPEATABLE } from './task.ts';
 
 export interface Surroundings {
-  /** One for each process. */
+  /** One for each worker process. */
   readonly lanes: readonly RunTask[];
   readonly interrupted: AbortSignal;
   readonly output: Output;
@@ -72,14 +72,14 @@ export async function simulate(flags: Flags, surroundings: Surroundings): Promis
   if (flags.reached) output.print(reach.text());
   if (flags.shrink && failing === undefined) output.print(['no run failed: there is nothing to shrink']);
   if (interrupted.aborted) return INTERRUPTED;
-  // Shrinking left seeds out, so nothing can be required of all runs together.
+  // Shrinking skipped the remaining seeds, so the requirements on all runs together do not apply.
   if (failing !== undefined) return 1;
   const missing = shortcomings(flags, log.tally);
   output.print(missing.map((problem) => `FAILED: ${problem}`));
   return log.allPassed && drawn && missing.length === 0 ? 0 : 1;
 }
 
-/** What was required of all runs together and did not happen. */
+/** The unmet requirements on all runs together. */
 function shortcomings({ requireMarks, rareMarks, requireOperations, requireCounts }: Flags, tally: Tally): string[] {
   const missed = requireMarks ? marksNeverHit(tally).filter((name) => !rareMarks.includes(name)) : [];
   const { operations } = totalOf(tally);
@@ -92,7 +92,7 @@ function shortcomings({ requireMarks, rareMarks, requireOperations, requireCount
   ];
 }
 
-/** Names the faults that were to be left out and did not occur anyway. */
+/** Names the faults in `--without` that the run does not have. */
 function withoutText(without: readonly number[], { numberedFaults }: Outcome): string[] {
   if (numberedFaults === undefined) return [];
   const absent = without.filter((number) => number >= numberedFaults);
@@ -101,7 +101,10 @@ function withoutText(without: readonly number[], { numberedFaults }: Outcome): s
   return [`--without ${formatRanges(absent)} changed nothing: the run has ${numbers}`];
 }
 
-/** Draws what was asked for; false if it could not be written, or shows another run than the one that was checked. */
+/**
+ * Writes the requested report and log. Returns false if a file could not be written, or shows a different run from the
+ * one that was checked.
+ */
 function draw({ chosen, pictures }: Flags, { output, commit }: Surroundings, task: Task, outcome: Outcome): boolean {
   const files = Object.values(pictures).filter((file) => file !== undefined);
   const [scenario] = chosen;

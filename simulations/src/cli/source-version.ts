@@ -1,8 +1,8 @@
 /** The version of the source that a run or a bundle was made from. */
 
 export interface Source {
-  /** Abbreviated; undefined outside of a repository. */
+  /** The abbreviated commit hash. Undefined outside of a repository. */
   readonly commit: string | undefined;
-  /** A fingerprint of what was changed since; empty for nothing. */
+  /** A fingerprint of the uncommitted changes. Empty if there are none. */
   readonly changes: string;
 }

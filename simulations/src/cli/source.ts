@@ -1,6 +1,4 @@
-/**
- * Which version of the source runs.
- */
+/** Determines the version of the source that is running. */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
@@ -10,7 +8,7 @@ import type { Source } from './source-version.ts';
 /** The root of the project. */
 export const ROOT = new URL('../../../', import.meta.url);
 
-/** What runs depend on. */
+/** The paths that can affect a run. */
 const PATHS = ['package.json', 'package-lock.json', 'packages', 'simulations'];
 
 export function sourceNow(): Source {
@@ -33,7 +31,7 @@ export function sourceNow(): Source {
   }
 }
 
-/** For people. */
+/** Describes the version in one phrase. */
 export function sourceText({ commit, changes }: Source): string {
   if (commit === undefined) return 'unknown';
   return changes === '' ? commit : `${commit} with local changes ${changes}`;

@@ -1,10 +1,9 @@
 /**
- * A search that learns: runs that reached what few runs reach are kept, and run again up to about that moment, from
- * where on their faults, their timing or both are others (as fuzzers that are guided by coverage do; M. Zalewski,
- * "Technical whitepaper for afl-fuzz", and for simulated time W. Wilson's talks on branching where a rare state was
- * seen).
+ * A coverage-guided search. It keeps the runs that reached rare states, replays one up to about that time, and
+ * continues with different faults, different timing, or both. Fuzzers work this way (M. Zalewski, "Technical whitepaper
+ * for afl-fuzz"); for simulated time, see W. Wilson's talks on branching at rare states.
  *
- * What runs reach is what `Reached` notes. Invariant: by its seed and its branches any run can be made again.
+ * Coverage is what `Reached` records. Invariant: every run can be repeated from its seed and its branches.
  */
 import type { RunOptions } from '../run/run.ts';
 import type { Branch } from '../world/random-stream.ts';
@@ -13,13 +12,15 @@ import type { Batch, PlannedTask } from './plan.ts';
 import { plannedTasks } from './plan.ts';
 import type { Outcome, Task } from './task.ts';
 
-/** Of the runs, with seeds of their own: a search that only looks near what it knows does not see much. */
+/**
+ * The fraction of runs that use a fresh seed, because a search that only branches from known runs explores too little.
+ */
 const FRESH_RATE = 0.3;
-/** So many of the things that a run may be kept for are looked at, and the rarest of them is gone after. */
+/** A new run aims at the rarest of this many randomly chosen coverage items. */
 const CHOICES = 6;
-/** Kept for each thing: the ones that reached it last. */
+/** The number of runs that are kept for each coverage item. They are the latest ones to reach it. */
 const HOLDERS_MAX = 4;
-/** A run parts from the one that it comes from so long before or after what that one reached, milliseconds. */
+/** A branch starts up to this long before or after the time at which its parent run reached the item. */
 const BEFORE_MS_MAX = 1000;
 const AFTER_MS_MAX = 500;
 
@@ -28,7 +29,7 @@ interface Holder {
   readonly atMs: number;
 }
 
-/** Something that runs of a scenario reach. */
+/** A coverage item of a scenario: how many runs reached it, and the latest of them. */
 interface Find {
   runs: number;
   readonly holders: Holder[];
@@ -44,7 +45,7 @@ export class Steering {
     this.#random = new RandomStream(batches[0]?.firstSeed ?? 0, 'steering');
   }
 
-  /** As many runs as were planned: some as planned, the others near what is known by then. */
+  /** Yields as many tasks as were planned. Some are unchanged, and the others branch from the runs known by then. */
   *tasks(repeatPercent: number): Generator<PlannedTask> {
     for (const task of plannedTasks(this.#batches, { repeatPercent, detailed: false })) {
       const options = this.#random.chance(FRESH_RATE) ? undefined : this.#near(task.scenario);
@@ -63,7 +64,7 @@ export class Steering {
     }
   }
 
-  /** A run near one that reached something rare; undefined where nothing is known. */
+  /** The options of a run that branches from one that reached a rare item. Undefined if no item is known yet. */
   #near(scenario: string): RunOptions | undefined {
     const finds = [...this.#findsOf(scenario).values()];
     if (finds.length === 0) return undefined;

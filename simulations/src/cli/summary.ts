@@ -1,6 +1,4 @@
-/**
- * What came of many runs, for the terminal.
- */
+/** The summary of many runs, for the terminal. */
 import { textTable } from '@kvorum/common/internal';
 import { countDescriptions } from './count-labels.ts';
 import { faultDescriptions } from './fault-descriptions.ts';
@@ -11,7 +9,7 @@ import { extremeRows, failedSeeds, marksNeverHit, totalOf } from './tally.ts';
 import { wrap } from './wrap.ts';
 
 export interface SummarySettings {
-  /** Runs that were asked for. */
+  /** The number of runs that were requested. */
   readonly wanted: number;
   readonly wallMs: number;
   readonly processes: number;

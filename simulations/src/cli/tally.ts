@@ -1,6 +1,6 @@
 /**
- * What many runs add up to. Plain data, so that a long run can save it; the order in which runs end makes no
- * difference.
+ * The totals of many runs. They are plain data, so that a long run can save them, and do not depend on the order in
+ * which runs end.
  */
 import { faultKinds } from '../faults/nemesis.ts';
 import { complaintKind } from './complaint-kind.ts';
@@ -8,7 +8,7 @@ import { measurementLabel } from './count-labels.ts';
 import { milliseconds, percent } from './figures.ts';
 import type { Outcome, Task } from './task.ts';
 
-/** The longest time or the least share that was measured, and where. */
+/** The longest time or the lowest fraction that was measured, and the seed of its run. */
 export interface Extreme {
   readonly value: number;
   readonly seed: number;
@@ -22,13 +22,15 @@ export interface ScenarioTally {
   unknownVerdicts: number;
   faults: number;
   simulatedMs: number;
-  /** Wall time of its runs, on whichever processes. */
+  /** The total wall time of the scenario's runs, over all processes. */
   tookMs: number;
   repeated: number;
   repeatedAlike: number;
   /** By seed: the kind of the first complaint. */
   readonly failures: Record<string, string>;
-  /** Of what a bound is on, by its name, which tells what it is: ` ms` for a time, ` share` for a share. */
+  /**
+   * The worst value of each measurement, by its name. A name ends in ` ms` for a time, and in ` share` for a fraction.
+   */
   readonly extremes: Record<string, Extreme>;
 }
 
@@ -68,7 +70,7 @@ export function addOutcome(tally: Tally, { scenario, options }: Task, outcome: O
   }
 }
 
-/** All scenarios together, but for what belongs to a seed. */
+/** The totals over all scenarios, without the fields that name seeds. */
 export function totalOf(tally: Tally): Omit<ScenarioTally, 'failures' | 'extremes'> {
   const total = emptyScenario();
   for (const sums of Object.values(tally.scenarios)) {
@@ -95,7 +97,7 @@ export function faultsNeverFired(tally: Tally): string[] {
   return faultKinds.filter((kind) => (tally.faults[kind] ?? 0) === 0);
 }
 
-/** Ascending. */
+/** The seeds of the failed runs, in ascending order. */
 export function failedSeeds({ failures }: ScenarioTally): number[] {
   return Object.keys(failures)
     .map(Number)
@@ -118,14 +120,14 @@ function emptyScenario(): ScenarioTally {
   };
 }
 
-/** Keeps the one that is more extreme, of equal ones that of the lower seed. */
+/** Keeps the worse of the two values. If they are equal, it keeps the one with the lower seed. */
 function note(extremes: Record<string, Extreme>, name: string, extreme: Extreme): void {
   const before = extremes[name];
   const further = before === undefined ? 1 : (extreme.value - before.value) * (SHARE.test(name) ? -1 : 1);
   if (further > 0 || (further === 0 && extreme.seed < (before?.seed ?? 0))) extremes[name] = extreme;
 }
 
-/** A row for each: such as `max write outage after a fault`, `300 ms`, and the seed. */
+/** One row for each measurement, such as `max write outage after a fault`, `300 ms`, and the seed. */
 export function extremeRows(tally: Tally): [scenario: string, name: string, value: string, seed: string][] {
   return Object.entries(tally.scenarios).flatMap(([scenario, { extremes }]) =>
     Object.entries(extremes).map(([name, { value, seed }]): [string, string, string, string] => {

@@ -1,48 +1,46 @@
-/**
- * One run as the command line orders it, and what it reports of it. Both are plain data, because they travel between
- * processes.
- */
+/** A task, which describes one run, and its outcome. Both are plain data, because they are sent between processes. */
 import type { Deed } from '../faults/nemesis.ts';
 import type { RunOptions, Scenario } from '../run/run.ts';
 import { Reached } from '../run/reached.ts';
 import { runScenario } from '../run/run.ts';
 
 /**
- * A smaller group has no majority left when it loses a node: it rightly makes no progress, and that looks like a bug.
+ * A smaller group loses its majority with one node. It then correctly makes no progress, which the checks would report
+ * as a bug.
  */
 export const NODES_MIN = 3;
 
 export interface Task {
   readonly scenario: string;
   readonly options: RunOptions;
-  /** Made twice: the same seed must give the same trace hash. */
+  /** Whether to run twice, and require the same trace hash. */
   readonly repeat: boolean;
-  /** The faults and the trace are wanted even if nothing failed. */
+  /** Whether to return the faults and the trace even if the run passes. */
   readonly detailed: boolean;
-  /** What the run reaches is wanted. */
+  /** Whether to record the run's coverage. */
   readonly reached?: boolean;
 }
 
 export interface Outcome {
-  /** What did not hold; empty for a pass. */
+  /** The violations. Empty if the run passed. */
   readonly complaints: readonly string[];
   readonly traceHash: string;
   readonly simulatedMs: number;
   /** Wall time of the run, without its repetition. */
   readonly tookMs: number;
   readonly checkedOperations: number;
-  /** Faults that were inflicted, by kind. */
+  /** The numbers of faults that had an effect, by kind. */
   readonly faults: Readonly<Record<string, number>>;
-  /** How many faults have numbers, from 0 on, whether they happened or not; undefined if the run came to no end. */
+  /** The number of all faults, including omitted and ineffective ones. Undefined if the run did not finish. */
   readonly numberedFaults: number | undefined;
   readonly counts: Readonly<Record<string, number>>;
   /** Coverage marks; the ones that were not hit are there with 0. */
   readonly marks: Readonly<Record<string, number>>;
-  /** When it first reached what, milliseconds; empty unless it was wanted. */
+  /** When the run first reached each coverage item, in milliseconds. Empty unless the task asked for it. */
   readonly reached: Readonly<Record<string, number>>;
   readonly repeated: boolean;
   readonly sameHash: boolean;
-  /** These two are empty unless the run failed or they were asked for. */
+  /** These two are empty unless the run failed or the task is `detailed`. */
   readonly deeds: readonly Deed[];
   readonly trace: readonly string[];
 }
@@ -77,7 +75,7 @@ export function performTask(scenario: Scenario, task: Task): Outcome {
   };
 }
 
-/** The scenario, of whose run it can be told what it reached from then on. */
+/** Wraps the scenario, so that its run records its coverage from `fromMs` on. */
 function watching(
   scenario: Scenario,
   fromMs: number,
@@ -112,7 +110,7 @@ export const emptyOutcome: Outcome = {
   trace: [],
 };
 
-/** The outcome of a run that came to no end. */
+/** The outcome of a run that did not finish. */
 export function unfinished({ repeat }: Pick<Task, 'repeat'>, complaint: string): Outcome {
   return { ...emptyOutcome, complaints: [complaint], repeated: repeat, sameHash: !repeat };
 }
@@ -123,7 +121,7 @@ function countFaults(deeds: readonly Deed[]): Record<string, number> {
   return faults;
 }
 
-/** An operation that never returned took no time that could be compared; it is a complaint. */
+/** Drops the infinite duration of an operation that never returned. A complaint already reports that operation. */
 function finite(counts: Readonly<Record<string, number>>): Record<string, number> {
   return Object.fromEntries(Object.entries(counts).filter(([, value]) => Number.isFinite(value)));
 }

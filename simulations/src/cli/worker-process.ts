@@ -1,6 +1,6 @@
 /**
- * Runs tasks one after another in a child process, which is started for the first of them and again after it died. A
- * run that takes its process with it is a failed run.
+ * Runs tasks one after another in a child process. The process starts with the first task, and restarts if it dies. A
+ * run that ends its process counts as failed.
  */
 import type { ChildProcess } from 'node:child_process';
 import { fork } from 'node:child_process';
@@ -11,12 +11,12 @@ import type { Outcome, Task } from './task.ts';
 import { unfinished } from './task.ts';
 
 /**
- * A run makes so much short-lived garbage that a larger young generation saves a good part of its time; and it is so
- * long that what functions are called with is worth noting from the first call on. Each job has its own processor to
- * collect garbage on.
+ * The V8 flags of a worker. A run makes much short-lived garbage, so a larger young generation saves time. It runs long
+ * enough that type feedback pays from a function's first call. Each job has one core, so it collects garbage on its
+ * main thread.
  */
 export const NODE_FLAGS = ['--max-semi-space-size=64', '--no-lazy-feedback-allocation', '--single-threaded-gc'];
-/** Far more than any run takes: one that goes on for so long goes on for ever. */
+/** Far longer than any run takes. A run that exceeds it counts as endless. */
 const RUN_MS_MAX = 10 * 60_000;
 const LAST_WORDS_MAX = 2000;
 
@@ -56,7 +56,7 @@ export class WorkerProcess {
     this.#runMsMax = options.runMsMax ?? RUN_MS_MAX;
   }
 
-  /** Undefined when it was closed meanwhile. Rejects when the process cannot be started at all. */
+  /** Resolves to undefined if the worker is closed before the task ends. Rejects if the process cannot be started. */
   async run(task: AnyTask): Promise<Outcome | undefined> {
     if (this.#closed) return undefined;
     if (this.#pending !== undefined) throw new Error('a worker runs one task at a time');
@@ -68,7 +68,7 @@ export class WorkerProcess {
     try {
       return await new Promise((settle, fail) => {
         this.#pending = { task, settle, fail };
-        // If the process is gone already, its end tells; the callback only keeps the error from being thrown.
+        // If the process has already ended, its `close` event reports that. The callback only suppresses the error.
         child.send(task, () => undefined);
       });
     } finally {
@@ -121,7 +121,7 @@ export class WorkerProcess {
   }
 }
 
-/** Lends as many workers as there are jobs, and ends them afterwards, or as soon as the signal is aborted. */
+/** Calls `use` with one lane per job. Closes the workers afterwards, or as soon as the signal is aborted. */
 export async function withWorkers<T>(
   jobs: number,
   signal: AbortSignal,

@@ -1,6 +1,6 @@
 /**
- * The process that runs tasks for the command line: one task in, one outcome out. What it throws ends it, and the other
- * side reports that as the failure of the seed.
+ * The worker process of the command line: it answers each task with an outcome. An exception ends the process, and the
+ * parent reports that as the seed's failure.
  */
 import { scenarios } from '../scenarios/index.ts';
 import type { Task } from './task.ts';
@@ -12,7 +12,7 @@ process.on('message', (task: Task) => {
   process.send?.(performTask(scenario, task));
 });
 
-// Ctrl-C reaches every process of the terminal; the one that started this one decides what happens.
+// Ctrl-C reaches every process of the terminal. The parent decides what happens.
 process.on('SIGINT', () => undefined);
 
 process.send?.('ready');

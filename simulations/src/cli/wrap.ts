@@ -1,6 +1,4 @@
-/**
- * Prose for a terminal.
- */
+/** Wraps text for a terminal. */
 
 const WIDTH = 100;
 
