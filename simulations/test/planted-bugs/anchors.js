@@ -1,13 +1,13 @@
 /**
- * Finds the places of planted bugs in the compiled cores by name, so that a bug stays where it belongs when a file
- * moves or a similar line appears elsewhere: `Follower.onPrepare` is a method (the constructor, getters and setters
- * too) or a field, `Follower` the class with all that is in it, `joinAppends` a function or a constant of a module.
+ * Locates a mutant's edits in the compiled cores by the name of a declaration, so that they still apply when a file
+ * moves or a similar line appears elsewhere. `Follower.onPrepare` names a method, constructor, accessor or field.
+ * `Follower` names the whole class, and `joinAppends` a function or a constant of a module.
  */
 import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { coreModules, root } from './compiled.js';
 
-/** Of all modules, parsed once: that takes longer than everything else. */
+/** The declarations of all modules. They are parsed once, because parsing is the slowest step. */
 let ofCores;
 
 function declarationsOfCores() {
@@ -15,7 +15,7 @@ function declarationsOfCores() {
   return ofCores;
 }
 
-/** Of the compiled module with this text. */
+/** The declarations of the compiled module with this text. */
 export function declarationsOf(file, moduleText) {
   const source = ts.createSourceFile(file, moduleText, ts.ScriptTarget.ES2023);
   const module = file.replace('/dist/', '/').replace(/^packages\/|\.js$/g, '');
@@ -27,7 +27,7 @@ export function declarationsOf(file, moduleText) {
   });
 }
 
-/** What a statement of a module declares; of a class also its members. */
+/** The declarations in a top-level statement, including the members of a class. */
 function partsOf(statement) {
   if (ts.isVariableStatement(statement)) return statement.declarationList.declarations.map((node) => ({ node }));
   if (ts.isFunctionDeclaration(statement)) return [{ node: statement }];
@@ -40,8 +40,8 @@ function nameOf(node, source) {
 }
 
 /**
- * The one place that an edit means: the module's url, and from where to where its text stands. Throws when it is not
- * one.
+ * The position of an edit: its module's URL, and the start and end of its text. Throws unless there is exactly one
+ * match.
  */
 export function locate({ at, module, find }, declarations = declarationsOfCores()) {
   const declaration = declarationCalled(at, module, find, declarations);
@@ -64,9 +64,7 @@ function declarationCalled(at, module, find, declarations) {
   throw new Error(`${name} is declared ${called.length} times; say with \`module\` which one is meant: ${modules}`);
 }
 
-/**
- * Where the text stands in the declaration. Any white space is like any other: how deep a line stands does not matter.
- */
+/** The matches of the text within the declaration. All white space is equivalent, so indentation does not matter. */
 function placesOf(find, { start, text }) {
   const words = find.trim().split(/\s+/).map(escaped);
   return [...text.matchAll(new RegExp(words.join('\\s+'), 'g'))].map((match) => {
@@ -78,7 +76,7 @@ function escaped(text) {
   return text.replace(/[.*+?^${}()|[\]\\/]/g, '\\$&');
 }
 
-/** Where the text of an edit is now, for whoever has to mend it. */
+/** Says which declarations contain the edit's text now, to help repair a stale mutant. */
 function whereabouts(find, declarations) {
   const holders = declarations.filter((declaration) => placesOf(find, declaration).length > 0);
   const innermost = holders.filter(

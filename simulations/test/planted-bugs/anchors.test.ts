@@ -1,4 +1,4 @@
-/** An anchor names one place in the compiled code, or fails and says where its text is now. */
+/** An anchor names one position in the compiled code. Otherwise it fails, and says where its text is now. */
 import { describe, expect, it } from 'vitest';
 
 interface Edit {

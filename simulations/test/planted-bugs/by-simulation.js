@@ -61,7 +61,7 @@ async function hunt(searches, mutant, hint, options) {
   return { status, detail: [`${runs} runs of ${mutant.scenario}`, ...notes].join('; ') };
 }
 
-/** The searches to try, cheapest first. Each ends once the share `until` of the budget is spent. */
+/** The searches to try, cheapest first. Each ends once the fraction `until` of the budget is spent. */
 function attemptsFor({ scenario }, { brief, checkers, seeds }, { firstSeed }) {
   const attempts = [];
   if (brief !== undefined) {

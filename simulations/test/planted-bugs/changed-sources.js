@@ -1,6 +1,6 @@
 /**
- * The compiled modules with a bug in them, by url. Throws, with the name of the bug, when it does not fit the code any
- * more.
+ * The compiled modules with the mutant's edits applied, by URL. Throws an error that names the mutant if it no longer
+ * applies.
  */
 import { readFileSync } from 'node:fs';
 import { locate } from './anchors.js';
@@ -11,7 +11,7 @@ export function changedSources(bug) {
   );
 }
 
-/** What the bugs change, by the module's url: from where to where, what stands there then, and the name of the bug. */
+/** The mutants' edits by module URL. Each has its start and end, its replacement, and its mutant's name. */
 export function changesByModule(bugs) {
   const byModule = new Map();
   for (const change of bugs.flatMap(changesOf)) {
@@ -29,7 +29,10 @@ function changesOf({ name, edits }) {
   }
 }
 
-/** The part of the text from `from` to `to`. From the end on, so that no change moves the place of another. */
+/**
+ * The text from `from` to `to`, with the changes applied. They are applied from the end, so that none shifts the
+ * position of another.
+ */
 export function changed(text, changes, from = 0, to = text.length) {
   return changes
     .toSorted((a, b) => b.start - a.start)

@@ -1,6 +1,4 @@
-/**
- * Which check a complaint of a run comes from, by its text.
- */
+/** Identifies the check that produced a complaint, by the complaint's text. */
 const checkers = [
   [/^violation:/, 'linearizability'],
   [/^unknown:/, 'linearizability, no verdict'],
@@ -56,7 +54,9 @@ const checkers = [
   [/still open|could not be read/, 'answered operations'],
 ];
 
-/** But for `unknown`: no verdict within its bound on steps is a failure of the search. */
+/**
+ * The checkers' names. `unknown` is omitted, because it only means that the linearizability search ran out of steps.
+ */
 export const checkerNames = [...new Set(checkers.map(([, name]) => name))].filter(
   (name) => !name.includes('no verdict'),
 );

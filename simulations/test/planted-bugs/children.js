@@ -1,4 +1,4 @@
-/** Searches in processes of their own: a planted bug may do anything to the process that it runs in. */
+/** Runs the searches for mutants in child processes, because a mutant may do anything to its process. */
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
@@ -8,20 +8,20 @@ import { switchedSources } from './switched-sources.js';
 
 const script = fileURLToPath(new URL('search.js', import.meta.url));
 
-/** Searches for these bugs, each process going from one to the next: it has the code warm already. */
+/** The searches for these mutants. A process is reused for the next mutant, because its code is already optimized. */
 export class Searches {
   #sources;
   #idle = [];
 
-  /** Throws, with the name of the bug, when one does not fit the code any more. */
+  /** Throws an error that names a mutant if it no longer applies. */
   constructor(bugs) {
     this.#sources = [...switchedSources(bugs)];
   }
 
   /**
-   * Looks for the bug in `seeds` seeds from `first` on. `seconds`: simulated ones of each run, instead of the
-   * scenario's own. `checkers`: only their complaints count, instead of any that fits the bug. `cpuSeconds`: no more
-   * runs after so long. The run that was found is made without the bug, too. The result is that of search.js.
+   * Searches `seeds` seeds from `first` on for a run that catches the mutant. `seconds` overrides the scenario's
+   * simulated duration. With `checkers`, only their complaints count. No run starts after `cpuSeconds`. The failing run
+   * is repeated without the mutant. Returns the result of search.js.
    */
   async search(bug, { first = 1, seeds, seconds, checkers, cpuSeconds }) {
     const process = this.#idle.pop() ?? new SearchProcess(this.#sources);

@@ -1,18 +1,16 @@
-/**
- * The compiled code: what planted bugs change, and what runs.
- */
+/** The compiled code, which mutants edit and which the searches run. */
 import { existsSync, readdirSync } from 'node:fs';
 
 export const root = new URL('../../../', import.meta.url);
 
-/** Where bugs are planted. */
+/** The folders that mutants may edit. */
 const CORES = [
   'packages/common/dist/',
   'packages/consensus/dist/',
   'packages/linearizability/dist/',
   'packages/server/dist/core/',
   'packages/client/dist/core/',
-  // Those of the lab itself.
+  // The simulator's own code.
   'simulations/dist/faults/',
   'simulations/dist/workload/',
   'simulations/dist/world/',
@@ -24,7 +22,7 @@ export function coreModules() {
   return CORES.flatMap(modulesIn).filter((file) => !file.endsWith('/deprecated.js'));
 }
 
-/** Without the output of sources that were moved or deleted, which the compiler leaves where it was. */
+/** The folder's modules, without stale outputs of moved or deleted sources, which the compiler does not remove. */
 function modulesIn(folder) {
   return readdirSync(new URL(folder, root), { recursive: true })
     .filter((name) => name.endsWith('.js'))

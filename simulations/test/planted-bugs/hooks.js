@@ -1,9 +1,8 @@
 /**
- * Module loader hooks that give out a second copy of the project's modules, with a bug planted in it. A module that is
- * imported as `...?planted=NAME` has the changes of that bug, and so does what it imports from packages that the bug
- * can reach: those it is planted in, and all that depend on them. The others are shared, and so is what the process has
- * compiled of them.
- * Tests can be imported too: they are compiled on the way, and get the compiled sources that they ask for.
+ * Module loader hooks that load a second copy of the project's modules, with a mutant applied. A module that is
+ * imported as `...?planted=NAME` has that mutant's edits. So do its imports from the affected packages: those that the
+ * mutant edits, and all that depend on them. The other packages are shared, with their optimized code. Tests can be
+ * imported too: they are compiled on the fly, and their imports of sources resolve to the compiled modules.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 
@@ -11,9 +10,9 @@ const QUERY = 'planted';
 
 /** @type {string} */
 let root;
-/** Changed sources by bug and the module's url. */
+/** The edited sources, by the module's URL with the mutant's name in its query. */
 let sources = new Map();
-/** The folders of the packages that each bug can reach. */
+/** The folders of the packages that each mutant affects. */
 const reached = new Map();
 
 export function initialize(data) {

@@ -1,13 +1,11 @@
-/**
- * Plants bugs: gives this process a copy of the compiled project in which each can be switched on. No file changes.
- */
+/** Loads a copy of the compiled project in which each mutant can be switched on. No file is changed. */
 import { register } from 'node:module';
 import { root } from './compiled.js';
 import { plantedUrl } from './hooks.js';
 
 /**
- * In place of scenarios of the simulator: random schedules of a protocol alone, by the file that runs them and what it
- * exports.
+ * The random schedules of a single protocol, which a mutant can name instead of a scenario. Each has its file, and a
+ * function that takes the runner from that file's exports.
  */
 const schedules = {
   'random-schedules': ['packages/consensus/test/schedule.ts', ({ runSchedule }) => logRunner(runSchedule)],
@@ -50,7 +48,7 @@ const MEMBERS = [
 
 const SWITCHED = 'switched';
 
-/** `sources` are those of `switchedSources`. To be made once in a process. */
+/** `sources` is the result of `switchedSources`. Create only one instance per process. */
 export class Plants {
   constructor(sources) {
     globalThis.plantedBug = undefined;
@@ -58,7 +56,10 @@ export class Plants {
     register('./hooks.js', import.meta.url, { data: { root: root.href, sources: planted } });
   }
 
-  /** What runs the bug's scenario, with the bug or without it: a seed of it, and so many seconds, if not all. */
+  /**
+   * Returns a function that runs the mutant's scenario, with or without the mutant, for a seed and an optional
+   * duration.
+   */
   async runner(bug) {
     const run = await (isSchedules(bug.scenario) ? importSchedules(bug) : importSimulations(bug));
     return (isPlanted, seed, seconds) => {
@@ -72,7 +73,7 @@ export class Plants {
   }
 }
 
-/** Whether it is one of random schedules, whose runs take milliseconds. */
+/** Whether the name is that of a random schedule, whose runs take milliseconds. */
 export function isSchedules(scenario) {
   return scenario in schedules;
 }
@@ -88,7 +89,7 @@ function logRunner(runSchedule) {
   };
 }
 
-/** As the tests of the consensus package run them, but longer. */
+/** Runs a random schedule as the consensus package's tests do, but with more steps. */
 async function importSchedules({ scenario }) {
   const [file, runnerOf] = schedules[scenario];
   const run = runnerOf(await importSwitched(file));

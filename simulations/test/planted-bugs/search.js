@@ -1,7 +1,7 @@
 /**
- * Runs a scenario with one bug planted, seed by seed, until a run has complaints of the expected kind; then the same
- * run without the bug. The first line of standard input has the changed sources of all bugs, each other line says what
- * to look for, see children.js; a line of JSON is the result.
+ * Runs a scenario with one mutant, seed by seed, until a run has complaints of the expected kind. It then repeats that
+ * run without the mutant. The first line of standard input has the edited sources of all mutants. Each further line
+ * requests a search (see children.js), and is answered with a line of JSON.
  */
 import { createInterface } from 'node:readline';
 import { checkerOf, checkersOf, fits } from './checkers.js';
@@ -15,7 +15,10 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 
 async function search({ bug, first, seeds, seconds, checkers, cpuSeconds }) {
-  /** A complaint of another kind may have another reason: a run with the bug is not the run without it. */
+  /**
+   * Count only complaints of the expected kind. A mutant changes the whole run, so another kind may have an unrelated
+   * cause.
+   */
   const counts = (complaint) => {
     const checker = checkerOf(complaint);
     const isExpected = checkers?.includes(checker) ?? true;

@@ -1,15 +1,15 @@
 /**
- * The compiled modules with all these bugs in them, of which only the one is there that the global variable
- * `plantedBug` names. So one copy of the code, which a process compiles once, is good for every run, with a bug or
- * without ("mutant schemata": Untch, Offutt and Harrold, ISSTA 1993).
+ * The compiled modules with all these mutants in them. Only the one that the global variable `plantedBug` names is
+ * active. So one copy of the code, compiled once per process, serves every run with or without a mutant ("mutant
+ * schemata": Untch, Offutt and Harrold, ISSTA 1993).
  *
- * The switch is where the outermost function that a bug changes begins, or else where the changed value is read.
+ * The switch is at the start of the outermost function that a mutant changes, or else where the changed value is read.
  */
 import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { changed, changesByModule } from './changed-sources.js';
 
-/** By url. Throws, with the name of the bug, when one does not fit the code any more. */
+/** The switched modules by URL. Throws an error that names a mutant if it no longer applies. */
 export function switchedSources(bugs) {
   return new Map([...changesByModule(bugs)].map(([url, changes]) => [url, switched(url, changes)]));
 }
@@ -17,7 +17,7 @@ export function switchedSources(bugs) {
 function switched(url, changes) {
   const text = readFileSync(new URL(url), 'utf8');
   const source = ts.createSourceFile(url, text, ts.ScriptTarget.ES2023);
-  /** By where it begins. */
+  /** The switches, by their start in the text. */
   const places = new Map();
   for (const change of changes) {
     const place = placeOf(change, source);
@@ -35,7 +35,7 @@ function switched(url, changes) {
   return changed(text, switches);
 }
 
-/** What is there once with each bug and once without, and how that is written. */
+/** The piece of code that gets one variant per mutant, and the function that writes the switch between the variants. */
 function placeOf({ start, end, bug }, source) {
   const isAround = (node) => node.getStart(source) <= start && end <= node.end;
   const childAround = (parent) => ts.forEachChild(parent, (node) => (isAround(node) ? node : undefined));
@@ -62,7 +62,7 @@ function expression(variants, text) {
   return `(${[...variants.map((variant) => `${variant.isThere} ? ${variant.text}`), text].join(' : ')})`;
 }
 
-/** `a: 1` becomes a getter, for it may be read later than it is made. */
+/** `a: 1` becomes a getter, because the active mutant may change after the object is created. */
 function property(variants, text) {
   const [name] = text.split(':');
   const holders = variants.map((variant) => ({ ...variant, text: `{ ${variant.text} }` }));

@@ -1,7 +1,7 @@
 /**
- * Gives what the checkers must refuse to the checkers as they are, and to mutants of them. The changed sources of each
- * mutant are read from standard input, by its name; the result is one line of JSON: by the same names, and `unchanged`,
- * what was taken.
+ * Gives the known-bad inputs to the original checkers and to their mutants. Standard input has each mutant's edited
+ * sources, by name. The output is one line of JSON with the inputs that each mutant accepted, and those that the
+ * original checkers accepted as `unchanged`.
  */
 import { readFileSync } from 'node:fs';
 import { register } from 'node:module';

@@ -1,6 +1,6 @@
-/** Bugs that show in one bound of one scenario: how soon, how often, how many. */
+/** Mutants that each violate one bound of one scenario, on a time or a count. */
 
-/** What should be sooner: it misses the bound by little, and the complaint about that bound counts alone. */
+/** A mutant that narrowly misses a time bound. Only the complaint about that bound counts as a catch. */
 const late = (name, wrong, scenario, bound, area, ...edits) => ({
   name,
   breaks: 'liveness',
@@ -11,7 +11,7 @@ const late = (name, wrong, scenario, bound, area, ...edits) => ({
   edits,
 });
 
-/** Once there was a leader, a member waits for so many rounds without one. */
+/** After the first leader, a member waits this many rounds without a leader before it starts an election. */
 const electionAfter = (rounds) => ({
   at: 'LeaderElection.onHeartbeatRound',
   find: 'else this.#takeOver(answers);',

@@ -1,6 +1,6 @@
 /**
- * Mutants of the checkers: each makes one blind in one respect. No run looks for them: what the checkers must refuse
- * (simulations/test/checkers/known-bad.ts) is given to each, and one that refuses it all would go unnoticed.
+ * Mutants of the checkers, each of which makes a checker miss one kind of violation. They need no simulation. A mutant
+ * is caught if it accepts one of the inputs in simulations/test/checkers/known-bad.ts.
  */
 
 const blind = (name, wrong, at, find, replace) => ({ name, wrong, edits: [{ at, find, replace }] });
@@ -56,7 +56,7 @@ export const checkerMutants = [
     "results.filter(({ verdict }) => verdict === 'violation')",
     "results.every(({ verdict }) => verdict === 'violation') ? results : []",
   ),
-  // What one client sees.
+  // Session guarantees.
   blind(
     'own-writes-forgotten',
     'A client need not see what it wrote.',
@@ -229,7 +229,7 @@ export const checkerMutants = [
     'precedence.add(entry, ofKey[next]);',
     '',
   ),
-  // What is left where members answer from what they have.
+  // Convergence.
   blind(
     'members-may-differ',
     'Members may end with different values.',

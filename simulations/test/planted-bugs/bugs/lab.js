@@ -1,6 +1,6 @@
 /**
- * Bugs of the lab itself: faults that do not do what they say. Each must be noticed by the run that inflicts it,
- * because it measures the harm that its faults do.
+ * Mutants of the simulator: faults that do not have their stated effect. The run that injects such a fault must fail,
+ * because it measures the effects of its faults.
  */
 
 const harmless = (name, wrong, scenario, edit, options) => ({
@@ -129,7 +129,7 @@ export const labBugs = [
     'The power stays on in the middle of a record.',
     'chaos-3',
     { at: 'Nemesis.tearWrite', find: '.tearsOnce = true;', replace: '.tearsOnce = false;' },
-    // In a random mix only what has no effect twelve times counts.
+    // A random mix fails only after twelve faults of one kind without an effect, which takes a long run.
     { seconds: 200 },
   ),
   harmless('no-bit-flips', 'The power goes, and no bit flips.', 'damaged-disk', {

@@ -1,4 +1,4 @@
-/** Bugs in how groups are given back to the nodes that should lead them. */
+/** Bugs in the return of leadership to the preferred leaders. */
 
 const late = { breaks: 'liveness', area: 'protocol', scenario: 'leaders-come-home' };
 

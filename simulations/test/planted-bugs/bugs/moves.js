@@ -1,6 +1,6 @@
 /**
- * Mutants of replica moves: the seal, the copy and the cleanup. packages/consensus/test/reconfiguration scripts the
- * rules too.
+ * Mutants of replica moves: the stop-sign, the copy and the cleanup. packages/consensus/test/reconfiguration has
+ * scripted tests of the same rules.
  */
 
 export const moveBugs = [

@@ -1,4 +1,7 @@
-/** Bugs of Multi-Paxos: of what a member promises, remembers of what it accepted, and takes over. */
+/**
+ * Bugs of Multi-Paxos: in a member's promises, in its record of accepted entries, and in a new leader's recovery of the
+ * log.
+ */
 
 const common = { breaks: 'safety', area: 'protocol', scenario: 'random-schedules-multi-paxos' };
 

@@ -1,4 +1,4 @@
-/** Bugs of Raft: the traps that others have stepped into. */
+/** Bugs of Raft: well-known mistakes in implementing it. */
 
 export const raftBugs = [
   {

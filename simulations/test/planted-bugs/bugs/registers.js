@@ -1,4 +1,4 @@
-/** Bugs of the protocols that keep each key by itself: ABD registers, and Paxos per key. */
+/** Bugs of the protocols that replicate each key separately: ABD registers, and Paxos per key. */
 
 const abdBugs = [
   {

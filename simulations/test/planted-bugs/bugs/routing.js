@@ -1,4 +1,4 @@
-/** Bugs on the way of a request: endpoint, router, formation, and the client. */
+/** Bugs in the routing of requests: in the endpoint, the router, the bootstrap and the client. */
 
 export const routingBugs = [
   {
@@ -51,7 +51,7 @@ export const routingBugs = [
     area: 'routing',
     wrong: 'A node serves a forwarded request that was meant for it before its restart.',
     scenario: 'forwarding-5',
-    // A copy has to come right after the restart: the more turns there are, the more of them do.
+    // A duplicate must arrive right after the restart, which shorter turns make more likely.
     turnUsMax: 5,
     edits: [
       {

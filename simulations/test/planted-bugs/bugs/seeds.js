@@ -1,4 +1,4 @@
-/** How a cluster forms by `--seeds`, and that there is no second one. */
+/** Bugs in the bootstrap with `--seeds`, which must never form a second cluster. */
 export const seedBugs = [
   {
     name: 'seed-with-data-counted',

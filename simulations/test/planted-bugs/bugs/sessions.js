@@ -1,4 +1,4 @@
-/** Bugs of sessions: what makes a repeated command take effect once. */
+/** Bugs of sessions, which make a repeated command take effect once. */
 
 export const sessionBugs = [
   {
