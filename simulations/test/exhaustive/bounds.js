@@ -1,22 +1,25 @@
 /**
- * How far the searches go. Three members; n1 and n2 may stand for election, which loses nothing with two elections:
- * members differ in nothing but the order of their ballots, so every pair of candidates is like one of theirs.
+ * The bounds of the searches. There are three members, of which n1 and n2 may start elections. With two elections that
+ * loses no generality: members differ only in the order of their ballots, so any pair of candidates behaves like these
+ * two.
  */
 
 export const smallest = {
   members: [1, 2, 3],
   candidates: [1, 2],
-  /** So often a replica stands with a ballot of its own. */
+  /** The number of elections that replicas start. */
   elections: 2,
-  /** Proposals that a leader takes. */
+  /** The number of proposals that leaders accept. */
   entries: 1,
   crashes: 0,
   reads: 0,
-  /** How many replicas find another disk in place of their own, without anything on it. */
+  /** The number of times that a replica's disk is replaced by an empty one. */
   losses: 0,
-  /** Heartbeat rounds that tell a replica what others are; those of elections are not among them. */
+  /**
+   * The number of heartbeat rounds that report the peers' states to a replica, not counting those that start elections.
+   */
   rounds: 0,
-  /** How many writes one replica has under way at most. */
+  /** The most writes that one replica has in flight. */
   writes: 1,
 };
 

@@ -1,7 +1,7 @@
 /**
- * Bugs for the exhaustive search to find, in the form of simulations/test/planted-bugs/bugs: some of those, by their
- * names, and some more. `bounds` are those to look within, where the smallest do not do. `actions` is how many a
- * shortest path has, of the bugs that are found; `npm run mutants` repeats those with short ones.
+ * Mutants for the exhaustive search, in the format of simulations/test/planted-bugs/bugs. Some are taken from there by
+ * name, and the others are defined here. `bounds` overrides the smallest bounds if those do not expose the bug.
+ * `actions` is the length of the shortest counterexample; `npm run mutants` runs the mutants with short ones.
  */
 import { bugs as planted } from '../planted-bugs/bugs/index.js';
 
@@ -189,7 +189,10 @@ const furtherBugs = [
   },
 ];
 
-/** Of the simulator's list, with the bounds and the shortest path here. */
+/**
+ * The simulator's mutants that are searched here too, with their bounds and the length of their shortest
+ * counterexample.
+ */
 const known = [
   { name: 'promise-quorum-of-one-less', actions: 13 },
   { name: 'commit-quorum-of-one-less', actions: 8 },

@@ -1,7 +1,7 @@
 /**
- * Compares the opened core with the original one: random runs in which every step of an opened replica is taken by a
- * copy of it, while an original replica takes the same inputs. Prints how many steps were the same; throws at the first
- * that is not.
+ * Compares the opened core (opened-core.js) with the original one in random runs. Each step of an opened replica runs
+ * on a copy of it, while an original replica gets the same inputs. Prints the number of equal steps, and throws at the
+ * first difference.
  */
 import * as original from '@kvorum/consensus';
 import { deepCopy, textOf } from './copies.js';
@@ -98,7 +98,7 @@ function same(found, expected, what) {
   if (found !== expected) throw new Error(`${what} is not the same:\n${found}\n${expected}`);
 }
 
-/** Whole numbers from 0 on, below the one that is asked for. */
+/** Returns a seeded generator of integers in [0, end). */
 function randomOf(seed) {
   let state = seed;
   return (end) => {

@@ -1,9 +1,12 @@
 /**
- * Copies of objects with all that they hold, and texts that are equal exactly if two are: for the replicas of the
- * opened core, whose members are plain data, lists, maps, sets, bytes and objects of classes.
+ * Deep copies of objects, and serializations that are equal if and only if the objects are. They handle what the opened
+ * core's replicas contain: plain data, arrays, maps, sets, bytes and class instances.
  */
 
-/** What is frozen, and bytes, never change and are shared; so is what the original shares within itself. */
+/**
+ * Frozen objects and bytes never change, so the copy shares them. An object that occurs twice in the original is copied
+ * once.
+ */
 export function deepCopy(value, copies = new Map()) {
   if (typeof value === 'function') throw new Error('a function cannot be copied with what it holds');
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array || Object.isFrozen(value))
@@ -29,7 +32,7 @@ export function deepCopy(value, copies = new Map()) {
   return copy;
 }
 
-/** Whoever changes it from now on throws. Bytes cannot be frozen. */
+/** Freezes the value recursively, so that a change throws. Bytes cannot be frozen. */
 export function deepFreeze(value) {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array || Object.isFrozen(value))
     return value;
@@ -38,8 +41,8 @@ export function deepFreeze(value) {
 }
 
 /**
- * The order in maps and sets counts, because the code may go through them. An object of a class counts as itself where
- * it stands again, plain data by what it says.
+ * Serializes a value. The order in maps and sets counts, because the code may iterate over them. A class instance that
+ * occurs twice is compared by identity, and plain data by value.
  */
 export function textOf(value, numbers = new Map()) {
   if (typeof value === 'string') return JSON.stringify(value);

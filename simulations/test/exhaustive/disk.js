@@ -1,6 +1,6 @@
 /**
- * The disk of a replica in a search: a value. `written` gives the next one, and throws where the contract of `Persist`
- * is broken.
+ * A replica's disk in a search, as an immutable value. `written` returns the next value, and throws if a write breaks
+ * the contract of `Persist`.
  */
 
 export function blankDisk({ blank }) {
@@ -19,7 +19,7 @@ export function written(disk, persist, protocol) {
   return { blank: false, hardState, entries };
 }
 
-/** What a replica starts from; undefined for a new one. */
+/** The state that a replica recovers from the disk. Undefined if the disk is blank. */
 export function recovered({ blank, hardState, entries }) {
   return blank ? undefined : { hardState, compactedIndex: 0, entries };
 }

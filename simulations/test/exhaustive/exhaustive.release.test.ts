@@ -24,7 +24,7 @@ interface Outcome {
   readonly stderr: string;
 }
 
-/** In a process of its own, because it changes how modules are loaded. */
+/** Runs the script in its own process, because the script changes how modules are loaded. */
 async function run(script: string, ...flags: string[]): Promise<Outcome> {
   const file = fileURLToPath(new URL(script, import.meta.url));
   return promisify(execFile)(process.execPath, [file, ...flags]).catch((error: Outcome) => error);

@@ -1,9 +1,9 @@
-/** Numbers for values: equal ones, as their text tells, get the same. */
+/** Assigns numbers to values. Values with the same text get the same number. */
 export class Interned {
   #numbers = new Map();
   #values = [];
 
-  /** `make` gives what is kept under the number, when the text is new. */
+  /** If the text is new, `make` creates the value that is stored under its number. */
   numberOf(text, make) {
     const known = this.#numbers.get(text);
     if (known !== undefined) return known;

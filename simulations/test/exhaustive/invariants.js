@@ -1,6 +1,7 @@
 /**
- * What must hold of the whole cluster; what one replica can break by itself is checked in replicas.js. A history is
- * what was decided so far, as a word with the ballot of each letter, and the ballots that were led; it never shrinks.
+ * The invariants of the whole cluster; replicas.js checks those of a single replica. A history holds the decided log as
+ * a string with one letter per entry, the ballot that decided each entry, and the ballots that have had a leader. It
+ * only grows.
  */
 
 import { formatTerm } from '@kvorum/consensus';
@@ -8,8 +9,8 @@ import { formatTerm } from '@kvorum/consensus';
 export const NOTHING_YET = Object.freeze({ decided: '', ballots: [], led: [] });
 
 /**
- * The history after a step that made a replica this value. `began`: the ballot in which it began to accept with that
- * step.
+ * The history after a step that left a replica in the state `value`. `began` is the ballot in which that step made it
+ * leader, if any.
  */
 export function historyAfter(history, value, began, protocol) {
   const { decided } = value;
@@ -22,7 +23,7 @@ export function historyAfter(history, value, began, protocol) {
   return { decided, ballots: [...history.ballots, ...news], led };
 }
 
-/** Nobody leads with one ballot twice, and a leader has all that was decided in lower ones. */
+/** Checks that no ballot has two leaderships, and that a new leader has all entries decided in lower ballots. */
 function ledAfter({ decided, ballots, led }, { log }, began, { compare }) {
   if (led.some((ballot) => compare(ballot, began) === 0)) throw new Error(`leads with ${formatTerm(began)} once more`);
   const before = ballots.filter((ballot) => compare(ballot, began) < 0).length;
@@ -33,7 +34,7 @@ function ledAfter({ decided, ballots, led }, { log }, began, { compare }) {
   return [...led, began];
 }
 
-/** What is decided is on the disks of a majority, and stays there. */
+/** Checks that every decided entry is on the disks of a majority. */
 export function checkDurable({ decided }, disks, majority) {
   for (let index = 0; index < decided.length; index += 1) {
     const holders = disks.filter((disk) => disk[index] === decided[index]).length;

@@ -1,6 +1,6 @@
 /**
- * `npm run simulate:exhaustive`: goes through all that can happen to a few replicas of the consensus core within
- * bounds, and prints how much that was. Ends with exit code 1 when something was violated, or the search was given up.
+ * `npm run simulate:exhaustive`: explores every execution of a few replicas of the consensus core within bounds, and
+ * prints the size of the search. Exits with status 1 if it finds a violation or gives up.
  */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { searches, smallest } from './bounds.js';
@@ -10,7 +10,7 @@ import { openCores } from './opened-core.js';
 import { protocols } from './protocols.js';
 import { search } from './search.js';
 
-/** What a state has room to count. */
+/** The highest bound, because a state has four bits for each counter. */
 const COUNT_MAX = 15;
 
 const print = (line) => void process.stdout.write(`${line}\n`);

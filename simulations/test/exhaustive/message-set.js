@@ -1,12 +1,12 @@
 /**
- * Sets of messages, by their numbers: bits in a list of whole numbers. A set may be the end of a longer list, `from` a
- * place on. The last number of a list is not zero, so a shorter set lacks something of a longer one.
+ * Sets of message numbers, as bitmaps in arrays of integers. A set may be the tail of a longer array, starting at the
+ * index `from`. An array never ends in zero, so a longer set is never a subset of a shorter one.
  */
 
-/** As many as a list keeps without a box for each number. */
+/** The bits per integer. V8 stores integers of this size without boxing. */
 const BITS = 30;
 
-/** Tells whether it is new. */
+/** Adds the message, and returns whether it was new. */
 export function add(list, from, message) {
   const at = from + Math.floor(message / BITS);
   while (list.length <= at) list.push(0);
@@ -21,7 +21,7 @@ export function has(list, from, message) {
   return at < list.length && (list[at] & (1 << (message % BITS))) !== 0;
 }
 
-/** Whether `all` has all of `some`. */
+/** Whether `some` is a subset of `all`. */
 export function isWithin(some, all, from) {
   if (some.length > all.length) return false;
   for (let at = from; at < some.length; at += 1) if ((some[at] & ~all[at]) !== 0) return false;

@@ -1,10 +1,11 @@
 /**
- * The cluster of a search: its states, what can happen next, and what must hold. A state is a list of numbers: the
- * replicas, what was decided and led so far, what was taken of the bounds, the read under way, then the set of all
- * messages that were ever sent. A message can be delivered at any time and any number of times; one that is never
- * delivered is lost. So loss, repetition and reordering need no actions of their own, and no bounds.
+ * The model of a cluster for the search: its states, their successors, and the invariants. A state is an array of
+ * numbers: the replicas, the history (invariants.js), the counters of the bounds, the read in flight, and then the set
+ * of all messages ever sent. A message can be delivered at any time and any number of times, or never. So loss,
+ * duplication and reordering need neither actions nor bounds.
  *
- * What leaves its receiver as it is and makes it send something more costs nothing: it happens at once.
+ * A delivery that leaves its receiver unchanged, and only makes it send further messages, is not an action. It happens
+ * at once.
  */
 import { majorityOf } from '@kvorum/consensus';
 import { Interned } from './interned.js';
@@ -18,7 +19,7 @@ const SPENT = 4;
 const READING = 5;
 export const HEADER = 6;
 const NONE = Object.freeze([]);
-/** More than the replicas can have. */
+/** The progress that a crash adds. It exceeds any sum of the replicas' progress. */
 const CRASH_PROGRESS = 8192;
 
 /** What is counted against the bounds, four bits each. */
@@ -34,7 +35,8 @@ export class Model {
   #majority;
 
   /**
-   * `bounds`: how often each of COUNTED may happen, the ids of the `members`, and of the `candidates` that may stand.
+   * `bounds` gives the limit for each of COUNTED, the ids of the `members`, and those of the `candidates` that may
+   * start elections.
    */
   constructor(protocol, bounds) {
     this.#protocol = protocol;
@@ -44,7 +46,7 @@ export class Model {
     this.#majority = majorityOf(this.#ids.length);
   }
 
-  /** How many values the replicas had, and how many messages there were. */
+  /** The numbers of distinct replica states and messages so far. */
   get figures() {
     return { replicaStates: this.#replicas.size, messages: this.#replicas.messages.size };
   }
@@ -55,8 +57,8 @@ export class Model {
   }
 
   /**
-   * Calls `visit(next state or undefined, violation or undefined, action)` for all that can happen, in the same order
-   * each time.
+   * Calls `visit(next state or undefined, violation or undefined, action)` for every possible action, always in the
+   * same order.
    */
   expand(state, visit) {
     for (let place = 0; place < this.#ids.length; place += 1) {
@@ -75,7 +77,10 @@ export class Model {
     }
   }
 
-  /** How far the cluster has come: see progress.js. A crash sets a replica back, and still counts as a step forward. */
+  /**
+   * The state's rank in the search order; see `progressOf` in protocols.js. A crash sets a replica back, but still
+   * raises the rank.
+   */
   progressOf(state) {
     let progress = CRASH_PROGRESS * (this.#spent(state, 'crashes') + this.#spent(state, 'losses'));
     for (let place = 0; place < this.#ids.length; place += 1) progress += this.#valueAt(state, place).progress;
@@ -92,7 +97,10 @@ export class Model {
       this.#visit(state, place, { kind: 'read', counts: 'reads' }, this.#replicas.read(state[place]), visit);
   }
 
-  /** Heartbeat rounds: those that make it stand, and those that tell it what the others are. */
+  /**
+   * Visits the replica's heartbeat rounds: those that make it start an election, and those that report its peers'
+   * states.
+   */
   #hold(state, place, value, visit) {
     if (!this.#isLeft(state, 'elections') && !this.#isLeft(state, 'rounds')) return;
     const others = this.#ids.map((_, other) => other).filter((other) => other !== place);
@@ -107,7 +115,7 @@ export class Model {
     if (!this.#isLeft(state, 'rounds')) return;
     for (const answers of subsetsOf(heartbeats)) {
       const outcome = this.#replicas.hear(state[place], this.#replicas.givenOf(new Map(answers)));
-      // An election of its own is counted as one, and left to what makes it stand.
+      // Skip a round that starts an election. The `stand` actions above cover elections, and count them.
       if (outcome.next !== undefined && this.#hasRaised(value, outcome)) continue;
       const from = answers.map(([id]) => id);
       this.#visit(state, place, { kind: 'hear', from, counts: 'rounds' }, outcome, visit);
@@ -140,7 +148,10 @@ export class Model {
     return result;
   }
 
-  /** Delivers what changes no replica and makes one send more; `repeated` gets each such delivery, with the `news`. */
+  /**
+   * Delivers all messages that change no replica but cause further messages. Each such delivery is added to `repeated`,
+   * with those messages as `news`.
+   */
   #saturate(state, repeated) {
     let before;
     do {
@@ -155,7 +166,7 @@ export class Model {
     } while (repeated.length > before);
   }
 
-  /** What is decided and led after a step, or what the step violates that more than one replica has a part in. */
+  /** Returns the history after a step, or the step's violation of an invariant of the whole cluster. */
   #historyAfter(state, { kind, place }, { next, reads = NONE, began }) {
     const before = this.#histories.at(state[HISTORY]);
     const value = this.#replicas.at(next);
@@ -164,7 +175,7 @@ export class Model {
       const isSame = history === before;
       if (!isSame || value.diskLog !== this.#valueAt(state, place).diskLog) {
         const disks = this.#ids.map((_, other) => (other === place ? value : this.#valueAt(state, other)).diskLog);
-        // Who lost its disk has forgotten what was decided with it.
+        // Each lost disk lowers the number of copies that a decided entry must still have.
         const losses = this.#spent(state, 'losses') + (kind === 'lose' ? 1 : 0);
         checkDurable(history, disks, this.#majority - losses);
       }
@@ -183,7 +194,7 @@ export class Model {
     return (state[READING] - 1) % this.#ids.length;
   }
 
-  /** How many entries were decided anywhere when the read was asked for. */
+  /** The number of entries that were decided when the read began. */
   #floorOf(state) {
     return Math.floor((state[READING] - 1) / this.#ids.length);
   }

@@ -1,7 +1,6 @@
 /**
- * The compiled consensus core with its private members opened, so that a search can copy a replica and tell whether two
- * are equal: `#name` becomes `_name`, nothing else changes. Each planted bug gives a core of its own in the same
- * process.
+ * Opens the compiled consensus core: it makes private members public, so that a search can copy and compare replicas.
+ * `#name` becomes `_name`, and nothing else changes. Each mutant gets its own copy of the core in the same process.
  */
 import { readFileSync } from 'node:fs';
 import { register } from 'node:module';
@@ -13,7 +12,7 @@ import { plantedUrl } from '../planted-bugs/hooks.js';
 /** The name of the core without a bug. */
 const UNCHANGED = 'none';
 
-/** Makes the cores with these bugs, and the one without, available. The result imports the one of a bug, or without. */
+/** Prepares a core for each of these mutants, and one without a bug. Returns a function that imports one of them. */
 export function openCores(bugs) {
   const sources = new Map();
   const files = coreModules().filter((file) => file.startsWith('packages/consensus/'));

@@ -1,19 +1,20 @@
 /**
- * What the search must know of a protocol, besides the seam that all logs have. Each is made for a core, opened or not:
+ * The adapters through which the search uses a protocol, beyond the interface of all replicated logs. Each is built
+ * from a core, opened or not, and has these members:
  *
- * - `create(options)`: a replica; `blank`: what a new one has on disk besides entries; `checkWrite(before, after)`
- *   throws where one must not follow the other there.
- * - `wordOf(entries, hardState)`, `wordOfLog(replica)`: a log as a word with one letter for each entry.
- * - `ballotOf(replica)`: the highest that it promised; `decidingBallot(replica)`: the one in which it decides;
- *   `compare(a, b)`: 0 for the same. Raft's terms are ballots here.
- * - `waysToStand(heartbeats)`: in which a replica can come to stand for election, as plain data;
- *   `inputToStand(replica, way)`: what it is given then, again and again until its ballot has risen; `asks`: the
- *   messages by which it stands. Others are taken as lost.
- * - `forget(replica)`: makes replicas the same that differ only in what they never use again, in searches without
- *   heartbeat rounds.
- * - `progressOf(disk, replica)`: how far a replica has come, as a number that hardly any action lowers. States are gone
- *   through in the order of the sum: what leads to a state comes before it, so that it is there with all its messages
- *   when its turn comes. Any order loses nothing; this one goes through a state seldom more than once.
+ * - `create(options)` makes a replica. `blank` is a new replica's hard state. `checkWrite(before, after)` throws if
+ *   that change of the disk is illegal.
+ * - `wordOf(entries, hardState)` and `wordOfLog(replica)` give a log as a string with one letter per entry.
+ * - `ballotOf(replica)` is the highest promised ballot, and `decidingBallot(replica)` the ballot in which the replica
+ *   decides. `compare(a, b)` orders ballots. Raft's terms count as ballots.
+ * - `waysToStand(heartbeats)` lists, as plain data, the ways in which a replica can be made to start an election.
+ *   `inputToStand(replica, way)` is the input that it then gets until its ballot has risen. `asks` lists the types of
+ *   the election's messages; other messages of those steps count as lost.
+ * - `forget(replica)` clears the fields that a search without heartbeat rounds never reads again, so that more replicas
+ *   are equal.
+ * - `progressOf(disk, replica)` is a number that hardly any action lowers. States are expanded in the order of its sum
+ *   over the replicas, so a state usually has all its messages before it is expanded. Any order is complete, but this
+ *   one seldom expands a state twice.
  */
 import { sequencePaxos } from './sequence-paxos.js';
 import { multiPaxos, raft } from './term-logs.js';

@@ -1,17 +1,17 @@
 /**
- * One replica with its disk, its writes under way and what it acknowledged: a value with a number. What an action does
- * to such a value is worked out once, on a copy of the replica, and looked up from then on: the same few thousand
- * values meet in millions of states of the cluster.
+ * The states of single replicas. A state comprises the replica, its disk, its writes in flight and its proposals, and
+ * is identified by a number. An action's effect on a state is computed once, on a copy of the replica, and is then
+ * cached, because the same few thousand replica states occur in millions of cluster states.
  *
- * An outcome is the number of the next value, the numbers of the messages that leave, how reads ended, and the ballot
- * in which the replica began to accept; or what it violates.
+ * An action's outcome is either a violation, or the number of the next state, the numbers of the sent messages, the
+ * results of reads, and the ballot in which the replica began to lead.
  */
 import { deepCopy, deepFreeze, textOf } from './copies.js';
 import { blankDisk, recovered, written } from './disk.js';
 import { Interned } from './interned.js';
 import { add, forEachOf } from './message-set.js';
 
-/** Entries of a search are single letters, so that a log is a word. */
+/** Entries are single letters, so that a log is a string. */
 const FIRST_LETTER = 'a'.charCodeAt(0);
 const NO_MESSAGES = Object.freeze([]);
 const ACTION_KINDS = 8;
@@ -26,7 +26,7 @@ export class Replicas {
   #inboxes;
   #forgetful;
 
-  /** `forgetful`: replicas forget what they never use again. */
+  /** With `forgetful`, replicas clear the fields that they never read again. */
   constructor(protocol, ids, { forgetful }) {
     this.#protocol = protocol;
     this.#ids = ids;
@@ -51,10 +51,7 @@ export class Replicas {
     return this.#started(id, blankDisk(this.#protocol), 0, false);
   }
 
-  /**
-   * The number of what replicas are given more than once: a way to stand, or the answers to a heartbeat round by
-   * member.
-   */
+  /** Numbers an input that replicas get repeatedly: a way to start an election, or the replies of a heartbeat round. */
   givenOf(given) {
     return this.#givens.numberOf(textOf(given), () => deepFreeze(given));
   }
@@ -67,8 +64,8 @@ export class Replicas {
   }
 
   /**
-   * Tries the messages of a state that are new to the replica, and notes which of them change it. Returns those that
-   * leave it as it is and make it send something.
+   * Tries the cluster state's messages that this replica state has not tried yet, and records which of them change it.
+   * Returns those that leave it unchanged but make it send messages.
    */
   echoes(number, state, from) {
     const { id, tried, changing, echoes } = this.at(number);
@@ -81,7 +78,7 @@ export class Replicas {
     return echoes;
   }
 
-  /** The oldest write reaches the disk, the messages that wait for it leave, and the replica hears of it. */
+  /** Persists the oldest write, sends the messages that waited for it, and tells the replica. */
   write(number) {
     return this.#outcome(number, 1, 0, (value) => {
       const [{ persist, sends }, ...pending] = value.pending;
@@ -92,19 +89,22 @@ export class Replicas {
   }
 
   /**
-   * Its memory is gone, and what was not written. It starts again at once: one that stays down does nothing, and
-   * nothing reaches it, as can happen to one that runs.
+   * Crashes the replica, which loses its memory and its writes in flight. It restarts at once. Staying down needs no
+   * state of its own, because a running replica may also do and receive nothing.
    */
   crash(number) {
     return this.#outcome(number, 2, 0, ({ id, disk, run, isLearner }) => this.#restarted(id, disk, run + 1, isLearner));
   }
 
-  /** Another disk takes the place of its own, without anything on it. */
+  /** Replaces the replica's disk with an empty one. */
   lose(number) {
     return this.#outcome(number, 7, 0, ({ id, run }) => this.#restarted(id, blankDisk(this.#protocol), run + 1, true));
   }
 
-  /** A learner asks at the end of its first heartbeat round; messages that stay are as good as repeated ones. */
+  /**
+   * A learner sends its requests after its first heartbeat round. One round suffices, because a message can be
+   * delivered repeatedly.
+   */
   #restarted(id, disk, run, isLearner) {
     const next = this.#started(id, disk, run, isLearner);
     if (!isLearner) return { next };
@@ -112,8 +112,8 @@ export class Replicas {
   }
 
   /**
-   * It is given what makes it stand until its ballot has risen; undefined when it does not. `way`: the number of one of
-   * the protocol's ways to stand.
+   * Makes the replica start an election in the way with the number `way`, and repeats the input until its ballot has
+   * risen. Returns undefined if the ballot does not rise.
    */
   stand(number, way) {
     return this.#outcome(number, 3, way, (value) => {
@@ -165,14 +165,14 @@ export class Replicas {
     return outcome;
   }
 
-  /** `run` is one more at each start; whether it is a learner is known from its disk. */
+  /** `run` counts the replica's starts. In production, `isLearner` is read from the disk. */
   #started(id, disk, run, isLearner) {
     const learnerRun = isLearner ? run : undefined;
     const replica = this.#protocol.create({ self: id, members: this.#ids, recovered: recovered(disk), learnerRun });
     return this.#numberOf({ id, disk, run: isLearner ? run : 0, isLearner, pending: [], proposed: [], replica });
   }
 
-  /** Runs the replica's code on a copy of it. `isKept`: which messages are not lost. */
+  /** Runs one step on a copy of the replica. Messages for which `isKept` is false count as lost. */
   #step(value, inputs, sent = NO_MESSAGES, isKept = () => true) {
     const replica = deepCopy(value.replica);
     const effects = replica.step(inputs);
@@ -184,7 +184,7 @@ export class Replicas {
       pending.push({ persist: deepFreeze(effects.persist), sends: waiting });
     while (pending.length > 0 && pending[0].persist === undefined) sends.push(...pending.shift().sends);
     const proposed = this.#stillProposed(value, inputs, effects, replica);
-    // That it need not learn any more is written down after all that it has learnt.
+    // The end of the learner's role is persisted only after everything that it has learned.
     const isLearner = value.isLearner && (this.#protocol.isLearner(replica) || pending.length > 0);
     const next = this.#numberOf({ ...value, isLearner, pending, proposed, replica });
     this.#checkStep(value, this.at(next));
@@ -201,7 +201,9 @@ export class Replicas {
     });
   }
 
-  /** The entries that it promised a position to and has not seen decided; checks those that are. */
+  /**
+   * The proposals that the replica has assigned a position and not yet seen decided. It checks those that are decided.
+   */
   #stillProposed(value, inputs, effects, replica) {
     const proposed = [...value.proposed];
     for (const input of inputs) {

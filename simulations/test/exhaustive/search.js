@@ -1,12 +1,13 @@
-/** Goes through every state that a model can reach, and stops at the first violation. */
+/** Explores every state that a model can reach, and stops at the first violation. */
 import { HEADER } from './model.js';
 import { States } from './states.js';
 import { Waiting } from './waiting.js';
 
 /**
- * `shortest`: breadth first, so that no path to a violation has fewer actions than the one that is found; else in the
- * order of their progress, which leaves the fewest to go through. `statesMax`: gives up after so many. The result has
- * the figures of the search, `complete` if nothing was left out, and the `violation` with its `path` if there is one.
+ * With `shortest`, the search is breadth first, and finds a counterexample with the fewest actions. Otherwise it
+ * expands states in the order of their progress, which needs the fewest expansions. It gives up after `statesMax`
+ * states. The result has the search's figures, `complete` if no state was omitted, and the `violation` with its `path`
+ * if there is one.
  */
 export function search(model, { shortest = false, statesMax = Infinity } = {}) {
   const states = new States(HEADER, shortest);
@@ -31,7 +32,7 @@ export function search(model, { shortest = false, statesMax = Infinity } = {}) {
       else if (states.add(after)) wait(after);
       place += 1;
     });
-    // A path is told by the places of its actions.
+    // Free the state. A path is reconstructed from the indexes of its actions.
     reached.state = undefined;
   }
   const complete = found === undefined && figures.expanded < statesMax;
@@ -40,8 +41,8 @@ export function search(model, { shortest = false, statesMax = Infinity } = {}) {
 }
 
 /**
- * Takes the actions once more, to tell them: among them the deliveries that change no replica, where a message that
- * they bring forth is delivered later.
+ * Replays the actions that led to the violation, to describe them. It includes a delivery that changes no replica if a
+ * message that it causes is delivered later.
  */
 function pathTo(model, found) {
   const places = [];

@@ -1,6 +1,6 @@
 /** Sequence Paxos in a search: see protocols.js. */
 
-/** More than a log and what is known of it can add. */
+/** Exceeds the progress that a log and its indexes can add. */
 const BALLOT_WEIGHT = 40;
 
 export function sequencePaxos(core) {
@@ -22,7 +22,7 @@ export function sequencePaxos(core) {
     ballotOf: (replica) => replica.heartbeat().ballot,
     decidingBallot: (replica) => replica._state.acceptedBallot,
     compare: compareBallots,
-    /** Only one member answered, which sees no leader. */
+    /** An election starts after a heartbeat round in which only one member replied, and that member sees no leader. */
     waysToStand: (heartbeats) => heartbeats.map(([from, { leaderBallot }]) => ({ from, leaderBallot })),
     inputToStand(_, { from, leaderBallot }) {
       const blind = { ballot: ZERO_BALLOT, leaderBallot, happy: false, leadingDecidedIndex: 0 };
@@ -36,13 +36,14 @@ export function sequencePaxos(core) {
 }
 
 /**
- * - The ends of accepts that are not answered yet are there to be counted, against a limit that a search does not come
- *   near, and for heartbeat rounds.
- * - What a member has accepted of the decided entries decides nothing any more: the decided index only grows. All of
- *   them were sent to it, because every step of a leader ends with sending what is there.
+ * Clears two things in a leader that no longer affect the search:
  *
- * Heartbeat rounds look at both, to notice a member that stands still. In an election the leader that stands again has
- * only one round to notice it in, and it takes three.
+ * - The ends of unacknowledged accepts. They only count toward a limit that a search never reaches.
+ * - A member's accepted index below the decided index, because the decided index only grows. The leader has sent that
+ *   member all those entries, because each of its steps ends by sending what it has.
+ *
+ * Heartbeat rounds read both, to detect a stalled member. That takes three rounds, and a leader that starts a new
+ * election gets only one.
  */
 function forget({ decidedIndex, _role }) {
   if (_role._phase?.type !== 'accepting') return;
@@ -60,7 +61,7 @@ function progressOf({ hardState, entries }, replica) {
   return onDisk + ballots + log.length + _decidedIndex + _durableLength + progressOfPhase(replica._role._phase);
 }
 
-/** Of a leader; a follower has no phase. */
+/** The progress of a leader's phase. A follower has no phase. */
 function progressOfPhase(phase) {
   if (phase === undefined) return 0;
   if (phase.type === 'preparing') return phase.promises.size;
@@ -70,7 +71,7 @@ function progressOfPhase(phase) {
   return progress;
 }
 
-/** In the order of ballots, for three members. */
+/** A weight that grows in the order of ballots, for three members. */
 function weightOf({ number, priority }) {
   return BALLOT_WEIGHT * (3 * number + priority);
 }

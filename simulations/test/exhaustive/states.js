@@ -1,34 +1,33 @@
 /**
- * The states that were reached, without those that can do no more than another one: of two that differ in nothing but
- * the messages in flight, the one with all messages of the other can do what the other can, because nothing has to be
- * delivered.
+ * The reached states, without those that another one subsumes. If two states differ only in their messages, and one has
+ * all messages of the other, it can do everything that the other can, because no message has to be delivered.
  */
 import { isWithin } from './message-set.js';
 
 export class States {
   #width;
   #shortest;
-  /** By what is not a message: the states, none of which has all messages of another. */
+  /** The states, grouped by their part other than the messages. Within a group, no state subsumes another. */
   #alike = new Map();
   #size = 0;
 
   /**
-   * `width`: how many numbers of a state come before its messages. `shortest`: one that was reached in fewer actions is
-   * gone on with, even if another one can do more.
+   * `width` is the number of a state's elements before its messages. With `shortest`, a state that was reached in fewer
+   * actions is still expanded, even if another one subsumes it.
    */
   constructor(width, shortest) {
     this.#width = width;
     this.#shortest = shortest;
   }
 
-  /** `states`: those that stay; `clusters`: how many of them differ in more than their messages. */
+  /** `states` counts the stored states, and `clusters` those that differ in more than their messages. */
   get figures() {
     return { states: this.#size, clusters: this.#alike.size };
   }
 
   /**
-   * Adds what was reached unless a state that is there can do as much. What can do less than it need not be gone on
-   * with: it is marked as `covered`.
+   * Adds the state unless a stored one subsumes it. The states that it subsumes are marked as `covered`, and need not
+   * be expanded.
    */
   add(reached) {
     const { state, depth } = reached;

@@ -1,15 +1,16 @@
 /** Raft and Multi-Paxos in a search: see protocols.js. */
 
 /**
- * The first entry of each of Raft's leaders. In a word it is the number of its term, so that those of two terms differ.
+ * The empty entry with which each Raft leader begins. In a log's string it appears as its term number, so that those of
+ * two terms differ.
  */
 const FIRST = '-';
 const emptyPayload = new TextEncoder().encode(FIRST);
 
-/** More than a log and what is known of it can add. */
+/** Exceeds the progress that a log and its indexes can add. */
 const TERM_WEIGHT = 60;
 
-/** Of those of production, the ones that count; without a majority a leader steps down at once. */
+/** The limits that matter to the search. A leader without a majority steps down after one round. */
 const limits = Object.freeze({
   messageEntryBytesMax: 2 ** 20,
   acceptsInFlightMax: 64,
@@ -63,8 +64,8 @@ function termLog({ entryText }, { checkWrite, ...own }) {
     decidingBallot: (replica) => replica.term,
     compare: (a, b) => a.number - b.number,
     /**
-     * Whoever is asked by a leader to take its place stands at once; whether it was a leader makes no difference to
-     * what must hold.
+     * `timeout-now` makes a replica start an election at once. The invariants do not depend on whether its sender was a
+     * leader.
      */
     waysToStand: ([[from] = []]) => [{ from }],
     inputToStand(replica, { from }) {
@@ -78,8 +79,8 @@ function termLog({ entryText }, { checkWrite, ...own }) {
 }
 
 /**
- * What is there for heartbeat rounds, and how many appends are under way, against a limit that a search does not come
- * near.
+ * Clears the fields that only heartbeat rounds read, and the appends in flight, which count toward a limit that a
+ * search never reaches.
  */
 function forget(replica) {
   replica.silentRounds = 0;

@@ -1,4 +1,4 @@
-/** What is to be gone on with: the lowest rank first, and of one rank what came last. */
+/** The states that wait to be expanded. The lowest rank comes first, and within a rank the newest state. */
 export class Waiting {
   #byRank = [];
   #lowest = 0;
