@@ -43,7 +43,7 @@ it.each(runs.filter(isSuited))('$protocol: $behaviour', (run) => {
   expect(complaintsOf(run)).toEqual([]);
 });
 
-/** By scenario: the only complaints that a protocol may cause which is unsuited to it. */
+/** By scenario: the only complaints that are allowed if the scenario does not apply to the protocol. */
 const SHORTCOMINGS: Record<string, RegExp> = {
   'leader-crash': /^no progress after the leader crashed/,
   'follower-crash': /^only \d+ operations (got a definite result|were answered under faults)/,

@@ -1,4 +1,4 @@
-/** Random mixes of faults; and that the checks do catch a cluster that loses data. */
+/** Random mixes of faults, and tests that the checks catch a cluster that loses data. */
 import { describe, expect, it } from 'vitest';
 import { seedsUpTo } from '@kvorum/test-support/sample';
 import type { Scenario } from '../src/run/run.ts';
@@ -14,7 +14,8 @@ function scenario(name: string): Scenario {
 }
 
 /**
- * How many seeds give a matching complaint, counted up to `enough`. Which seeds do changes with the order of events.
+ * The number of seeds with a matching complaint, counted up to `enough`. Which seeds match depends on the order of
+ * events.
  */
 function seedsThatComplain(complaintsOf: (seed: number) => readonly string[], pattern: RegExp, enough: number): number {
   let count = 0;
@@ -97,11 +98,11 @@ describe('the checks', () => {
   });
 
   it('catch disks that report what is not synced, once the power fails', () => {
-    // Between the report and the sync there is more going on in short turns.
+    // With short turns, more happens between a commit's report and its sync.
     const options = { seconds: 5, turnUsMax: 5 };
     expect(runScenario(unsynced(false), { seed: 1, ...options }).complaints).toEqual([]);
     const complaintsOf = (seed: number) => runScenario(unsynced(true), { seed, ...options }).complaints;
-    // Nodes that notice it themselves stay out, and nobody is left to serve.
+    // Nodes that detect the loss themselves stop serving, so a lack of progress counts too.
     expect(seedsThatComplain(complaintsOf, /violation|lost|had decided|no progress after healing/, 3)).toBe(3);
   });
 

@@ -1,4 +1,7 @@
-/** What clients do when nodes fall silent or move: stories that chaos runs told first. */
+/**
+ * Regression tests for clients whose nodes fall silent or move. Chaos runs first found these bugs, and each test's
+ * comment describes its bug.
+ */
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import type { ClientCore } from '@kvorum/client/core';
 import { describe, expect, it } from 'vitest';
@@ -37,7 +40,7 @@ function msUntilServed(world: World, core: ClientCore, timeoutMs: number, limitM
 }
 
 describe('a client', () => {
-  // Its operations were over before any of them had waited long enough to give the connection up.
+  // The client's operations timed out before any of them had waited long enough to abandon the connection.
   it.each(SEEDS)('abandons a silent connection even if its operations have short timeouts (seed %i)', (seed) => {
     const world = formed(seed);
     const { core } = world.client();
@@ -46,7 +49,7 @@ describe('a client', () => {
     expect(msUntilServed(world, core, 200, 60_000)).toBeLessThan(2500);
   });
 
-  // It waited until its attempt was over, a second, though the others had long elected another leader.
+  // The client waited a second for its attempt to time out, although the other nodes had long elected a new leader.
   it.each(SEEDS)('reaches the new leader within 400 ms when the old one is paused (seed %i)', (seed) => {
     const world = formed(seed);
     const { core } = world.client();
@@ -55,7 +58,7 @@ describe('a client', () => {
     expect(msUntilServed(world, core, 5000, 5000)).toBeLessThan(400);
   });
 
-  // Each of them asked again and again for itself: 13,000 frames in a second.
+  // Each operation retried separately, which took 13,000 frames in a second.
   it.each(['get', 'put'] as const)(
     'does not retry each of 500 waiting operations separately while there is no quorum (%s)',
     (type) => {
@@ -86,8 +89,7 @@ describe('a client', () => {
     },
   );
 
-  // Each node had stood still before, and nothing had been asked of it since: only the silent one seemed to be in
-  // reach.
+  // Each node had been paused before and not been contacted since, so only the silent node seemed reachable.
   it.each(SEEDS)('finds the new leader among nodes that were unresponsive earlier (seed %i)', (seed) => {
     const world = formed(seed);
     const { core } = world.client();
@@ -102,7 +104,7 @@ describe('a client', () => {
     }
   });
 
-  // Nobody took the request for a session, which is no operation, for a sign of silence.
+  // A request for a session is not an operation, so its missing reply did not count as silence.
   it.each(SEEDS)('abandons a silent connection on which it is opening a session (seed %i)', (seed) => {
     const world = formed(seed);
     const { core, process } = world.client();
@@ -114,7 +116,7 @@ describe('a client', () => {
     expect(msUntilServed(world, core, 60_000, 60_000)).toBeLessThan(2500);
   });
 
-  // Every few of its requests it tried the others again, and each time a request waited for that.
+  // The client retried the unreachable nodes every few requests, and each retry delayed a request.
   it.each(SEEDS)(
     'routes through the only reachable node, and reconnects to the others after healing (seed %i)',
     (seed) => {
@@ -139,7 +141,7 @@ describe('a client', () => {
     },
   );
 
-  // It worked with one node only, and knew of the others what was true when it came.
+  // The client used only one node, and never refreshed the addresses of the others.
   it.each(SEEDS)('learns the new address of a node to which it sends no operations (seed %i)', (seed) => {
     const world = formed(seed);
     const { core } = world.client();

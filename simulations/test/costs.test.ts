@@ -1,6 +1,7 @@
 /**
- * What operations cost, counted: as few frames and commits as the protocol needs, and a hundred of one turn cost what
- * one does. Who has to change a figure here says why. That a commit is synced once is tested with real servers.
+ * Counts the frames and commits of operations. They must be the protocol's minimum, and a batch of 100 must cost the
+ * same as one. A commit that changes a figure here must say why. Tests with real servers check that a commit is synced
+ * once.
  */
 import type { Operation } from '@kvorum/client/core';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
@@ -9,11 +10,13 @@ import { describe, expect, it } from 'vitest';
 import { World } from '../src/world/world.ts';
 
 const SEEDS = [1, 2, 3];
-/** What they send each other anyway. */
+/** The messages that nodes exchange even without operations. */
 const regular = new Set(['heartbeat-request', 'heartbeat-reply', 'commits']);
 const isOfOperations = (frame: Uint8Array): boolean => decodePeerFrame(frame).some(({ type }) => !regular.has(type));
 
-/** The client knows where the leader is. Everything that the operations caused has happened when it returns. */
+/**
+ * Measures `count` concurrent operations of a client that knows the leader, including the messages after their replies.
+ */
 function cost(seed: number, count: number, operation: (place: number) => Operation): unknown {
   const world = new World({ seed, nodes: 3, partitions: 1, replication: 3 });
   world.startAll();
@@ -47,12 +50,12 @@ const get = (place: number): Operation => ({ type: 'get', key: encodeUtf8(`key-$
 
 describe.each([1, 100])('a batch of %i', (count) => {
   it.each(SEEDS)('puts costs one request, six peer frames, three commits and one reply (seed %i)', (seed) => {
-    // Accepted by both followers, each by a frame and its answer, and both hear that it is decided; on three disks.
+    // Each of the two followers takes an accept, its reply and a decide. All three disks commit.
     expect(cost(seed, count, put)).toEqual({ requests: 1, frames: 6, commits: 3, replies: 1 });
   });
 
   it.each(SEEDS)('gets costs one request, four peer frames, no commit and one reply (seed %i)', (seed) => {
-    // The leader asks both whether it still is one.
+    // The leader asks both followers to confirm its leadership.
     expect(cost(seed, count, get)).toEqual({ requests: 1, frames: 4, commits: 0, replies: 1 });
   });
 });

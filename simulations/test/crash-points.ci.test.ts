@@ -1,4 +1,4 @@
-/** The power goes at every point of a small run at which a crash would leave something else behind. */
+/** The power fails at each crash point of a short run. */
 import { describe, expect, it } from 'vitest';
 import { sampleOf } from '@kvorum/test-support/sample';
 import { crashAt, crashPointsOf, distinctPoints } from '../src/run/crash-points.ts';
@@ -8,14 +8,14 @@ const SEED = 1;
 const points = crashPointsOf(SEED);
 const chosen = sampleOf(distinctPoints(points), 96);
 
-/** So many that a test of them takes seconds. */
+/** A test of this many points takes a few seconds. */
 const PORTION = 200;
 function inPortions<T>(all: readonly T[]): (readonly T[])[] {
   return Array.from({ length: Math.ceil(all.length / PORTION) }, (_, place) =>
     all.slice(place * PORTION, (place + 1) * PORTION),
   );
 }
-/** Where no commit is under way, the crash leaves the same behind either way. */
+/** Only a point with a commit in flight is also tried with that commit lost. */
 const runs = [
   ...inPortions(chosen).map((portion) => ['on disk', portion, true] as const),
   ...inPortions(chosen.filter((point) => point.writing)).map((portion) => ['lost', portion, false] as const),

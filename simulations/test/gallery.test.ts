@@ -1,4 +1,4 @@
-/** Every run of the gallery has the events that are told of it: a scene throws if one of them is missing. */
+/** Every run of the gallery has the events that its sentences describe. A scene throws if one is missing. */
 import { describe, expect, it } from 'vitest';
 import { sampleOf } from '@kvorum/test-support/sample';
 import { scenes } from '../src/gallery/scenes.ts';

@@ -41,7 +41,7 @@ describe.each(sampleOf([1, 2, 3], 3))('seed %i', (seed) => {
       put(KEYS);
       world.runFor(300);
     });
-    // The prepares, home's decision on a majority, and the finishes.
+    // Every node syncs its prepares, a majority syncs the coordinator's decision, and every node syncs its finishes.
     expect(syncs).toBe(nodes + 2 + nodes);
   });
 

@@ -1,7 +1,6 @@
 /**
- * Log time is what has passed by the monotonic clocks of those who propose. It used to be the highest wall clock of a
- * leader: one entry of a leader an hour ahead expired every session, and then time stood still until the true hour had
- * passed.
+ * Log time advances by the proposers' monotonic clocks. It used to be the highest wall clock of a leader. One entry of
+ * a leader that was an hour ahead then expired every session, and stopped log time for that hour.
  */
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import type { ClientCore } from '@kvorum/client/core';
@@ -27,7 +26,7 @@ function leaderOf(world: World): ProcessId {
   return find() as ProcessId;
 }
 
-/** The session of the client's group; a put opens one if there is none. */
+/** Puts a key, which opens the client's session if it has none. */
 function put(world: World, core: ClientCore): void {
   let outcome: unknown;
   core.submit({ type: 'put', key, value: key }, 5000, (result) => (outcome = result));

@@ -20,7 +20,7 @@ function losePackets({ network }: World, process: number, others: readonly numbe
   }
 }
 
-/** The processes that turn a load balancer away because of their network. */
+/** The processes that fail the load balancer's check because of their network. */
 function shunned(world: World): number[] {
   return world.up.filter((process) =>
     servingChecks(world.node(process).report()).some(({ name, trouble }) => name === 'prompt' && trouble),

@@ -1,10 +1,10 @@
-/** What nodes measure goes through one port, in simulation too, where it can be looked at. */
+/** A node's metrics go through one port, so a simulation can read them. */
 import type { MetricName } from '@kvorum/common';
 import { encodeUtf8, groupOfKey, settingsWith } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { World } from '../src/world/world.ts';
 
-/** Of all series of the family with these labels on all nodes that are up, but for one. */
+/** The sum of the family's series with these labels, over all running nodes except `without`. */
 function sumOf(world: World, name: MetricName, labels = '', without?: number): number {
   let sum = 0;
   for (const process of world.up) {

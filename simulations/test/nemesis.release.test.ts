@@ -1,4 +1,4 @@
-/** What faults leave behind: nothing after healing, and nothing in the choices of a run that leaves one out. */
+/** Healing ends every fault, and omitting a fault does not change a run's other random choices. */
 import { describe, expect, it } from 'vitest';
 import { Nemesis } from '../src/faults/nemesis.ts';
 import { runScenario } from '../src/run/run.ts';
@@ -33,7 +33,7 @@ describe('a fault that is left out', () => {
     const choices = (seed: number, without: readonly number[]): string[] =>
       runScenario(chaos, { seed, seconds: 15, without })
         .deeds.map(({ kind, text }) => `${kind}: ${text}`)
-        // The partial partition at the end is one among the nodes whose disks are sound.
+        // Ignore the final partial partition, which depends on which disks are intact.
         .filter((choice) => !choice.startsWith('cut: only the links'));
     let flips = 0;
     for (let seed = 1; seed <= 16; seed += 1) {

@@ -1,6 +1,6 @@
 /**
- * An older copy of a node's data that nobody was there to notice: members have acknowledged different things, and must
- * not go on as if not.
+ * A node restarts from an older copy of its data, and no peer can detect that. Members have then acknowledged different
+ * entries, and must stop instead of ignoring it.
  */
 import { encodeUtf8 } from '@kvorum/common';
 import { expect, it } from 'vitest';

@@ -47,7 +47,7 @@ export class SlowDiskRig {
     for (const process of this.world.processes) this.world.disk(process).slowness = byProcess[process] ?? 1;
   }
 
-  /** Makes every read of the process's state take so long, and asks for every key. */
+  /** Makes every read of the process's state take `readMs`, and starts a get of every key. */
   readSlowly(process: number, readMs: number): void {
     const loadUs = [1000 * readMs, 1000 * readMs] as const;
     this.world.disk(process).readFault = { loadUs, cachedRecordsMax: 0, heldRecordsMax: Infinity };

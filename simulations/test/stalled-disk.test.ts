@@ -1,4 +1,4 @@
-/** What the log says when a disk hangs or is full: the network is not to blame. */
+/** When a disk hangs or is full, the log must blame the disk and not the network. */
 import { encodeUtf8 } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { processName } from '../src/world/process-name.ts';

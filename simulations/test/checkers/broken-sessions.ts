@@ -1,4 +1,4 @@
-/** Histories that break a session guarantee, each with how the complaint begins. */
+/** Histories that break a session guarantee, each with the beginning of the expected complaint. */
 import type { Call } from '../../src/checkers/index.ts';
 import { cas, casMismatch, casVersion, casVersionMismatch, get, put, remove, type Interval } from './calls.ts';
 

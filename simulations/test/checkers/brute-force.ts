@@ -1,8 +1,8 @@
 /**
- * The plain definition of linearizability for one key: try every order that respects real time, every choice of which
- * indeterminate writes happen, and every version such a write can get. Slow, and meant to be plainly right; it shares
- * nothing with the checker but the types of a history. The only shortcut: what is left to do depends on the remaining
- * calls and the state of the key alone, so a pair of these that failed is not tried twice.
+ * Linearizability of one key, by its definition. It tries every order that respects real time, every choice of the
+ * indeterminate writes that take effect, and every version that such a write can get. It is slow but obviously correct,
+ * and shares only the types of a history with the real checker. Its one shortcut is to skip a pair of remaining calls
+ * and key state that has already failed.
  */
 
 import type { Call } from '../../src/checkers/index.ts';
@@ -17,7 +17,7 @@ interface KeyState {
 export function isLinearizable(calls: readonly Call[]): boolean {
   const relevant = calls.filter(({ kind, result }) => result !== 'failed' && !(kind === 'get' && result === 'unknown'));
   const reported = relevant.map(({ result }) => (typeof result === 'object' ? (result.version ?? 0) : 0));
-  // Above all reported versions, one for each call is enough: nobody can tell such versions apart but by their order.
+  // One extra version per call suffices, because versions above all reported ones differ only in their order.
   const versionMax = Math.max(0, ...reported) + relevant.length;
   const failed = new Set<string>();
 
@@ -45,7 +45,7 @@ export function returnedBefore(one: Call, other: Call): boolean {
   return one.order[1] < other.order[0];
 }
 
-/** All states the key can be in after the call took effect and answered what it answered. */
+/** All states that the key can have after the call has taken effect with its recorded result. */
 function statesAfter(call: Call, state: KeyState, versionMax: number): KeyState[] {
   const current = state.value === undefined ? undefined : state.latest;
   const sees = (seen: { value: string | undefined; version: number | undefined }) =>

@@ -7,7 +7,7 @@ const on = (key: string, ...calls: readonly Call[]): Call[] => calls.map((call) 
 
 const FINE = on('fine', put(1, [0, 5], 'a', 1), get(2, [10, 15], 'a', 1));
 const STALE = on('stale', put(1, [0, 5], 'a', 1), get(2, [10, 15], undefined));
-/** Needs three configurations at least. */
+/** Checking this history takes at least three steps of the search. */
 const LONG = on('long', put(1, [0, 5], 'a', 1), put(1, [10, 15], 'b', 2), put(1, [20, 25], 'c', 3));
 
 describe('the verdict on a history', () => {

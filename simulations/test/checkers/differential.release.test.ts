@@ -12,7 +12,7 @@ import {
 } from './random-history.ts';
 import { report } from './report.ts';
 
-/** Four of five have a correct key behind them. */
+/** Four fifths of the histories are recorded from a correct key. */
 const HISTORIES = Number(process.env['CHECKER_HISTORIES'] ?? 50_000);
 const RECORDED = Math.floor(HISTORIES * 0.8);
 const ARBITRARY = HISTORIES - RECORDED;
@@ -29,7 +29,7 @@ function shapeOf(draw: Draw): HistoryShape {
   };
 }
 
-/** The order a verdict names must respect real time, hold all definite calls, and be legal one after another. */
+/** The order in a verdict must respect real time, contain all definite calls, and be a legal sequential history. */
 function isWitness(calls: readonly Call[], path: readonly number[]): boolean {
   const named = path.map((index) => calls[index]!);
   const definite = calls.filter(({ result }) => typeof result === 'object');
@@ -42,7 +42,7 @@ function isWitness(calls: readonly Call[], path: readonly number[]): boolean {
   return complete && inTime && isLinearizable(oneByOne);
 }
 
-/** Checks it both ways, and returns whether it is linearizable. */
+/** Requires that the checker and the brute-force search agree, and returns whether the history is linearizable. */
 function compare(seed: number, calls: readonly Call[]): boolean {
   const { verdict, longestPrefix } = checkKey(calls);
   const right = isLinearizable(calls) ? 'linearizable' : 'violation';

@@ -1,5 +1,6 @@
 /**
- * What each checker must refuse: inputs that mutants of the checkers are tried on (../planted-bugs/bugs/checkers.js).
+ * The inputs that each checker must reject. The checkers' mutants (../planted-bugs/bugs/checkers.js) are tested with
+ * them.
  */
 import type * as CheckersModule from '../../src/checkers/index.ts';
 import type { Call, EndedOperation, LevelRead, LevelWrite, ReplicaState, SumCall } from '../../src/checkers/index.ts';
@@ -9,7 +10,7 @@ import { KEY, cas, get, lostGet, put } from './calls.ts';
 
 export type Checkers = typeof CheckersModule;
 
-/** By name: the complaints, none where the checkers are blind. */
+/** For each input, a function that returns the checkers' complaints. An empty list means that they missed it. */
 export type KnownBad = Readonly<Record<string, (checkers: Checkers) => readonly unknown[]>>;
 
 const fine = [put(1, [0, 5], 'a', 1), get(2, [10, 15], 'a', 1)].map((call) => ({ ...call, key: 'fine' }));
@@ -77,7 +78,10 @@ const operation = (changes: Partial<EndedOperation>) => (checkers: Checkers) => 
 
 type LevelCall = LevelRead | LevelWrite;
 
-/** One after another, such as `[1, 'writes', 'x', 1]`: client, what it does, key, version. Reads are at this level. */
+/**
+ * Builds sequential calls from steps such as `[1, 'writes', 'x', 1]`: client, action, key and version. Reads have the
+ * given level.
+ */
 const levelCalls = (
   level: LevelRead['level'],
   ...steps: readonly (readonly [client: number, verb: 'writes' | 'reads', key: string, version: number])[]
@@ -100,7 +104,7 @@ const twoWrites = [
   [1, 'writes', 'x', 2],
 ] as const;
 
-/** After a put that has version 2; by member, the version that it has in the end. */
+/** Checks a history with one put of version 2, given each member's final version. */
 const converged =
   (...versions: readonly number[]) =>
   ({ convergenceComplaints }: Checkers) => {

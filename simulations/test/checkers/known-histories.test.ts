@@ -109,7 +109,8 @@ const GOOD: Record<string, readonly Call[]> = {
     put(4, at(40), 'c', 4),
     get(4, at(50), 'x', 5),
   ],
-  // Found by searching for a history on which forgetting what a repeated dead end missed gives a false violation.
+  // Found by a search. A checker that forgets which indeterminate writes a repeated dead end lacked reports a false
+  // violation here.
   'a dead end met again under other indeterminate writes': [
     put(2, at(2), 'v2', 'unknown'),
     put(4, at(6), 'v2', 'unknown'),
@@ -139,7 +140,7 @@ describe('linearizable histories', () => {
 
 describe('violations', () => {
   it.each(Object.entries(badHistories))('%s', (_, calls) => {
-    // A key that is fine does not cover up for the one that is not.
+    // A linearizable key must not hide the violation of another.
     const fine = [put(1, at(0), 'a', 1), get(2, at(10), 'a', 1)].map((call) => ({ ...call, key: 'fine' }));
     const result = checkHistory([...fine, ...calls]);
     expect(result.verdict).toBe('violation');

@@ -74,7 +74,7 @@ it('leaves out writes of unknown outcome that nobody has seen, and places those 
   const lost: Call = { ...call(0, 1, 'write', 'x', 1), kind: 'write', version: undefined, returnedMs: Infinity };
   const [before, after] = [call(5, 1, 'read', 'x', 0), call(6, 2, 'read', 'x', 1)];
   expect(checkSequential([lost, before])).toEqual([]);
-  // It happened after the client had given it up.
+  // The write may take effect after its client has given up.
   expect(checkSequential([lost, before, after])).toEqual([]);
   expect(checkSequential([lost, after, call(7, 2, 'read', 'x', 0)])).toHaveLength(1);
   expect(checkCausal(asCausal([lost, after, call(7, 2, 'read', 'x', 0)]))).toHaveLength(1);
@@ -83,9 +83,9 @@ it('leaves out writes of unknown outcome that nobody has seen, and places those 
 const levels = ['sequential', 'causal', 'eventual'] as const;
 
 /**
- * Clients with a call at a time each. Reads see any write that has begun, and the versions of a key need not follow
- * time; some writes are never answered. In half of the histories all reads are sequential. Each call has its version
- * here, whoever was told.
+ * A random history in which each client makes one call at a time. A read may see any write that has begun, and a key's
+ * versions need not follow real time. Some writes have an unknown outcome, but every call has its true version here. In
+ * half of the histories all reads are sequential.
  */
 function randomCalls(draw: Draw): Call[] {
   const isMixed = draw(1) === 0;
@@ -116,9 +116,7 @@ function randomCalls(draw: Draw): Call[] {
   });
 }
 
-/**
- * What a checker is told: some writes deleted their key, and of a write that was not answered nobody knows the version.
- */
+/** The history as a checker gets it: some writes are deletes, and a write of unknown outcome has no version. */
 function asTold(calls: readonly Call[], isDelete: (key: string, version: number) => boolean): Call[] {
   return calls.map((each) => {
     const { key, version = 0, returnedMs } = each;
@@ -129,7 +127,7 @@ function asTold(calls: readonly Call[], isDelete: (key: string, version: number)
   });
 }
 
-/** Tries every order of the writes and the sequential reads that is that of each client. */
+/** Tries every order of the writes and sequential reads that respects each client's own order. */
 function hasOrder(calls: readonly Call[], latest: Readonly<Record<string, number>> = { x: 0, y: 0 }): boolean {
   if (calls.length === 0) return true;
   return calls.some((next, place) => {
@@ -141,13 +139,16 @@ function hasOrder(calls: readonly Call[], latest: Readonly<Record<string, number
   });
 }
 
-/** Of one client. What was never answered may happen at any later time. */
+/**
+ * Whether `earlier` precedes a later call of the same client. A write of unknown outcome may take effect at any later
+ * time.
+ */
 const isFollowedBy = (earlier: Call, { client }: Call): boolean =>
   earlier.client === client && earlier.returnedMs !== Infinity;
 
 /**
- * No read misses a write of its key that came before it, by any chain of one client's calls and of reads of what others
- * wrote.
+ * Whether no read misses a write of its key that causally precedes it, through any chain of a client's own order and
+ * reads of others' writes.
  */
 function isCausal(calls: readonly Call[]): boolean {
   const causesOf = (last: Call, found = new Set<Call>()): Set<Call> => {
@@ -174,7 +175,7 @@ it(`agrees with the plain definitions on ${HISTORIES} small histories`, () => {
     const random = randomCalls(draw);
     const isSeen = ({ key, version }: Call): boolean =>
       random.some((each) => each.kind === 'read' && each.key === key && each.version === version);
-    // What nobody has seen and nobody was told may never have happened.
+    // A write of unknown outcome that no read saw may never have happened.
     const known = random.filter((each) => each.returnedMs !== Infinity || isSeen(each));
     const deleted = random.filter(({ returnedMs }) => returnedMs !== Infinity && draw(4) === 0);
     const calls = asTold(random, (key, version) =>
@@ -191,7 +192,7 @@ it(`agrees with the plain definitions on ${HISTORIES} small histories`, () => {
     if (verdicts.sequential) counts.sequential += 1;
     if (verdicts.causal) counts.causal += 1;
   }
-  // Both verdicts are frequent, and there are histories that only one of them allows.
+  // Both verdicts are frequent, and some histories are causal but not sequential.
   expect(counts.sequential).toBeGreaterThan(HISTORIES / 10);
   expect(counts.causal - counts.sequential).toBeGreaterThan(HISTORIES / 100);
   expect(counts.causal).toBeLessThan((HISTORIES * 9) / 10);

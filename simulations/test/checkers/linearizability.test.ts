@@ -4,7 +4,7 @@ import { cas, casMismatch, get, put } from './calls.ts';
 import { drawFrom, randomHistory } from './random-history.ts';
 import { report } from './report.ts';
 
-/** About 2 % of the calls end as indeterminate: a call has two occasions to. */
+/** About 2 % of the calls end as indeterminate, because each has two chances of 1 %. */
 const LONG = { operations: 10_000, clients: 10, unknownPercent: 1, failedPercent: 1, order: false } as const;
 
 describe('a long history', () => {

@@ -1,6 +1,6 @@
 /**
- * Small random histories of one key for the differential test: clients run against a correct key, one event at a time,
- * with timeouts whose call takes effect later or never; then some results and times may be falsified.
+ * Small random histories of one key for the differential test. Clients run against a correct key, one event at a time.
+ * A call that times out takes effect later or never. Some results and times may then be falsified.
  */
 
 import { uniformInt } from 'pure-rand/distribution/uniformInt';
@@ -18,7 +18,7 @@ export function drawFrom(seed: number): Draw {
 export interface HistoryShape {
   readonly operations: number;
   readonly clients: number;
-  /** Of calls, in percent. */
+  /** The percentages of calls that end as unknown and as failed. */
   readonly unknownPercent: number;
   readonly failedPercent: number;
   /** How many different values are written; 0: each write has its own. */
@@ -40,7 +40,7 @@ interface InFlight {
   result: object | undefined;
 }
 
-/** A correct key, and the recording of what its clients see. */
+/** Simulates clients of a correct key, and returns their history. */
 export function randomHistory(draw: Draw, shape: HistoryShape): Call[] {
   const calls: Call[] = [];
   const flying = new Map<number, InFlight>();
@@ -128,8 +128,8 @@ export function randomHistory(draw: Draw, shape: HistoryShape): Call[] {
 }
 
 /**
- * No key behind it at all: a few indeterminate writes and a few arbitrary answers over few values, so that the answers
- * can often be explained only by chains of indeterminate writes, if at all.
+ * A history that comes from no real key: a few indeterminate writes, and a few arbitrary results over a few values.
+ * Often only chains of indeterminate writes can explain the results, if anything can.
  */
 export function arbitraryHistory(draw: Draw): Call[] {
   const values = 1 + draw(2);
@@ -168,10 +168,10 @@ export function arbitraryHistory(draw: Draw): Call[] {
   return calls.map((call, client) => ({ client, key: KEY, ...call }) as Call);
 }
 
-/** What can be falsified, and how often each was. */
+/** The ways in which a history can be falsified. */
 export type Falsification = 'version' | 'versions swapped' | 'value read' | 'answer' | 'time' | 'failed' | 'unknown';
 
-/** A copy of the history with something in it changed, which may or may not make it wrong. */
+/** A copy of the history with one change, which may or may not make it illegal. */
 export function falsified(
   draw: Draw,
   calls: readonly Call[],
@@ -203,7 +203,7 @@ const FALSIFICATIONS = Object.entries(WEIGHTS).flatMap(([change, weight]) =>
   Array.from({ length: weight }, () => change as Falsification),
 );
 
-/** The changed call, and the other one when that changes too. */
+/** Returns the changed call, and also `other` if that changes too. */
 function changeOf(draw: Draw, change: Falsification, call: Call, other: Call): readonly [Call, Call?] | undefined {
   const { result } = call;
   const as = (fields: object): Call => ({ ...call, ...fields });
@@ -221,10 +221,10 @@ function changeOf(draw: Draw, change: Falsification, call: Call, other: Call): r
     case 'value read':
       if (typeof result === 'string' || !('value' in result) || result.value === undefined) return undefined;
       return [as({ result: { ...result, value: `v${draw(3)}` } })];
-    case 'answer': // What another operation of this kind was answered.
+    case 'answer': // Give the call the result of another operation of the same kind.
       if (other === call || other.kind !== call.kind || typeof result === 'string') return undefined;
       return typeof other.result === 'string' ? undefined : [as({ result: other.result })];
-    case 'time': // It happened at another time.
+    case 'time': // Move the call in time.
       if (result === 'unknown') return [as({ invokedAt: other.invokedAt })];
       return [as({ invokedAt: call.invokedAt + 4, returnedAt: call.returnedAt + 4 })];
     case 'failed': // The client was told that it failed.

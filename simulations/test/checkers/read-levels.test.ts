@@ -1,4 +1,4 @@
-/** What each level forbids is refused, and what it allows is not. */
+/** The checker of read levels must reject what each level forbids, and accept what it allows. */
 import { describe, expect, it } from 'vitest';
 import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import type { LevelRead, LevelWrite } from '../../src/checkers/index.ts';
@@ -31,7 +31,7 @@ function read(
   };
 }
 
-/** Of a state that has that revision. */
+/** A read that finds the key absent at this revision. */
 function absent(client: number, level: LevelRead['level'], revision: number, invokedMs: number): LevelRead {
   return { ...read(client, level, [0, undefined], invokedMs), revision };
 }
@@ -66,7 +66,7 @@ describe('a read of an older write', () => {
     const [last, none] = [read(2, 'session', [5, 'two'], 60), absent(2, 'session', 7, 61)];
     expect(complaints(one, two, gone, last, none)).toEqual([]);
     expect(complaints(one, two, gone, last, none, read(2, 'session', [5, 'two'], 62))).toHaveLength(1);
-    // It may have been another delete, of which nobody knows the version.
+    // The read may have seen another delete, whose version is unknown.
     const unknown = write(3, undefined, undefined, [31, Infinity]);
     expect(complaints(one, two, gone, unknown, last, none, read(2, 'session', [5, 'two'], 62))).toEqual([]);
   });
@@ -115,8 +115,9 @@ const judged = ['linearizable', 'bounded', 'session', 'eventual'] as const;
 const AGE_MS = 3;
 
 /**
- * Clients with a call at a time each, on two keys of a group: some write or delete, some are not told what came of
- * their write. Reads see any write that has begun, or nothing, and versions need not follow time.
+ * A random history on two keys of one group, in which each client makes one call at a time. Some writes are deletes,
+ * and some have an unknown outcome. A read may see any write that has begun, or no value, and versions need not follow
+ * real time.
  */
 function randomCalls(draw: Draw): (LevelRead | LevelWrite)[] {
   const free = [0, 0, 0];
@@ -143,9 +144,12 @@ function randomCalls(draw: Draw): (LevelRead | LevelWrite)[] {
   });
 }
 
-/** Of each read alone: is it what its state has, and which later write of its key must it not have missed? */
+/**
+ * Checks each read by the definitions: it must match the state at its revision, and miss no write that its level
+ * requires.
+ */
 function isKept(calls: readonly (LevelRead | LevelWrite)[]): boolean {
-  // A write whose client was told nothing counts once somebody has read it.
+  // A write of unknown outcome counts once a read has seen it.
   const writes = calls.flatMap((call) => {
     if (call.kind === 'read') return [];
     const seen = calls.find(({ kind, value }) => kind === 'read' && value !== undefined && value === call.value);

@@ -50,7 +50,8 @@ describe('the session guarantees', () => {
   it.each(Object.entries(brokenSessions))('are broken by %s', (_, [complaint, calls]) => {
     const complaints = sessionComplaints(calls);
     expect(complaints[0]).toContain(complaint);
-    // Whatever breaks a guarantee is no linearizable history either, but for the recorder's own mistake.
+    // A history that breaks a guarantee is not linearizable either, unless the complaint is about a client's
+    // overlapping calls.
     if (!complaint.includes('at a time')) expect(checkHistory(calls).verdict).toBe('violation');
   });
 
@@ -83,8 +84,8 @@ describe('the session guarantees', () => {
 
 describe('histories of a correct key', () => {
   const SEEDS = 4_000;
-  // Without sequence numbers, operations of a client that meet at a tick have an order here, but not for
-  // linearizability.
+  // Use sequence numbers. Without them, a client's operations that meet at one tick are ordered for the session
+  // checker, but concurrent for the linearizability checker.
   const shape = { operations: 12, clients: 3, unknownPercent: 8, failedPercent: 8, values: 0, order: true };
 
   it(`keep all guarantees, ${SEEDS} times`, () => {

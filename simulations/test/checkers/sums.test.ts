@@ -1,9 +1,9 @@
-/** The check of sums: histories that fit one order, and each way in which one cannot. */
+/** The checker of sums: linearizable histories, and each kind of violation. */
 import { describe, expect, it } from 'vitest';
 import type { SumCall } from '../../src/checkers/index.ts';
 import { sumComplaints } from '../../src/checkers/index.ts';
 
-/** "add 1 0-2": it gave 1, was asked at 0 and answered at 2; "add ? 3": its outcome is unknown. */
+/** "add 1 0-2" returned 1, was invoked at 0 and returned at 2. "add ? 3" has an unknown outcome. */
 function history(...lines: string[]): SumCall[] {
   return lines.map((line) => {
     const [kind, value, times = ''] = line.split(' ');
@@ -78,16 +78,14 @@ describe('the sum checker, on invalid histories', () => {
   });
 });
 
-/**
- * By brute force: some order of the calls, in which those of unknown outcome may be left out, gives what was answered.
- */
+/** Whether some order of the calls explains all results, by brute force. Calls of unknown outcome may be omitted. */
 function fitsSomeOrder(calls: readonly SumCall[], final: number, sum = 0): boolean {
   if (calls.every(({ value }) => value === 'unknown') && sum <= final) {
     const rest = calls.length;
     if (final - sum <= rest) return true;
   }
   return calls.some((call, place) => {
-    // Whoever returned before this one was invoked comes first.
+    // A call that returned before this one was invoked must come first.
     if (calls.some((other) => other !== call && other.returned < call.invoked)) return false;
     const after = call.kind === 'add' ? sum + 1 : sum;
     if (call.value !== 'unknown' && call.value !== after) return false;

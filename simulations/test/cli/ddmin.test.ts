@@ -1,4 +1,4 @@
-/** Delta debugging on predicates that are known. */
+/** Delta debugging, on predicates whose answers are known. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ddmin } from '../../src/cli/ddmin.ts';

@@ -1,4 +1,4 @@
-/** What the command line understands, and how it refuses the rest. */
+/** The flags that the command line accepts, and its errors for the others. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** A long run can be stopped anywhere, and adds up to the same; what it writes down is what ran. */
+/** A long run gives the same totals wherever it is interrupted, and its report matches the runs. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -50,13 +50,13 @@ interface Ended {
   readonly made: number;
 }
 
-/** Interrupted after so many runs. */
+/** Performs a long run that is interrupted after `stopAfter` runs. */
 async function ran(stopAfter: number, changes: Partial<LongRunFlags> = {}, source = clean): Promise<Ended> {
   const output = new KeptOutput();
   const tasks: Task[] = [];
   const controller = new AbortController();
   const lane = (task: Task): Promise<Outcome | undefined> => {
-    // As a worker that is killed in the middle of a run.
+    // Behave like a worker that is killed in the middle of a run.
     if (tasks.length === stopAfter) controller.abort();
     if (controller.signal.aborted) return Promise.resolve(undefined);
     tasks.push(task);

@@ -1,4 +1,4 @@
-/** Made-up runs, and an output that keeps what it is told. */
+/** Made-up runs, and an output that records its lines. */
 import type { Output } from '../../src/cli/console.ts';
 import { ProgressLine } from '../../src/cli/progress.ts';
 import type { Outcome, Task } from '../../src/cli/task.ts';

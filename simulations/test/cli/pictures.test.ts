@@ -1,4 +1,4 @@
-/** A run is drawn without being changed. */
+/** Recording a run for its report must not change the run. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** The line that says how far it is. */
+/** The line of progress. */
 import { describe, expect, it } from 'vitest';
 import { ProgressLine, progressText } from '../../src/cli/progress.ts';
 

@@ -7,7 +7,7 @@ import { firedFaults, shrink } from '../../src/cli/shrink.ts';
 import { performTask, unfinished } from '../../src/cli/task.ts';
 import type { Run, RunOptions, Scenario } from '../../src/run/run.ts';
 
-/** A fault every half second; what is wrong with the cluster depends on which of them happened. */
+/** A scenario with a fault every half second. `complain` decides from the injected faults whether the run fails. */
 function faulty(complain: (run: Run, fired: ReadonlySet<number>) => void): Scenario {
   return {
     name: 'faulty',
@@ -68,7 +68,7 @@ describe('a run that fails when two faults both happened', () => {
 
 it('shrinking also removes faults that appear only after others are removed', async () => {
   const scenario = faulty((run, fired) => {
-    // Without the fault 3 there are more of them.
+    // Omitting fault 3 causes further faults.
     if (!fired.has(3)) for (let i = 0; i < 5; i += 1) run.nemesis.jumpClock(0, 1);
     run.expect(!fired.has(2), 'it happened');
   });

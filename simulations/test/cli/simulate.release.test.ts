@@ -1,4 +1,4 @@
-/** The command as a whole, on runs that are made up; and once for real. */
+/** The whole command, mostly on made-up runs, and also as a real process. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { tmpdir } from 'node:os';

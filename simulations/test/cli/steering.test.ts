@@ -1,4 +1,4 @@
-/** A search that goes after what few runs reach. */
+/** The coverage-guided search. */
 import { describe, expect, it } from 'vitest';
 import { formatBranches, parseBranches } from '../../src/cli/branches.ts';
 import { Reach } from '../../src/cli/reach.ts';
@@ -8,7 +8,9 @@ import { outcomeOf } from './outcomes.ts';
 
 const batches = [{ scenario: 'chaos-3', firstSeed: 1, seeds: 200, options: { seconds: 60 } }];
 
-/** Steers runs of which one seed alone reaches something at a time, unless its runs part before that. */
+/**
+ * Steers made-up runs in which only one seed reaches a rare item, and only if its run does not branch before that time.
+ */
 function steered(): { readonly tasks: Task[]; readonly rare: number } {
   const steering = new Steering(batches);
   const tasks: Task[] = [];

@@ -1,4 +1,4 @@
-/** What many runs add up to, and how it is told. */
+/** The tally of many runs, and its summary. */
 import { describe, expect, it } from 'vitest';
 import { summaryText } from '../../src/cli/summary.ts';
 import type { Tally } from '../../src/cli/tally.ts';

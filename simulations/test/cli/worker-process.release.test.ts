@@ -1,4 +1,4 @@
-/** Runs in child processes: what dies is told, what is stopped stops. */
+/** Runs in child processes: a process's death is reported, and an interruption stops the runs. */
 import { existsSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { plannedTasks } from '../../src/cli/plan.ts';
@@ -67,7 +67,7 @@ describe('the real worker', () => {
   if (!existsSync(entry)) throw new Error('these tests run what is built: npm run build comes first');
   const batches = [{ scenario: 'formation', firstSeed: 1, seeds: 4, options: { seconds: 1 } }];
 
-  /** Without the wall time, which differs. */
+  /** The tally without the wall time, which varies. */
   async function tallyOf(jobs: number): Promise<Tally> {
     const tally = emptyTally();
     const tasks = plannedTasks(batches, { repeatPercent: 50, detailed: false });

@@ -1,6 +1,6 @@
 /**
- * What each protocol costs, against what follows from its description: N members, nothing in the way, a key that was
- * written before. Delays are those between servers; two more lie between a client and the server it asks.
+ * Compares each protocol's measured costs with those that follow from its description, for N members, an idle cluster
+ * and an existing key. The delays are those between servers; a client's round trip adds two.
  */
 import { protocols } from '@kvorum/server/core';
 import { describe, expect, it } from 'vitest';
@@ -10,10 +10,13 @@ import { measureCollision, measureCosts } from '../../src/lab/costs.ts';
 /** Delays, syncs and messages, the last as a function of the other members. */
 type Expected = readonly [delays: number, syncs: number, messages: (others: number) => number];
 
-/** Those whose answers make a majority with the leader, who are asked alone. */
+/** The number of followers that make a majority with the leader. A read asks only these. */
 const enough = (others: number): number => Math.floor((others + 1) / 2);
 
-/** One round trip, and word of the decision to everybody; two more delays and messages from elsewhere. */
+/**
+ * One round trip, and a message with the decision to each follower. Forwarding from another node adds two delays and
+ * two messages.
+ */
 const withLeader = {
   'put home': [2, 1, (others) => 3 * others],
   'put elsewhere': [4, 1, (others) => 3 * others + 2],
@@ -26,7 +29,7 @@ const withLeader = {
 const oneRound = (syncs: number): Expected => [2, syncs, (others) => 2 * others];
 const twoRounds = (syncs: number): Expected => [4, syncs, (others) => 4 * others];
 
-/** Elsewhere what was chosen last has to be learnt first. */
+/** A node that was not the last writer must first learn the latest chosen value. */
 const fastPaxos = {
   'put home': oneRound(1),
   'put elsewhere': twoRounds(1),
@@ -70,7 +73,7 @@ const expected: Readonly<Record<string, Readonly<Record<string, Expected>>>> = {
   },
   'fast-paxos': fastPaxos,
   'fast-paxos-uncoordinated': fastPaxos,
-  // On every disk, the own one first; then every clock is past it.
+  // The writer syncs first, and then the others, whose replies show that their clocks have passed the write.
   broadcast: {
     'put home': oneRound(2),
     'put elsewhere': oneRound(2),
@@ -83,7 +86,7 @@ const expected: Readonly<Record<string, Readonly<Record<string, Expected>>>> = {
     'get home': [0, 0, () => 0],
     'get elsewhere': [0, 0, () => 0],
   },
-  // Nothing is waited for but the own disk.
+  // A write waits only for the local disk.
   'last-writer-wins': {
     'put home': [0, 1, (others) => others],
     'put elsewhere': [0, 1, (others) => others],
@@ -125,9 +128,9 @@ it('an atomic register takes exactly four hops for a write, and two for a read, 
 });
 
 it.each([
-  // A vote, word of it among the acceptors, and word of how it ended; the other one goes on from there.
+  // The first write takes a vote, its exchange among the acceptors, and the result. The other write follows.
   ['fast-paxos-uncoordinated', 3, 5],
-  // One of them picks for all, which takes one more (Lamport, "Fast Paxos", 2006, section 3.2).
+  // A coordinator picks the value, which takes one more delay (Lamport, "Fast Paxos", 2006, section 3.2).
   ['fast-paxos', 4, 6],
 ])(
   'when two clients create one key at once with %s, the first takes %i delays and the other up to %i',

@@ -1,4 +1,4 @@
-/** What the lab makes of its flags. */
+/** The parsing of the lab's flags. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { devNull, tmpdir } from 'node:os';
 import path from 'node:path';

@@ -1,5 +1,6 @@
 /**
- * What a read costs at each consistency level, in messages one after another, counted by time where each takes 100 ms.
+ * The sequential message delays of a read at each consistency level. Each takes 100 ms, so the latency gives their
+ * number.
  */
 import { encodeUtf8 } from '@kvorum/common';
 import type { Freshness } from '@kvorum/client/core';
@@ -31,12 +32,14 @@ function read(world: World, { core }: SimulatedClient, freshness?: Freshness): R
   return done;
 }
 
-/** A client that is connected, knows how long answers take, and reads from a member of that kind. */
+/**
+ * A connected client that has measured its latencies, and reads from the leader if `leads`, or else from a follower.
+ */
 function reader(world: World, leads: boolean): SimulatedClient {
   for (;;) {
     const client = world.client();
     for (let i = 0; i < 3; i += 1) read(world, client);
-    // Until then it may ask who leads, which costs the leader a round of its own.
+    // Wait, because the client may still ask who leads, which costs the leader an extra round.
     world.runFor(1000);
     const { node } = read(world, client, eventual);
     if ((node === client.core.leaderOf(GROUP)) === leads) return client;

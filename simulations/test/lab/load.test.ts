@@ -1,8 +1,8 @@
-/** What becomes of protocols without a leader when everybody wants the same key. */
+/** Leaderless protocols when all clients use the same key. */
 import { expect, it } from 'vitest';
 import { measureLoad } from '../../src/lab/load.ts';
 
-// Proposers got in each other's way: some operations took so long that their outcome stayed unknown.
+// A regression test: competing proposers delayed some operations until their outcome was unknown.
 it.each(['paxos-register', 'paxos-register-two-phase', 'fast-paxos'])(
   '%s answers every client, though all use one key',
   (protocol) => {

@@ -6,7 +6,7 @@ import { ELECTION_TIMEOUT_MS } from '../../src/run/run.ts';
 const options = { nodes: 5, clients: 4, seed: 1 };
 
 it('a constrained election stalls Raft throughout, and Sequence Paxos for under four timeouts', () => {
-  // With three there is no such election: one more is taken.
+  // This fault needs four nodes, so the lab adds one.
   expect(measureOutage('raft', 'constrained election', { ...options, nodes: 3 }).standsStill).toBe(true);
   const outage = measureOutage('sequence-paxos', 'constrained election', options);
   expect(outage).toMatchObject({ standsStill: false, elections: 1, level: 'linearizable' });
@@ -25,7 +25,7 @@ it('failover at a link delay of 100 ms takes between four hops and six election 
   const far = { ...options, delay: 100 };
   const outage = measureOutage('sequence-paxos', 'leader killed', far);
   expect(outage).toMatchObject({ standsStill: false, elections: 1, level: 'linearizable' });
-  // Nobody's write takes fewer than the four hops to the leader and a majority.
+  // Every write takes at least four hops: a round trip to the leader, and one to a majority.
   expect(outage.longestMs).toBeGreaterThan(4 * far.delay);
   expect(outage.longestMs).toBeLessThan(6 * electionTimeoutMs(far.delay));
 });

@@ -31,7 +31,7 @@ const results: Results = {
   ],
 };
 
-/** Of the bars in a section of the page, in percent. */
+/** The widths of the bars in a section of the page, in percent. */
 function widths(section: string): number[] {
   const [html = ''] = new RegExp(`<section id="${section}">.*?</section>`, 's').exec(pageOf(results, flags, '')) ?? [];
   return [...html.matchAll(/width:([^%]*)%/g)].map(([, width]) => Number(width));

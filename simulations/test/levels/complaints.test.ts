@@ -1,13 +1,10 @@
-/**
- * That the verdict on a levels file can be a bad one: histories that break a level, and those nearest to them that do
- * not.
- */
+/** The check of a levels file can fail. Each history that breaks a level is paired with a similar one that does not. */
 import { expect, it } from 'vitest';
 import type { Final } from '../../src/checkers/index.ts';
 import type { LevelsCall } from '../../src/levels/complaints.ts';
 import { levelComplaints } from '../../src/levels/complaints.ts';
 
-/** A read comes from a state that ends with what it saw. */
+/** A read's revision is the version that it saw. */
 const call = (client: number, atMs: number, revision: number) => ({
   client,
   group: 1,
@@ -31,7 +28,7 @@ const writes = [set(0, 0, 1), set(1, 10, 2)];
 it.each([
   ['linearizable', [get(2, 20, 1)], 'linearizab', [get(2, 20, 2)]],
   ['bounded:5', [get(2, 20, 1)], 'though version 2 was acknowledged at 11 ms', [get(2, 15, 1)]],
-  // Both readers see both values, each in another order.
+  // Both readers see both values, in opposite orders.
   [
     'sequential',
     [get(2, 20, 1), get(2, 30, 2), get(3, 20, 2), get(3, 30, 1)],

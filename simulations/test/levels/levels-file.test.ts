@@ -1,4 +1,4 @@
-/** What stands in a levels file, and that a wrong one is refused with its line, its field and what is allowed. */
+/** The format of a levels file. An invalid file is refused with its line, its field and the allowed values. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

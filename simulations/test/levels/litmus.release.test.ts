@@ -1,6 +1,6 @@
 /**
- * That strong levels are as strong as they say on the production nodes and clients, and that the tests would tell if
- * they were not.
+ * The production nodes and clients show no anomaly that their level forbids. The anomalies do occur at weaker levels,
+ * so the tests can detect them.
  */
 import { expect, it } from 'vitest';
 import type { LitmusLevel, LitmusTest } from '../../src/levels/litmus.ts';

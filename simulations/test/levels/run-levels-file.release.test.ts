@@ -1,4 +1,4 @@
-/** Every example runs and keeps its level; a protocol that does not keep it is found out. */
+/** Every example runs and satisfies its level, and a protocol that violates the level is caught. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -76,7 +76,7 @@ it('store buffering occurs and is accepted at the session level', () => {
   const file = path.join(folder, 'session.json');
   writeFileSync(file, textOf('store-buffering.json').replace('sequential', 'session'));
   const { clients, complaints } = runLevelsFile(readLevelsFile(file), 1, labTimes(apart));
-  // Each wrote one key, and did not find what the other one had written.
+  // Each client wrote one key, and did not see the other client's write.
   expect(clients.map(({ requests }) => requests.map(({ value }) => value))).toEqual([['1', null], ['1', null]]); // oxfmt-ignore
   expect(complaints).toEqual([]);
 });

@@ -1,7 +1,4 @@
-/**
- * Whole nodes whose groups of keys run Multi-Paxos, under the faults that Sequence Paxos is tested with, judged by the
- * same checks.
- */
+/** Whole nodes whose partitions run Multi-Paxos, with the same faults and checks as Sequence Paxos. */
 import { protocols } from '@kvorum/server/core';
 import { describe, expect, it } from 'vitest';
 import type { Scenario } from '../../src/run/run.ts';

@@ -20,7 +20,7 @@ describePage('the page of two runs', () => {
   let browser: ReportBrowser | undefined;
   beforeAll(async () => {
     browser = await ReportBrowser.launch();
-    // A browser takes its time to start where others work, too.
+    // A browser starts slowly on a busy machine.
   }, 60_000);
   afterAll(() => browser?.close());
 

@@ -14,7 +14,7 @@ describePage('a large report', () => {
   let browser: ReportBrowser | undefined;
   beforeAll(async () => {
     browser = await ReportBrowser.launch();
-    // A browser takes its time to start where others work, too.
+    // A browser starts slowly on a busy machine.
   }, 60_000);
   afterAll(() => browser?.close());
 
@@ -34,7 +34,7 @@ describePage('a large report', () => {
     await page.pointAt('diagram', { x: 900, y: 150 });
     const seen = new Set<number>();
     for (let step = 0; step < 40; step += 1) {
-      // Far in, then half-way out again: a window of a few seconds is left to be moved.
+      // Zoom far in and then halfway out, which leaves a window of a few seconds to drag.
       await page.page.mouse.wheel({ deltaY: step < 26 ? -100 : 100 });
       await page.drawn();
       seen.add((await page.shown()).fromUs);
@@ -50,7 +50,7 @@ describePage('a large report', () => {
     }
     await page.page.mouse.up();
     const scrubbing = await page.busy();
-    // It did move all the time.
+    // The window has really moved at each step.
     expect(seen.size).toBeGreaterThan(50);
     for (let step = 0; step < 40; step += 1) {
       await page.pointAt('diagram', { x: 200 + step * 30, y: 120 + step });

@@ -17,7 +17,7 @@ interface Written {
   readonly w: number;
 }
 
-/** From now on the page keeps what it wrote when it last drew the diagram. */
+/** A script that makes the page record the texts of the diagram's latest drawing. */
 const WATCH_TEXT = `
   window.written = [];
   const { fillText: write, clearRect: clear } = CanvasRenderingContext2D.prototype;
@@ -33,7 +33,7 @@ const WATCH_TEXT = `
   };
 `;
 
-/** From now on the page keeps how far down it draws the crosses of the close-up. */
+/** A script that makes the page record the y coordinates of the crosses in the close-up. */
 const WATCH_CROSSES = `
   window.crosses = [];
   const { moveTo } = CanvasRenderingContext2D.prototype;
@@ -64,7 +64,7 @@ describePage('the report page', () => {
   let browser: ReportBrowser | undefined;
   beforeAll(async () => {
     browser = await ReportBrowser.launch();
-    // A browser takes its time to start where others work, too.
+    // A browser starts slowly on a busy machine.
   }, 60_000);
   afterAll(() => browser?.close());
 
@@ -177,7 +177,7 @@ describePage('the report page', () => {
     const page = await open(browser, writeReport(leaderChange({ calls: [put(1, [30_000, 40_000], 'a', 1)] })));
     await page.ask(WATCH_CROSSES);
     await page.show({ fromUs: 490_000, toUs: 510_000 });
-    // The one of the prepare to n1, which is cut off; the line of n2 is at 186.
+    // The cross belongs to the prepare to n1, which is cut off. It must be near n1's line at 76, not n2's at 186.
     const crosses = await page.ask<number[]>('window.crosses');
     expect(crosses).not.toEqual([]);
     for (const y of crosses) expect(Math.abs(y - 76)).toBeLessThan(20);
@@ -306,7 +306,7 @@ describePage('the report page', () => {
     expect(verdict).toContain('it saw "a" version 1, but the key then holds "b" version 2');
     const { fromUs, toUs } = await page.shown();
     expect([fromUs < 310_000, toUs > 310_000]).toEqual([true, true]);
-    // The end mark stands at the return of the read that fits nowhere.
+    // The end mark is at the return of the read that cannot be linearized.
     const end = await page.find('operations', END_COLOR);
     const box = await page.box('operations');
     const expected = 112 + ((310_000 - fromUs) / (toUs - fromUs)) * (box.width - 8 - 112);

@@ -1,4 +1,4 @@
-/** A recorder that watches a world: it sees what happens, and the run does not notice it. */
+/** A recorder that watches a world records its events, and does not change the run. */
 import { describe, expect, it } from 'vitest';
 import { Nemesis } from '../../src/faults/nemesis.ts';
 import type { Recording } from '../../src/report/index.ts';
@@ -31,7 +31,7 @@ function eventfulRun(recorded: boolean): {
   world.runFor(100);
   nemesis.heal();
   nemesis.crash(0);
-  // Finds it down already: no fault.
+  // The node is already down, so this crash is not counted.
   nemesis.crash(0);
   world.runFor(500);
   world.start(0);
@@ -67,7 +67,7 @@ describe('a recorded run', () => {
     expect(pause).toMatchObject({ kind: 'pause', processes: [2], fromUs: 1_400_000 });
     expect(disk).toMatchObject({ kind: 'disk', processes: [1], fromUs: 1_700_000, text: 'n2: the disk is full' });
     expect(crash).toMatchObject({ kind: 'crash', processes: [0], fromUs: 1_800_000, toUs: 2_300_000 });
-    // Seen at the next turn of some node.
+    // A fault's end is recorded at the next turn of some node.
     const ends = [cut?.toUs, pause?.toUs, disk?.toUs].map((toUs) => Math.round((toUs ?? 0) / 100_000) / 10);
     expect(ends).toEqual([1.2, 1.5, 1.8]);
   });

@@ -81,7 +81,7 @@ describe("a replica's leadership and decided index", () => {
       { serves: true, term: ballot, log: { decidedIndex: 0 } },
       { serves: true, term: ballot, log: { decidedIndex: 2 } },
       { serves: true, term: ballot, log: { decidedIndex: 2 } },
-      // It has heard of another leader and has not yet stopped.
+      // The leader has seen a higher ballot, but has not stepped down yet.
       { serves: true, term: ballotOf(4, 1), log: { decidedIndex: 2 } },
       { serves: false, term: ballotOf(4, 1), log: { decidedIndex: 3 } },
     ];

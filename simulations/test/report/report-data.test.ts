@@ -1,4 +1,4 @@
-/** What the pictures are made of: elections, effects of operations, the story and where the page opens. */
+/** The data of a report: elections, the operations' points of effect, the story and the initial view. */
 import { describe, expect, it } from 'vitest';
 import { electionsOf } from '../../../packages/report/src/elections.ts';
 import { effectPoints, keyTimelines } from '../../../packages/report/src/operations.ts';

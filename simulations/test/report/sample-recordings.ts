@@ -57,8 +57,8 @@ function sendTo(
 }
 
 /**
- * Three nodes, groups 1 and 2, both led by n1. At 400 ms it is cut off; at 500 ms n3 asks for promises
- * for group 1, at 501 ms it leads, at 502 ms it knows its first decision.
+ * Three nodes, with groups 1 and 2 both led by n1. At 400 ms n1 is cut off. n3 sends its prepare for group 1 at 500 ms,
+ * leads at 501 ms, and learns its first decision at 502 ms.
  */
 export function leaderChange(facts: Partial<RunFacts> = {}): Recording {
   const recorder = new Recorder(3);
@@ -154,7 +154,8 @@ export function crowded(): Recording {
 }
 
 /**
- * So many messages between five nodes about four groups over a minute, none of them a heartbeat, and 10,000 operations.
+ * A minute with this many messages between five nodes, in four groups and without heartbeats, and with 10,000
+ * operations.
  */
 export function largeRecording(messages: number): Recording {
   const recorder = new Recorder(5);

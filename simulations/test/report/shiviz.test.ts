@@ -10,7 +10,9 @@ interface ParsedEvent {
   readonly clock: Readonly<Record<string, number>>;
 }
 
-/** As ShiViz does: the first line is the expression, the second one a delimiter of executions. */
+/**
+ * Parses the log as ShiViz does: the first line is the regular expression, and the second the delimiter of executions.
+ */
 function parse(log: string): ParsedEvent[] {
   const [expression = '', delimiter, ...lines] = log.split('\n');
   expect(delimiter).toBe('');

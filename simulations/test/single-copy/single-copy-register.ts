@@ -1,10 +1,10 @@
 /**
- * The smallest register protocol: one member, one copy of each key, no log, no leader, no replication. It shows that a
- * group can run something else than a log, without a change to the node's loop, the router or the simulator; for tests
- * only, since one disk is all that its keys have.
+ * The smallest register protocol: one member, one copy of each key, and no log, leader or replication. It shows that a
+ * group can run a protocol without a log, with no change to the node's loop, the router or the simulator. It is only
+ * for tests, because its keys are on a single disk.
  *
- * State: each key's value and version, and what each session was answered. Invariants: an answer leaves after what it
- * says is on disk; a command that is repeated gets the answer it had.
+ * State: each key's value and version, and each session's replies. Invariants: a reply is sent only after the state
+ * that it reflects is on disk, and a repeated command gets its original reply.
  */
 import type {
   Answer,
@@ -100,7 +100,7 @@ export class SingleCopyReplica implements Replica {
       if (input.type === 'persisted') outcomes.push(...this.#persisted(input.receipt as number));
       if (input.type !== 'request') continue;
       const outcome = { ticket: input.ticket, reply: this.#serve(input.request) };
-      // A read waits for what it read, too: a crash must not take back what somebody was told.
+      // A read also waits until what it saw is persisted, because a crash must not undo what a client was told.
       written.push(outcome);
     }
     const nothing = { send: [], sendAfterPersist: [], events: [], again: false };
@@ -122,7 +122,7 @@ export class SingleCopyReplica implements Replica {
     return { ...nothing, persist: { write, receipt: this.#lastWrite }, outcomes };
   }
 
-  /** And so is every earlier write. */
+  /** Returns the replies that waited for this write or an earlier one, all of which are now persisted. */
   #persisted(receipt: number): Outcome[] {
     const outcomes: Outcome[] = [];
     for (const [write, waiting] of this.#waiting) {

@@ -1,6 +1,6 @@
 /**
- * A register protocol behind the seam of all protocols, run by the production node in the simulated world and judged by
- * the same checkers as every other: no node loop, router or simulator knows of it.
+ * A new register protocol behind the common interface. The production node runs it in the simulator under the usual
+ * checkers, although neither the node nor the simulator knows of it.
  */
 import { METADATA_PROTOCOL } from '@kvorum/common';
 import { protocols } from '@kvorum/server/core';
@@ -43,7 +43,7 @@ const HASTY_SEEDS_MAX = 100;
 describe('a single-copy register', () => {
   it.each(SEEDS)('is linearizable while its nodes crash and stand still (seed %i)', (seed) => {
     const { complaints, figures } = runScenario(scenario, { seed, seconds: 10 });
-    // It has no log, so there is nothing that two replicas could show of one but for the metadata group's.
+    // The protocol has no log, so only the metadata group's logs are compared.
     expect(complaints).toEqual([]);
     expect(figures?.ok).toBeGreaterThan(100);
   });
@@ -68,7 +68,7 @@ describe('a single-copy register', () => {
   });
 });
 
-/** Answers at once what waits for a write. */
+/** A broken replica that replies before its write is persisted. */
 class Hasty extends SingleCopyReplica {
   override step(inputs: Parameters<SingleCopyReplica['step']>[0]): ReturnType<SingleCopyReplica['step']> {
     const effects = super.step(inputs);

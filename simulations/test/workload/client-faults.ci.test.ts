@@ -1,4 +1,4 @@
-/** Clients that die or stand still: what becomes of their operations, and that they go on. */
+/** Clients that crash or are paused: the outcomes of their operations, and their recovery. */
 import { describe, expect, it } from 'vitest';
 import { checkHistory } from '../../src/checkers/index.ts';
 import { defaultWorkload, Workload } from '../../src/workload/workload.ts';
@@ -9,7 +9,7 @@ interface Rig {
   readonly load: Workload;
 }
 
-/** A cluster under the load of three clients on one process, and of the process for bursts. */
+/** A cluster under the load of three clients that share one process. Bursts come from a second process. */
 function underLoad(seed: number): Rig {
   const world = new World({ seed, nodes: 3, partitions: 1, replication: 3 });
   world.startAll();

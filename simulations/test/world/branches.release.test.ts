@@ -1,4 +1,4 @@
-/** Runs that part from the run of their seed at a time. */
+/** Runs that branch from their seed's run at a given time. */
 import { describe, expect, it } from 'vitest';
 import { runScenario } from '../../src/run/run.ts';
 import type { RunResult, Scenario } from '../../src/run/run.ts';
@@ -14,7 +14,7 @@ function chaos(): Scenario {
   return found;
 }
 
-/** What was delivered by then, and the whole run. */
+/** The frames before `AT_MS`, and the result of the whole run. */
 function runWith(branches: readonly Branch[]): { readonly before: readonly string[]; readonly result: RunResult } {
   const before: string[] = [];
   const scenario = chaos();

@@ -1,4 +1,4 @@
-/** Every fault of the simulated world does what it says, and ends when it is told to. */
+/** Every fault of the simulated world has its stated effect, and ends when it is healed. */
 import type { Connection } from '@kvorum/common';
 import { defaultSettings, settingsWith } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';

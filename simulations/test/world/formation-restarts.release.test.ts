@@ -1,13 +1,11 @@
-/**
- * A node that dies in the middle of the formation, at any step of it, can be started again: the cluster is complete.
- */
+/** A node can crash at any step of the bootstrap and restart, and the cluster still forms with all nodes. */
 import { describe, expect, it } from 'vitest';
 import type { WorldOptions } from '../../src/world/world.ts';
 import { World } from '../../src/world/world.ts';
 
 const options: WorldOptions = { seed: 1, nodes: 3, partitions: 2, replication: 3 };
 
-/** Starts everyone, and kills and restarts one process after so many steps of the world. */
+/** Starts all nodes, and crashes and restarts one of them after `steps` events. */
 function formWithCrash(steps: number, victim: number, downMs: number, seed: number): World {
   const world = new World({ ...options, seed });
   world.startAll();
@@ -34,7 +32,7 @@ function stepsOfFormation(seed: number): number {
   return steps;
 }
 
-/** Whether a cluster is formed of exactly the processes that there are. */
+/** Returns a complaint unless all processes form one cluster. */
 function complaintOf(world: World): string | undefined {
   if (!world.runUntil(() => isFormed(world), 6000)) {
     return world.processes.map((process) => JSON.stringify(world.node(process)?.status()['state'])).join(' ');
@@ -60,8 +58,8 @@ describe('the cluster still forms after a crash and restart', () => {
     expect(failed).toEqual([]);
   });
 
-  // If it checked in before its identity is on disk and died in between, it would come back as another node:
-  // the roster has a ghost, and one node that exists stays a spare.
+  // If a node checked in before its identity was persisted and then crashed, it would restart as another node. The
+  // layout would then have a member that does not exist, and the restarted node would stay a spare.
   it('of a joining node, at any step', () => {
     const failed: string[] = [];
     for (const seed of [1, 2, 3]) {

@@ -1,4 +1,4 @@
-/** One numbering: what people read of a process is the id that its node has in the cluster. */
+/** A process's name matches its node's id in the cluster. */
 import { nodeName } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import type { Scenario } from '../../src/run/run.ts';
@@ -16,7 +16,7 @@ function notesOf(world: World): string[] {
 
 const isFormed = (world: World): boolean => world.processes.every((process) => world.node(process)?.healthy === true);
 
-/** Two nodes start in the other order. */
+/** A cluster whose second and third process start in reverse order. */
 function swapped(): { readonly world: World; readonly notes: readonly string[] } {
   const world = new World({ seed: 1, nodes: 3, partitions: 1, replication: 3 });
   const notes = notesOf(world);

@@ -1,4 +1,4 @@
-/** The simulated world's time and network: ordered, repeatable, and faulty only as told. */
+/** The simulated time and network are ordered and repeatable, and have only the configured faults. */
 import { describe, expect, it } from 'vitest';
 import { Network } from '../../src/world/network.ts';
 import { RandomStream } from '../../src/world/random-stream.ts';

@@ -1,7 +1,4 @@
-/**
- * Nodes that are all started with the same `--seeds`: one cluster comes of it, whatever happens, and never a second
- * one.
- */
+/** Nodes that all start with the same `--seeds` form exactly one cluster, whatever the faults. */
 import { describe, expect, it } from 'vitest';
 import type { WorldOptions } from '../../src/world/world.ts';
 import { World } from '../../src/world/world.ts';
@@ -9,7 +6,7 @@ import { World } from '../../src/world/world.ts';
 const plain: WorldOptions = { seed: 1, nodes: 3, partitions: 2, replication: 3 };
 const options: WorldOptions = { ...plain, seeds: 3 };
 const FORMED_MS_MAX = 3000;
-/** Within this time whatever is to happen has happened. */
+/** Any effect that a test rules out would have occurred within this time. */
 const QUIET_MS = 5000;
 
 const states = (world: World): string[] => world.processes.map((process) => world.node(process)?.state ?? 'down');
@@ -23,7 +20,7 @@ function formed(more: Partial<WorldOptions> = {}): World {
   return world;
 }
 
-/** The clusters that there are data of, by the nodes that are up. */
+/** The ids of the clusters that the running nodes belong to. */
 const clusters = (world: World): Set<string | undefined> =>
   new Set(world.up.map((process) => world.node(process)?.layout?.clusterId).filter((id) => id !== undefined));
 
@@ -103,7 +100,7 @@ function stepsOfFormation(): number {
   return steps;
 }
 
-/** The first seed is gone after so many steps. */
+/** A world whose first seed crashes after `steps` events. */
 function withoutFirst(steps: number): World {
   const world = new World(options);
   world.startAll();

@@ -1,4 +1,4 @@
-// A worker that dies of every second seed.
+// A worker that dies on every even seed.
 process.on('message', (task) => {
   if (task.options.seed % 2 === 0) {
     process.stderr.write('out of luck\n', () => process.exit(9));
