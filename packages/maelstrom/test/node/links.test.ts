@@ -1,4 +1,4 @@
-/** Links between nodes on a network that is slow, out of order and cut. */
+/** Links between nodes on a network that delays, reorders and drops messages. */
 import { expect, it } from 'vitest';
 import { HopTime, Links, MaelstromNode } from '../../src/index.ts';
 import type { Cut } from '../../src/workbench/network.ts';
@@ -7,7 +7,7 @@ import { Chance } from '../../src/workbench/random.ts';
 import { VirtualClock } from '../../src/workbench/virtual-clock.ts';
 
 const names = ['n0', 'n1', 'n2'];
-/** Each hears the one before it only. */
+/** A one-way ring: each node receives only from its predecessor. */
 const ring: readonly Cut[] = [
   ['n1', 'n0'],
   ['n2', 'n1'],

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Body } from '../../src/index.ts';
 import { fieldOf, MaelstromNode, RpcError } from '../../src/index.ts';
 
-/** A node that is fed lines, and whose lines are read. */
+/** A node whose input and output lines the test controls. */
 class Harness {
   readonly clock = new ManualClock();
   readonly written: { src: string; dest: string; body: Body }[] = [];
@@ -27,11 +27,11 @@ class Harness {
   init(): void {
     this.say('c0', { type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1', 'n2', 'n3'] });
     expect(this.written.splice(0)).toEqual([{ src: 'n1', dest: 'c0', body: { type: 'init_ok', in_reply_to: 1 } }]);
-    // By now the others are there.
+    // After this time, the node assumes that its peers are running.
     this.clock.advance(1000);
   }
 
-  /** What was written since. */
+  /** The messages that the node has written since the last call. */
   async heard(): Promise<readonly { dest: string; body: Body }[]> {
     // Handlers may have promises to wait for.
     await new Promise((resolve) => setImmediate(resolve));
@@ -156,7 +156,7 @@ describe('requests', () => {
     harness.say('c1', { type: 'topology', msg_id: 2, topology: { n1: ['n3', 'n9'], n2: [] } });
     expect((await harness.heard())[0]?.body).toEqual({ type: 'topology_ok', in_reply_to: 2 });
     expect(harness.node.neighbours).toEqual(['n3']);
-    // A line of one node has no entry for it.
+    // A malformed topology is refused. One that omits this node is valid, as for a line of one node.
     harness.say('c1', { type: 'topology', msg_id: 4, topology: { n2: 'n1' } });
     expect((await harness.heard())[0]?.body).toMatchObject({ code: 12, text: expect.stringContaining('n2') as string });
     harness.say('c1', { type: 'topology', msg_id: 3, topology: {} });
@@ -268,7 +268,7 @@ describe('outgoing RPCs', () => {
     harness.clock.advance(300);
     await expect(lost).rejects.toMatchObject({ code: 0, definite: false });
     await expect(harness.node.rpc('n9', { type: 'read' })).rejects.toMatchObject({ code: 1, definite: true });
-    // Too late, or twice.
+    // A late reply and a duplicate reply are ignored.
     harness.say('n2', { type: 'read_ok', in_reply_to: ids[2] });
     harness.say('lin-kv', { type: 'read_ok', value: 5, in_reply_to: ids[0] });
     expect(await harness.heard()).toEqual([]);

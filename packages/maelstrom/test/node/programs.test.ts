@@ -1,4 +1,4 @@
-/** Programs by themselves, where no workload gets them. */
+/** Tests of single programs, for cases that no workload reaches. */
 import { expect, it } from 'vitest';
 import type { Body } from '../../src/index.ts';
 import { MaelstromNode } from '../../src/index.ts';
@@ -6,7 +6,7 @@ import { loadProgram } from '../../src/programs/index.ts';
 import { Chance } from '../../src/workbench/random.ts';
 import { VirtualClock } from '../../src/workbench/virtual-clock.ts';
 
-/** The replies of a node that is alone, by what they answer. */
+/** Sends the requests to a single node, and returns its replies by the id of their request. */
 async function repliesOf(
   program: string,
   name: string,

@@ -1,4 +1,4 @@
-/** The program, with nodes in processes of their own. */
+/** The command `kvorum-maelstrom`, with each node in its own process. */
 import { execFile, spawn } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -27,7 +27,7 @@ interface Ended {
   readonly errors: string;
 }
 
-/** From another directory, as the harness starts nodes. */
+/** Runs a program from another directory, as the harness does with nodes. */
 function run(file: string, args: readonly string[], input = ''): Promise<Ended> {
   return new Promise((resolve) => {
     const child = execFile(
@@ -43,7 +43,7 @@ function run(file: string, args: readonly string[], input = ''): Promise<Ended> 
 
 const test = (...args: readonly string[]): Promise<Ended> => run('kvorum-maelstrom.js', ['test', ...args]);
 
-/** A node in the language of the shell. */
+/** Writes a node as a shell script. */
 function script(name: string, text: string): string {
   const file = path.join(folder, name);
   writeFileSync(file, `#!/bin/sh\n${text}\n`);
@@ -166,7 +166,7 @@ describe('a run fails with an explanation if its nodes', () => {
   });
 });
 
-/** A script around a node, which goes on by itself when its input ends. */
+/** A wrapper script around a node that keeps running after its input has ended. */
 const wrapper = (): string => {
   const node = `setInterval(() => 0, 1000); require('fs').writeFileSync('${path.join(folder, 'pid')}', String(process.pid));`;
   return script('wrapper', `'${process.execPath}' -e "${node}"\ntrue`);

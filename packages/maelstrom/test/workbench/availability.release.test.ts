@@ -1,6 +1,6 @@
 /**
- * Kvorum as a Maelstrom node serves wherever one node reaches a majority both ways, two seconds after the cut at the
- * latest.
+ * Kvorum as a Maelstrom node must serve within two seconds of a cut, as long as one node reaches a majority in both
+ * directions.
  */
 import { expect, it } from 'vitest';
 import { loadProgram } from '../../src/programs/index.ts';
@@ -11,7 +11,7 @@ import { simulate } from './simulate.ts';
 
 const RESUMED_AFTER_MS = 2000;
 
-/** An answer that tells how the key is, whatever that is. */
+/** Whether the reply reflects the key's state. That includes an absent key and a failed precondition. */
 function isServed({ outcome, error = '' }: Operation): boolean {
   return outcome === 'ok' || (outcome === 'fail' && /there is no key|the value is/.test(error));
 }
@@ -31,7 +31,7 @@ function cutAt(cuts: readonly CutLinks[], atMs: number): CutLinks {
   return cuts.findLast((cut) => cut.atMs <= atMs) as CutLinks;
 }
 
-/** Those that were asked while the network had been cut for long enough, and answered before it was cut anew. */
+/** The operations that began after a partition had lasted `RESUMED_AFTER_MS`, and ended before the next partition. */
 function underway(operations: readonly Operation[], cuts: readonly CutLinks[]): readonly Operation[] {
   return operations.filter(({ invokedMs, endedMs }) => {
     const { atMs, links } = cutAt(cuts, invokedMs);
@@ -46,7 +46,7 @@ function shareOf(operations: readonly Operation[], isCounted: (operation: Operat
   return operations.filter(isCounted).length / operations.length;
 }
 
-/** Without an answer a read is a failure, too. */
+/** A read that timed out has the outcome `fail`, so the outcome alone does not show whether there was a reply. */
 function isAnswered({ outcome, error = '' }: Operation): boolean {
   return outcome !== 'info' && !error.includes('did not answer within');
 }
@@ -76,10 +76,7 @@ it("without partitions, five nodes reach at least 95 percent of a single node's 
 });
 
 it('a node that reaches no majority refuses requests within 500 ms', async () => {
-  /**
-   * When each request was heard, and how long its refusal took: on its way it may have waited for slow messages of
-   * others.
-   */
+  /** Time each refusal from the request's arrival, because the request may have queued behind slow messages. */
   const heardMs = new Map<string, number>();
   const tookMs: number[] = [];
   const onPassage = ({ message: { src, dest, body }, sentMs, arrivedMs }: Passage): void => {
@@ -131,7 +128,7 @@ it.each(latencies)(
     expect(verdict.problems).toEqual([]);
     expect(shareOf(operations, isAnswered)).toBeGreaterThan(0.93);
     const withMajority = underway(operations, cuts).filter(
-      // The three lost touch with two, the two with three.
+      // A node of the majority has two cut links, and a node of the minority has three.
       ({ node, invokedMs }) => cutAt(cuts, invokedMs).links.filter(([src]) => src === node).length === 2,
     );
     expect(withMajority.length).toBeGreaterThan(50);
@@ -143,7 +140,7 @@ const rings = [
   [3, 5, 20, 1],
   [5, 5, 20, 1],
   [5, 40, 20, 1],
-  // A read that has just missed the last round of its leader takes nine messages, and is late.
+  // A read that has just missed its leader's last round of confirmations takes nine messages, and times out.
   [3, 250, 150, 0.95],
 ];
 

@@ -1,17 +1,15 @@
-/**
- * Nodes with a mistake that is easy to make, each of which its workload's checker must notice.
- */
+/** Nodes with common mistakes, each of which its workload's checker must catch. */
 import type { Body, MaelstromNode } from '../../src/index.ts';
 import { RpcError } from '../../src/index.ts';
 
 export type SetUp = (node: MaelstromNode) => void;
 
-/** By what is wrong. */
+/** The broken nodes, by a description of their mistake. */
 export type BrokenNodes = Readonly<Record<string, SetUp>>;
 
 /**
- * The first node has all the data, and the others ask it; so without a mistake there is no anomaly, and no fault
- * tolerance either.
+ * The first node holds all data, and the others forward to it. This has no anomalies unless a mistake is added, and no
+ * fault tolerance.
  */
 function atFirstNode(
   types: readonly string[],
@@ -59,7 +57,7 @@ export const uniqueIds: BrokenNodes = {
     node.handle('generate', () => ({ type: 'generate_ok', id: node.random.nextUint32() % 1000 })),
 };
 
-/** Broadcast and g-set, by their words. */
+/** The broken nodes for broadcast and g-set, which differ only in the names of their messages and fields. */
 function sets(add: string, element: string, elements: string): BrokenNodes {
   const answer = (node: MaelstromNode, read: () => unknown[], onAdd: (value: unknown) => void): void => {
     node.handle('topology', () => ({ type: 'topology_ok' }));
@@ -154,7 +152,7 @@ export const counters: BrokenNodes = {
       return { type: 'told_ok' };
     });
     const tell = (peer: string, delta: number): void => {
-      // The answer may be what was lost.
+      // The mistake: only the reply may have been lost, so the retry adds the delta twice.
       node.rpc(peer, { type: 'told', delta }, 500).catch(() => tell(peer, delta));
     };
     counterNode(
@@ -168,7 +166,7 @@ export const counters: BrokenNodes = {
   },
 };
 
-/** Logs at the first node; `change` spoils what it does. */
+/** Keeps the logs at the first node. `change` adds a mistake. */
 function logs(change: {
   readonly append?: (log: unknown[], record: unknown) => number;
   readonly read?: (pairs: [number, unknown][]) => [number, unknown][];
@@ -289,15 +287,15 @@ export const linKv: BrokenNodes = {
 
 type Operation = readonly [type: string, key: unknown, value: unknown];
 
-/** Runs the operations one by one on what the first node has; `change` spoils it. */
+/** Runs a transaction's operations one by one on the first node's state. `change` adds a mistake. */
 function transactions(
   write: string,
   change: {
-    /** Before each operation. */
+    /** The pause before each operation. */
     readonly pauseMs?: number;
-    /** So many of them are refused after they took effect. */
+    /** Every nth transaction is refused after it has taken effect. */
     readonly refuses?: number;
-    /** What is read may be so many transactions old. */
+    /** Every third transaction reads a state that is this many transactions old. */
     readonly staleBy?: number;
   },
 ): SetUp {

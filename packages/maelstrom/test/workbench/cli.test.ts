@@ -1,4 +1,4 @@
-/** The workbench as a command, on virtual time. */
+/** The workbench's command line, in virtual time. */
 import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';

@@ -1,4 +1,4 @@
-/** The page of a run. That it can be looked at is tested in a browser, if there is one. */
+/** The report page of a run. If a browser is installed, the page is also opened in it. */
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describePage, open, ReportBrowser } from '@kvorum/test-support/browser/chromium';
@@ -119,7 +119,7 @@ describePage('the page of a run without elections', () => {
   let browser: ReportBrowser | undefined;
   beforeAll(async () => {
     browser = await ReportBrowser.launch();
-    // A browser takes its time to start where others work, too.
+    // A browser starts slowly on a busy machine.
   }, 60_000);
   afterAll(() => browser?.close());
 

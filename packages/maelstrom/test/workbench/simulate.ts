@@ -1,4 +1,4 @@
-/** One run on virtual time. */
+/** Runs a workload in virtual time. */
 import type { MaelstromNode } from '../../src/index.ts';
 import { simulatedHost } from '../../src/workbench/hosts.ts';
 import type { NetworkWatcher } from '../../src/workbench/network.ts';

@@ -1,4 +1,4 @@
-/** What everybody is to have: how soon it is there, and how many messages that takes. */
+/** The programs that spread values to all nodes: how soon the values arrive, and how many messages that takes. */
 import { expect, it } from 'vitest';
 import { loadProgram } from '../../src/programs/index.ts';
 import type { Operation } from '../../src/workbench/history.ts';
@@ -9,7 +9,7 @@ import { simulate } from './simulate.ts';
 
 const namesOf = (count: number): readonly string[] => Array.from({ length: count }, (_, node) => `n${node}`);
 
-/** `healedMs` tells since when the links have been whole at that time; undefined while some are cut. */
+/** `healedMs` gives the time of the last healing before `atMs`, or undefined if links are cut at `atMs`. */
 function watchHealing(): { readonly watcher: NetworkWatcher; readonly healedMs: (atMs: number) => number | undefined } {
   const changes: { readonly atMs: number; readonly isHealed: boolean }[] = [];
   const onCut = (atMs: number, cuts: readonly Cut[]): void => void changes.push({ atMs, isHealed: cuts.length === 0 });
@@ -107,7 +107,7 @@ it.each([
     const sum = (deltas: readonly number[]): number => deltas.reduce((all, delta) => all + delta, 0);
     const deltasOf = (counted: readonly Operation[]): number[] => counted.map(({ value }) => value as number);
     const before = sum(deltasOf(additions.filter((each) => each.endedMs < sinceMs)));
-    // What was added meanwhile may be there or not.
+    // Later additions may or may not be included.
     const since = deltasOf(additions.filter((each) => each.endedMs >= sinceMs && each.invokedMs <= endedMs));
     expect(result).toBeGreaterThanOrEqual(before + sum(since.filter((delta) => delta < 0)));
     expect(result).toBeLessThanOrEqual(before + sum(since.filter((delta) => delta > 0)));
@@ -143,6 +143,6 @@ it("a counter's traffic grows less than fourfold when its request rate grows a h
   };
   const atTen = await bytesAt(10);
   expect(atTen).toBeGreaterThan(0);
-  // The numbers themselves have more digits, and hardly an interval passes in which nothing was added.
+  // Traffic still grows a little: the totals have more digits, and almost every interval has an addition.
   expect(await bytesAt(1000)).toBeLessThan(4 * atTen);
 });

@@ -1,4 +1,7 @@
-/** Small histories, each with one anomaly: the models that forbid it refuse it, and the ones below them do not. */
+/**
+ * Small histories with one anomaly each. The models that forbid the anomaly must reject the history, and the weaker
+ * ones must accept it.
+ */
 import { describe, expect, it } from 'vitest';
 import type { TxnOperation } from '../../src/workbench/checkers/transaction-types.ts';
 import { checkTransactions, consistencyModels } from '../../src/workbench/checkers/transactions.ts';
@@ -11,7 +14,7 @@ type Row = readonly [
   outcome?: Outcome,
 ];
 
-/** All at the same time unless it says otherwise. */
+/** All transactions are concurrent, unless a row gives its times. */
 function history(rows: readonly Row[]): readonly Operation[] {
   return rows.map(([process, txn, [invokedMs, endedMs] = [0, 100], outcome = 'ok']) => {
     const common = { process, node: 'n0', f: 'txn', error: undefined, isFinal: false };

@@ -1,4 +1,4 @@
-/** Every workload is passed by the program that is there for it, under partitions, and by none of the broken nodes. */
+/** Each workload's own program must pass it under partitions, and every broken node must fail it. */
 import { describe, expect, it } from 'vitest';
 import { loadProgram } from '../../src/programs/index.ts';
 import { workloads } from '../../src/workbench/workloads/index.ts';
@@ -8,7 +8,7 @@ import * as broken from './broken-nodes.ts';
 import { simulate } from './simulate.ts';
 
 const SEEDS = [1, 2];
-/** A broken node is caught by one of so many seeds. */
+/** One of this many seeds must catch a broken node. */
 const SEEDS_MAX = 5;
 
 const brokenBy: Readonly<Record<string, BrokenNodes>> = {
