@@ -9,16 +9,16 @@ import { runScenario } from '../src/run/run.ts';
 import { scenarios } from '../src/scenarios/index.ts';
 
 const behaviours = [
-  { scenario: 'formation', behaviour: 'nodes find together, and somebody serves' },
-  { scenario: 'followers-die', behaviour: 'who is left alone says that it is unavailable, and waits' },
-  { scenario: 'follower-crash', behaviour: 'who returns gets what it missed' },
-  { scenario: 'leader-crash', behaviour: 'another one takes over' },
-  { scenario: 'forwarding-5', behaviour: 'an update takes effect at whatever node it is made' },
+  { scenario: 'formation', behaviour: 'the nodes form a cluster and serve requests' },
+  { scenario: 'followers-die', behaviour: 'a node without a majority says that it is unavailable, and waits' },
+  { scenario: 'follower-crash', behaviour: 'a restarted follower catches up' },
+  { scenario: 'leader-crash', behaviour: 'a new leader takes over after a crash' },
+  { scenario: 'forwarding-5', behaviour: 'an update takes effect whichever node receives it' },
   {
     scenario: 'restart-of-all',
     behaviour: 'nothing is lost, and all members of a log have the same values in the end',
   },
-  { scenario: 'steady-load', behaviour: 'nodes hear of each other in time' },
+  { scenario: 'steady-load', behaviour: 'nodes hear from each other in time' },
 ];
 
 const runs = [...protocols.keys()].flatMap((protocol) => behaviours.map((behaviour) => ({ ...behaviour, protocol })));

@@ -95,12 +95,12 @@ describe('protocol rules', () => {
   const cited = (pattern: RegExp): Set<string> =>
     new Set(files('packages/consensus/test', '.ts').flatMap((file) => captures(file, pattern)));
 
-  it('of Sequence Paxos are exactly those that tests cite', () => {
+  it('tests cite every documented Sequence Paxos rule, and no other', () => {
     const stated = captures('docs/internals/sequence-paxos.md', /^(\d+)\. /gm);
     expect([...cited(/\brule (\d+)\b/g)].sort((a, b) => Number(a) - Number(b))).toEqual(stated);
   });
 
-  it('of Raft and Multi-Paxos include those that tests cite', () => {
+  it('every Raft and Multi-Paxos rule that a test cites is documented', () => {
     const stated = ['raft/raft.ts', 'multi-paxos/multi-paxos.ts'].flatMap((file) =>
       captures(`packages/consensus/src/${file}`, /^ \* - ([RM]\d+)\. /gm),
     );

@@ -19,7 +19,7 @@ describe('the operation checker accepts or reports an operation', () => {
   it.each([
     ['is answered in time', put],
     ['is answered in its last sweep', { ...put, tookMs: 249 }],
-    ['of a client that stood still is answered when that goes on', { ...put, tookMs: 3000, stoodStillMs: 2900 }],
+    ['of a paused client is answered when the client resumes', { ...put, tookMs: 3000, stoodStillMs: 2900 }],
     ['is given up at its deadline', { ...put, tookMs: 201, error: error('unavailable', 'not-applied') }],
     ['is given up at its deadline while it is under way', { ...put, tookMs: 220, error: error('timeout', 'unknown') }],
     ['is asked for again after pauses', { ...put, sent: 20 }],
@@ -38,7 +38,7 @@ describe('the operation checker accepts or reports an operation', () => {
       /ended after 3000/,
     ],
     ['asked for again and again', { ...put, sent: 80, sharers: 2 }, /took 80 requests, of 2 operations, in 100.0 ms/],
-    ['taken though it is too large', { ...put, tooLarge: true }, /was taken, though/],
+    ['accepted though it is too large', { ...put, tooLarge: true }, /was taken, though/],
     ['refused as too large, which it is not', { ...put, error: error('too-large', 'not-applied') }, /too-large, which/],
     [
       'a read that ended with an unknown outcome',
@@ -46,7 +46,11 @@ describe('the operation checker accepts or reports an operation', () => {
       /which a read has not/,
     ],
     ['given up early', { ...put, error: error('unavailable', 'not-applied') }, /given up after 100.0 ms.*: why/],
-    ['told what only the client is to know', { ...put, error: error('wrong-group', 'not-applied') }, /wrong-group/],
+    [
+      'failed with an error that is internal to the client',
+      { ...put, error: error('wrong-group', 'not-applied') },
+      /wrong-group/,
+    ],
     ['told that the node is busy', { ...put, tookMs: 201, error: error('busy', 'not-applied') }, /no caller is to see/],
     ['unavailable, and unknown', { ...put, tookMs: 201, error: error('unavailable', 'unknown') }, /outcome unknown/],
     ['timed out, and not applied', { ...put, tookMs: 201, error: error('timeout', 'not-applied') }, /not-applied/],

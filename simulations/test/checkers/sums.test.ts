@@ -26,9 +26,9 @@ describe('the sum checker accepts', () => {
     ['one after the other', 2, ['add 1 0-1', 'add 2 2-3', 'read 2 4-5']],
     ['two at a time, in either order', 2, ['add 2 0-3', 'add 1 1-4']],
     ['a read next to an addition sees it or not', 1, ['read 0 0-3', 'add 1 1-4', 'read 1 2-5']],
-    ['one of unknown outcome that was applied', 2, ['add ? 0', 'add 2 1-2']],
-    ['one of unknown outcome that was not', 1, ['add ? 0', 'add 1 1-2']],
-    ['one of unknown outcome that was applied at the end', 2, ['add 1 1-2', 'add ? 3']],
+    ['an addition of unknown outcome that was applied', 2, ['add ? 0', 'add 2 1-2']],
+    ['an addition of unknown outcome that was not applied', 1, ['add ? 0', 'add 1 1-2']],
+    ['an addition of unknown outcome that was applied last', 2, ['add 1 1-2', 'add ? 3']],
   ])('%s', (_, final, lines) => {
     expect(complaints(final, ...lines)).toEqual([]);
   });
@@ -43,12 +43,17 @@ describe('the sum checker, on invalid histories', () => {
     ['a lost addition', 0, ['add 1 0-1'], /before the read was asked that gave 0/],
     ['one that was applied twice', 2, ['add 1 0-1'], /passed 2, which no addition gave/],
     [
-      'one of unknown outcome that came too late for it',
+      'an addition of unknown outcome that began too late',
       2,
       ['add 2 0-1', 'add ? 2'],
       /passed 1, which no addition gave/,
     ],
-    ['two for one of unknown outcome', 3, ['add ? 0', 'add 3 1-2'], /passed 2, which no addition gave: 1 are/],
+    [
+      'an addition of unknown outcome counted twice',
+      3,
+      ['add ? 0', 'add 3 1-2'],
+      /passed 2, which no addition gave: 1 are/,
+    ],
     ['no number', Number.NaN, [], /which is not a count/],
   ])('%s', (_, final, lines, complaint) => {
     expect(complaints(final, ...lines).join()).toMatch(complaint);

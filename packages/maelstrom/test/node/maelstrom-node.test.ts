@@ -118,7 +118,7 @@ describe('requests', () => {
     ['without a field that is needed', { type: 'echo', msg_id: 2 }, 12],
     ['that the handler refuses', { type: 'refuse', msg_id: 2 }, 22],
     ['whose handler throws anything else', { type: 'throw', msg_id: 2 }, 13],
-    ['that come to an end in a promise', { type: 'reject', msg_id: 2 }, 11],
+    ['whose handler rejects', { type: 'reject', msg_id: 2 }, 11],
   ])('%s get an error reply', async (_, body, code) => {
     const harness = new Harness();
     harness.node
@@ -181,7 +181,7 @@ describe('invalid input', () => {
     ['no object', '[1, 2]'],
     ['no sender', '{"dest": "n1", "body": {"type": "echo", "msg_id": 1}}'],
     ['no body', '{"src": "c1", "dest": "n1"}'],
-    ['a body that is none', '{"src": "c1", "dest": "n1", "body": [1]}'],
+    ['a body that is not an object', '{"src": "c1", "dest": "n1", "body": [1]}'],
     ['an id that is no integer', '{"src": "c1", "dest": "n1", "body": {"type": "echo", "msg_id": "1"}}'],
   ])('is logged, and the node keeps serving: %s', async (_, line) => {
     const harness = new Harness();

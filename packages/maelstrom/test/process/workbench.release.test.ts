@@ -132,8 +132,16 @@ describe('a run fails with an explanation if its nodes', () => {
       'echo starting; cat > /dev/null',
       /n0 wrote a line that is no message: it is no JSON.*starting/,
     ],
-    ['speak for others', `echo '{"src": "n5", "dest": "n0", "body": {}}'; cat > /dev/null`, /in the name of "n5"/],
-    ['speak to nobody', `echo '{"src": "n0", "dest": "c99", "body": {}}'; cat > /dev/null`, /"c99", who is not there/],
+    [
+      'send in the name of another node',
+      `echo '{"src": "n5", "dest": "n0", "body": {}}'; cat > /dev/null`,
+      /in the name of "n5"/,
+    ],
+    [
+      'send to an unknown destination',
+      `echo '{"src": "n0", "dest": "c99", "body": {}}'; cat > /dev/null`,
+      /"c99", who is not there/,
+    ],
     ['print empty lines', 'echo; cat > /dev/null', /n0 wrote a line that is no message: it is no JSON/],
     [
       'write integers as fractions',
@@ -146,12 +154,12 @@ describe('a run fails with an explanation if its nodes', () => {
       /clients take integers only, and 27.0 is none/,
     ],
     [
-      'number messages with something else',
+      'use a message id that is not an integer',
       `echo '{"id": null, "src": "n0", "dest": "n0", "body": {}}'; cat > /dev/null`,
       /"id" must be an integer, not null/,
     ],
     [
-      'answer an error to a fraction',
+      'reply with a non-integer in_reply_to',
       `echo '{"src": "n0", "dest": "c1", "body": {"type": "error", "tookMs": 0.5, "in_reply_to": 2.0}}'; cat > /dev/null`,
       /clients take integers only, and 2.0 is none/,
     ],

@@ -30,9 +30,9 @@ function atFirstNode(
 }
 
 export const echo: BrokenNodes = {
-  'says something else': (node) =>
+  'echoes a different text': (node) =>
     node.handle('echo', ({ echo: text }) => ({ type: 'echo_ok', echo: `${String(text)}!` })),
-  'says what was asked before': (node) => {
+  'echoes the previous request': (node) => {
     let last: unknown = 'nothing';
     node.handle('echo', ({ echo: text }) => {
       const reply = { type: 'echo_ok', echo: last };
@@ -40,7 +40,7 @@ export const echo: BrokenNodes = {
       return reply;
     });
   },
-  'is not there for everybody': (node) =>
+  'refuses every request at n1': (node) =>
     node.handle('echo', ({ echo: text }) => {
       if (node.id === 'n1') throw new RpcError('temporarily-unavailable', 'ask somebody else');
       return { type: 'echo_ok', echo: text };
@@ -48,11 +48,12 @@ export const echo: BrokenNodes = {
 };
 
 export const uniqueIds: BrokenNodes = {
-  'counts, and leaves its name out': (node) => {
+  'uses a local counter without the node id': (node) => {
     let last = 0;
     node.handle('generate', () => ({ type: 'generate_ok', id: (last += 1) }));
   },
-  'gives out the time': (node) => node.handle('generate', () => ({ type: 'generate_ok', id: node.clock.wallMs() })),
+  'uses the wall clock as the id': (node) =>
+    node.handle('generate', () => ({ type: 'generate_ok', id: node.clock.wallMs() })),
   'draws from too few numbers': (node) =>
     node.handle('generate', () => ({ type: 'generate_ok', id: node.random.nextUint32() % 1000 })),
 };
@@ -72,7 +73,7 @@ function sets(add: string, element: string, elements: string): BrokenNodes {
     for (const peer of node.peers) node.send(peer, { type: 'tell', value });
   };
   return {
-    'keeps it to itself': (node) => {
+    'never forwards a value': (node) => {
       const values: unknown[] = [];
       answer(
         node,
@@ -98,7 +99,7 @@ function sets(add: string, element: string, elements: string): BrokenNodes {
         (value) => tellOnce(node, (each) => values.push(each), value),
       );
     },
-    'has everything twice': (node) => {
+    'stores every value twice': (node) => {
       const values: unknown[] = [];
       node.handle('tell', ({ value }) => void values.push(value, value));
       answer(
@@ -122,7 +123,7 @@ function counterNode(node: MaelstromNode, read: () => number, add: (delta: numbe
 }
 
 export const counters: BrokenNodes = {
-  'counts at itself only': (node) => {
+  'counts only local additions': (node) => {
     let sum = 0;
     counterNode(
       node,
@@ -145,7 +146,7 @@ export const counters: BrokenNodes = {
       },
     );
   },
-  'adds again what it was told again': (node) => {
+  'applies a retried addition twice': (node) => {
     let sum = 0;
     node.handle('told', ({ delta }) => {
       sum += delta as number;
@@ -249,7 +250,7 @@ function register(read: () => unknown, write: (value: unknown) => void, { type, 
 
 const REGISTER_TYPES = ['read', 'write', 'cas'];
 export const linKv: BrokenNodes = {
-  'reads at the next best node': (node) => {
+  'reads from an asynchronous local copy': (node) => {
     const values = new Map<unknown, unknown>();
     node.handle('tell', ({ key, value }) => void values.set(key, value));
     for (const type of REGISTER_TYPES)
@@ -262,7 +263,7 @@ export const linKv: BrokenNodes = {
         return register(() => values.get(key), write, body);
       });
   },
-  'swaps after a look, and a pause': atFirstNode(REGISTER_TYPES, (node) => {
+  'pauses between the compare and the swap': atFirstNode(REGISTER_TYPES, (node) => {
     const values = new Map<unknown, unknown>();
     return async (body) => {
       const seen = values.get(body['key']);
@@ -325,9 +326,9 @@ function transactions(
 
 function brokenTransactions(write: string): BrokenNodes {
   return {
-    'lets transactions run through each other': transactions(write, { pauseMs: 20 }),
-    'refuses what took effect': transactions(write, { refuses: 10 }),
-    'reads what was': transactions(write, { staleBy: 5 }),
+    'interleaves transactions': transactions(write, { pauseMs: 20 }),
+    'refuses a transaction that took effect': transactions(write, { refuses: 10 }),
+    'reads a stale state': transactions(write, { staleBy: 5 }),
   };
 }
 

@@ -42,7 +42,7 @@ describe('messages', () => {
 });
 
 describe('partitions', () => {
-  it.each(partitionShapes)('%s leaves somebody a majority, and cuts something', (shape) => {
+  it.each(partitionShapes)('%s cuts some links, and some node still hears half the nodes', (shape) => {
     for (const size of [3, 4, 5, 7]) {
       const nodes = Array.from({ length: size }, (_, node) => `n${node}`);
       for (let seed = 1; seed < 20; seed += 1) {
@@ -65,12 +65,12 @@ describe('partitions', () => {
 describe('a client says what was wrong with', () => {
   it.each([
     [
-      'an answer to nothing',
+      'a reply without in_reply_to',
       { type: 'echo_ok' },
       /did not answer within 100 ms; it sent echo_ok without "in_reply_to"/,
     ],
     ['a code that is text', { type: 'error', code: '11', in_reply_to: 1 }, /code is "11", which is no integer/],
-    ['an error without words', { type: 'error', code: 11, in_reply_to: 1 }, /the error 11, without a text/],
+    ['an error without a text', { type: 'error', code: 11, in_reply_to: 1 }, /the error 11, without a text/],
   ])('%s', async (_what, reply, why) => {
     const clock = new ManualClock();
     const network = new Network(clock, new Chance(1, 'test'), { ms: 0, distribution: 'constant' });
