@@ -15,13 +15,8 @@ export type {
   PeerMessageOf,
   SnapshotProgress,
 } from './messages/peer-protocol.ts';
-export {
-  beginReplicaMessage,
-  decodePeerFrame,
-  INCARNATION_MAX,
-  SNAPSHOT_WINDOW,
-  writePeerMessage,
-} from './messages/peer-protocol.ts';
+export { beginReplicaMessage, decodePeerFrame, writePeerMessage } from './messages/peer-codec.ts';
+export { INCARNATION_MAX, SNAPSHOT_WINDOW } from './messages/peer-protocol.ts';
 export { checkFits } from './replication/log-protocol.ts';
 export { OtherProtocol, UnknownProtocol } from './replication/replication-protocol.ts';
 export type {

@@ -11,7 +11,7 @@ import { b, put, setHistory } from '@kvorum/test-support/core/values';
 import { runsOf } from '@kvorum/test-support/sample';
 import type { PeerMessage, StateRecord, StateSnapshot } from '../../../src/core/index.ts';
 import type { LogState } from '../../../src/core/replication/applied-view.ts';
-import { decodePeerFrame, writePeerMessage } from '../../../src/core/messages/peer-protocol.ts';
+import { decodePeerFrame, writePeerMessage } from '../../../src/core/messages/peer-codec.ts';
 import { SnapshotReceiver } from '../../../src/core/replication/transfer/snapshot-receiver.ts';
 import { SnapshotSender } from '../../../src/core/replication/transfer/snapshot-sender.ts';
 import { isInstalledRecord } from '../../../src/core/state/group-state.ts';

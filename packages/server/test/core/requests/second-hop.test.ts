@@ -1,6 +1,6 @@
 import { defaultSettings as settings, NO_KEY, Writer } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import { decodePeerFrame, writePeerMessage } from '../../../src/core/messages/peer-protocol.ts';
+import { decodePeerFrame, writePeerMessage } from '../../../src/core/messages/peer-codec.ts';
 import { Forwarder } from '../../../src/core/requests/forwarder.ts';
 import { PeerReadBudgets } from '../../../src/core/requests/peer-read-budgets.ts';
 

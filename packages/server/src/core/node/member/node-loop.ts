@@ -10,7 +10,7 @@
 import type { Clock, Counter, GroupId, Histogram, NodeId, PeerTransport } from '@kvorum/common';
 import { Arena, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
 import type { PeerMessage } from '../../messages/peer-protocol.ts';
-import { beginReplicaMessage, writePeerMessage } from '../../messages/peer-protocol.ts';
+import { beginReplicaMessage, writePeerMessage } from '../../messages/peer-codec.ts';
 import type { PeerCommits } from '../../cluster/peers/peer-commits.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { Outgoing, ReplicaEffects } from '../../replication/replication-protocol.ts';
