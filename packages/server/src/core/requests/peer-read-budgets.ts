@@ -24,7 +24,10 @@ export class PeerReadBudgets {
 
   of(peer: NodeId): ReadBudget {
     let budget = this.#budgets.get(peer);
-    if (budget === undefined) this.#budgets.set(peer, (budget = this.#create(peer)));
+    if (budget === undefined) {
+      budget = this.#create(peer);
+      this.#budgets.set(peer, budget);
+    }
     return budget;
   }
 

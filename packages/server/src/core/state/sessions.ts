@@ -114,7 +114,8 @@ export class Sessions implements Table {
     this.#expired = metrics.counter('sessions_expired_total');
     const stored = Array.from(place ? storedRecords(place, sessionRecords) : [], ([, session]) => session);
     for (const session of stored.sort((a, b) => a.usedRevision - b.usedRevision)) {
-      session.use = this.#lastUse += 1;
+      this.#lastUse += 1;
+      session.use = this.#lastUse;
       this.#byId.set(session.id, session);
       this.#count(session, 1);
     }
@@ -135,10 +136,11 @@ export class Sessions implements Table {
 
   /** Opens the session whose id is this revision. */
   open(revision: number, leaseMs: number, owner = 0): void {
+    this.#lastUse += 1;
     const session: Session = {
       id: revision,
       owner,
-      use: (this.#lastUse += 1),
+      use: this.#lastUse,
       usedRevision: revision,
       usedMs: leaseMs,
       floor: 0,
@@ -280,7 +282,8 @@ export class Sessions implements Table {
   }
 
   #touch(session: Session, revision: number, leaseMs: number): void {
-    session.use = this.#lastUse += 1;
+    this.#lastUse += 1;
+    session.use = this.#lastUse;
     session.usedRevision = revision;
     session.usedMs = leaseMs;
     this.#latest = session;

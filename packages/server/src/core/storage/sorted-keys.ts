@@ -41,9 +41,11 @@ function sortByDigits(keys: PackedKeys, places: Int32Array): void {
     let low = DIGITS;
     let high = 0;
     for (let at = start; at < end; at += 1) {
-      const place = (unsorted[at] = places[at] as number);
+      const place = places[at] as number;
+      unsorted[at] = place;
       const offset = (bounds[place * stride] as number) + depth;
-      const digit = (digits[at] = offset < (bounds[place * stride + 1] as number) ? (bytes[offset] as number) + 1 : 0);
+      const digit = offset < (bounds[place * stride + 1] as number) ? (bytes[offset] as number) + 1 : 0;
+      digits[at] = digit;
       (buckets[digit] as number) += 1;
       low = Math.min(low, digit);
       high = Math.max(high, digit);

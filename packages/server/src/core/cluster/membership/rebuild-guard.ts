@@ -114,11 +114,13 @@ export class RebuildGuard {
     const request = this.#chooseRequest();
     if (request !== this.#shortage?.request) this.#shortage = undefined;
     if (request === undefined) return;
-    if (this.#shortage === undefined)
+    if (this.#shortage === undefined) {
       this.#setObstacle(request === 'size-request' ? 'its disk is full; free some space' : undefined);
+      this.#lastShortage += 1;
+    }
     const nowMs = clock.monotonicMs();
     const shortage = (this.#shortage ??= {
-      number: (this.#lastShortage += 1),
+      number: this.#lastShortage,
       request,
       refusers: new Set(),
       replies: new Map(),

@@ -214,7 +214,10 @@ export class QuotaAccount {
 
   #ledgerOf(group: GroupId): Ledger {
     let ledger = this.#ledgers.get(group);
-    if (ledger === undefined) this.#ledgers.set(group, (ledger = new Ledger()));
+    if (ledger === undefined) {
+      ledger = new Ledger();
+      this.#ledgers.set(group, ledger);
+    }
     return ledger;
   }
 

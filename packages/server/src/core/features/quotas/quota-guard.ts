@@ -104,7 +104,10 @@ export class QuotaGuard {
 
   onHeartbeatRound(): void {
     for (const [name, isUnfinished] of this.#offsetting) if (!isUnfinished()) this.#offsetting.delete(name);
-    for (const [name, move] of this.#moves) if ((move.idleRounds += 1) > MOVE_IDLE_ROUNDS_MAX) this.#moves.delete(name);
+    for (const [name, move] of this.#moves) {
+      move.idleRounds += 1;
+      if (move.idleRounds > MOVE_IDLE_ROUNDS_MAX) this.#moves.delete(name);
+    }
     for (const queue of this.#waiting.values()) for (const write of queue) write.roundsLeft -= 1;
     this.#resumeAll();
     this.#survey();

@@ -54,8 +54,10 @@ export class Surveyor {
       account.setQuota(quota);
       return account;
     };
-    [this.#quotas, this.#rounds] = [quotas, this.#inFlight === undefined ? Infinity : this.#rounds];
-    return (this.#accounts = new PrefixIndex(quotas?.map(accountOf) ?? []));
+    this.#quotas = quotas;
+    if (this.#inFlight === undefined) this.#rounds = Infinity;
+    this.#accounts = new PrefixIndex(quotas?.map(accountOf) ?? []);
+    return this.#accounts;
   }
 
   onHeartbeatRound(): void {
@@ -85,12 +87,16 @@ export class Surveyor {
       flushed: new Set<GroupId>(),
     };
     for (const account of this.accounts.all) account.onSurveyStart();
-    [this.#inFlight, this.#rounds] = [survey, 0];
+    this.#inFlight = survey;
+    this.#rounds = 0;
     let left = groups.length;
     for (const group of groups) {
       // A group whose flush outlasts the survey must not count as down, which would stop the writes under every quota.
       if (isExact) this.#ask(survey, group, false);
-      this.#ask(survey, group, isExact, () => (left -= 1) === 0 && clock.defer(() => this.#end(survey)));
+      this.#ask(survey, group, isExact, () => {
+        left -= 1;
+        if (left === 0) clock.defer(() => this.#end(survey));
+      });
     }
   }
 

@@ -169,8 +169,10 @@ export class ClusterSnapshots {
       this.#startBarrier();
     });
     const lacksRoom = refused !== undefined && hasPhrase(refused.message, 'open-snapshots');
-    if (lacksRoom && (this.#evictDetached() || this.#evict(this.#yieldingPinsTo(clients))))
-      return void (this.#waiting = [...clients, ...this.#waiting]);
+    if (lacksRoom && (this.#evictDetached() || this.#evict(this.#yieldingPinsTo(clients)))) {
+      this.#waiting = [...clients, ...this.#waiting];
+      return;
+    }
     if (refused !== undefined) return clients.forEach(({ responder }) => responder.reply(refused));
     this.#readers.set(barrier, clients.length);
     const endsAtMs = this.#host.clock.monotonicMs() + this.#host.settings.timings.snapshotLifetimeMsMax;
@@ -251,7 +253,10 @@ export class ClusterSnapshots {
     this.#streams.delete(snapshot);
     responder.reply(expired(why));
     const readers = (this.#readers.get(barrier) ?? 0) - 1;
-    if (readers > 0) return void this.#readers.set(barrier, readers);
+    if (readers > 0) {
+      this.#readers.set(barrier, readers);
+      return;
+    }
     this.#readers.delete(barrier);
     barrier.tellPins('drop');
   }

@@ -336,7 +336,10 @@ export class Coordination {
       const keys = keysOf(share);
       const command = { type: 'reserve', key: keys[0] as Uint8Array, reads: [], writes: keys } as const;
       this.#dependencies.host.sendToLeader(extended(nodeRequest(share.group, command), sender), {
-        reply: () => (left -= 1) === 0 && this.attempt(),
+        reply: () => {
+          left -= 1;
+          if (left === 0) this.attempt();
+        },
       });
     }
   }

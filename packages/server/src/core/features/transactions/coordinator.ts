@@ -64,7 +64,10 @@ export class Coordinator {
   onHeartbeatRound(): void {
     this.#dependencies.finisher.onHeartbeatRound();
     this.large.onHeartbeatRound();
-    for (const [name, refused] of this.#refused) if ((refused.roundsLeft -= 1) === 0) this.#refused.delete(name);
+    for (const [name, refused] of this.#refused) {
+      refused.roundsLeft -= 1;
+      if (refused.roundsLeft === 0) this.#refused.delete(name);
+    }
     if (this.large.isActive) this.#dependencies.host.announceLargeRequest();
   }
 
@@ -81,7 +84,10 @@ export class Coordinator {
     const { group, principal = 0, session } = request;
     const name = `${group} ${principal} ${session} ${sequence}`;
     const running = this.#running.get(name);
-    if (running !== undefined) return void running.waiters.push(waiter);
+    if (running !== undefined) {
+      running.waiters.push(waiter);
+      return;
+    }
     const arrivedMs = this.#refused.get(name)?.arrivedMs ?? this.#node.clock.monotonicMs();
     const waiters = [waiter];
     const done = (reply: GroupReply): void => {

@@ -88,7 +88,8 @@ export class Finisher {
       this.#inFlight.add(name);
       this.#finishAll(batch[0].group, batch, () => {
         this.#inFlight.delete(name);
-        if ((left -= 1) === 0) done();
+        left -= 1;
+        if (left === 0) done();
       });
     }
   }

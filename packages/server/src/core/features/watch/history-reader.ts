@@ -85,7 +85,8 @@ export class HistoryReader {
     else {
       const batch = batchOf(segment, history, read, arena);
       if ('type' in batch) return batch;
-      place.high = place.low = batch.to >= segment.through && number < openNumber ? number + 1 : number;
+      place.low = batch.to >= segment.through && number < openNumber ? number + 1 : number;
+      place.high = place.low;
       return batch;
     }
     return emptyBatch(from, from, segment.bytes.length);

@@ -36,7 +36,10 @@ export class ProgressRound {
   #visit(watch: Watch, turn: Turn): void {
     const { link } = watch;
     const rounds = Math.ceil((this.#watchesByLink.get(link) ?? 0) / IDLE_REPORTS_MAX);
-    if (rounds <= 1 || link.dialect.needsEveryProgressReport === true) return void watch.reportProgress(turn);
+    if (rounds <= 1 || link.dialect.needsEveryProgressReport === true) {
+      watch.reportProgress(turn);
+      return;
+    }
     const proven = this.#proven.get(link) ?? new Set();
     this.#proven.set(link, proven);
     if (watch.skipsReport(rounds, proven)) turn.cost += PART_COST;

@@ -274,7 +274,9 @@ export class AccessControl {
     const { knownLayout: layout, groups } = this.#host.local;
     if (this.#isRefreshing || layout === undefined || !supports(layout, 'tokens')) return;
     this.#isRefreshing = true;
-    const done = (): void => void (this.#isRefreshing = false);
+    const done = (): void => {
+      this.#isRefreshing = false;
+    };
     if (groups?.isNamed === true) this.#store.refresh(groups, done);
     else this.#fetcher.refresh(layout, done);
   }

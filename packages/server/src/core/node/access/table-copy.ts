@@ -45,7 +45,8 @@ export class TableCopy {
     const stored = readRecord(nodeRecords);
     if (stored === undefined) return;
     this.#set(stored.clusterId, stored.table);
-    this.#isEnforced = this.#isEnforcedOnDisk = stored.isEnforced;
+    this.#isEnforced = stored.isEnforced;
+    this.#isEnforcedOnDisk = stored.isEnforced;
     const ageMs = clock.wallMs() - stored.confirmedAtMs;
     // If the clock has gone back, the age is unknown.
     if (ageMs >= 0 && stored.table.version > 0) this.#confirmedMs = clock.monotonicMs() - ageMs;

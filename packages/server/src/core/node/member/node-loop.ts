@@ -206,7 +206,10 @@ export class NodeLoop {
       this.#sendFrame(to, frame.writer);
       frame = undefined;
     }
-    if (frame === undefined) this.#outbox.set(to, (frame = { writer: new Writer(), mayWait: true }));
+    if (frame === undefined) {
+      frame = { writer: new Writer(), mayWait: true };
+      this.#outbox.set(to, frame);
+    }
     this.schedule();
     return frame;
   }

@@ -142,22 +142,26 @@ export class DiskGuard {
     const { group } = request;
     if (this.#host.leadsReadOnly(replica)) {
       const cause = `the disk of ${nodeName(this.#host.self)} is full, so group ${group} serves only reads`;
-      return void waiter.reply(refusal('unavailable', `${cause}; free disk space or raise the quota`));
+      waiter.reply(refusal('unavailable', `${cause}; free disk space or raise the quota`));
+      return undefined;
     }
     const isWatched = !this.#isAmple || this.isLow || this.#reports.size > 0;
     if (!isWatched || this.#host.space === undefined || request.type !== 'execute' || group === METADATA_GROUP)
       return waiter;
-    if (onlyDeletes(request.commands) && this.shouldPaceDeletes(group))
-      return void waiter.reply(
-        refusal('busy', `group ${group} is reclaiming the disk space of earlier deletes; retry later`),
-      );
+    if (onlyDeletes(request.commands) && this.shouldPaceDeletes(group)) {
+      waiter.reply(refusal('busy', `group ${group} is reclaiming the disk space of earlier deletes; retry later`));
+      return undefined;
+    }
     if (growingCommands(request.commands).next().done === true) return waiter;
     const low = this.#blockingMembers(replica);
-    if (low.length > 0)
-      return void refuseUnlessRepeat(this.#host, replica, request, this.#refusalFor(low, group), waiter);
+    if (low.length > 0) {
+      refuseUnlessRepeat(this.#host, replica, request, this.#refusalFor(low, group), waiter);
+      return undefined;
+    }
     if (!this.#hasSpace(replica)) {
       this.#flush();
-      return void waiter.reply(refusal('busy', `group ${group} is nearly out of disk space; retry later`));
+      waiter.reply(refusal('busy', `group ${group} is nearly out of disk space; retry later`));
+      return undefined;
     }
     const { weight } = request.commands;
     this.#admittedBytes += weight;
@@ -175,7 +179,10 @@ export class DiskGuard {
   }
 
   onHeartbeatRound(): void {
-    for (const [peer, entry] of this.#reports) if ((entry.roundsLeft -= 1) < 0) this.#reports.delete(peer);
+    for (const [peer, entry] of this.#reports) {
+      entry.roundsLeft -= 1;
+      if (entry.roundsLeft < 0) this.#reports.delete(peer);
+    }
     const { isLow } = this;
     const spareBytes = this.#spareBytes;
     // A log may date from a release that kept more of it.

@@ -45,7 +45,8 @@ export class KeyHolds {
       hold.bytes += KEY_BYTES + key.length;
       this.#node.bytes += KEY_BYTES + key.length;
     }
-    return (hold.endsAtMs = Math.min(nowMs + HOLD_MS, hold.startMs + HOLD_MS_MAX));
+    hold.endsAtMs = Math.min(nowMs + HOLD_MS, hold.startMs + HOLD_MS_MAX);
+    return hold.endsAtMs;
   }
 
   /** Whether the write names a held key. A delete by prefix passes, since it changes a key only once. */

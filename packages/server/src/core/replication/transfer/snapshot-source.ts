@@ -142,9 +142,13 @@ export class SnapshotSource {
     for (const span of flushed) {
       if (compareKey(this.#nextKey, span.bytes, span.start, span.valueStart) <= 0) break;
       if (isInstalledRecord(span)) continue;
-      if (part.bytes >= CHANGES_FACTOR * this.#chunkBytes) parts.push((part = { ...position, records: [], bytes: 0 }));
+      if (part.bytes >= CHANGES_FACTOR * this.#chunkBytes) {
+        part = { ...position, records: [], bytes: 0 };
+        parts.push(part);
+      }
       const bytes = RECORD_OVERHEAD_BYTES + span.end - span.start;
-      if ((bytesLeft -= bytes) < 0) return false;
+      bytesLeft -= bytes;
+      if (bytesLeft < 0) return false;
       const { key, value } = span;
       part.records.push({ key: copyBytes(key), value: value && copyBytes(value) });
       part.bytes += bytes;

@@ -62,7 +62,10 @@ export function valueStartOf(bytes: Uint8Array, start: number): number {
 
 /** Writes the part of a record's body that precedes the value. */
 export function writeKeyFields(writer: Writer, version: Version, lifetime: Lifetime | undefined): void {
-  if (lifetime === undefined) return void writer.u8(0).uint(version);
+  if (lifetime === undefined) {
+    writer.u8(0).uint(version);
+    return;
+  }
   const { deadlineMs, lease, ttlMs } = lifetime;
   const flags = (deadlineMs === undefined ? 0 : HAS_DEADLINE) | (lease === undefined ? 0 : HAS_LEASE);
   writer.u8(ttlMs === undefined ? flags : flags | HAS_TTL).uint(version);

@@ -180,7 +180,10 @@ export class Overlay {
       const hash = this.#hashOf(memory, start, end);
       const slot = this.#slotOf(memory, start, end, hash);
       const isNew = this.#slots[slot] === 0;
-      if (isNew) this.#slots[slot] = this.#count += 1;
+      if (isNew) {
+        this.#count += 1;
+        this.#slots[slot] = this.#count;
+      }
       const latest = (this.#slots[slot] as number) - 1;
       const at = latest * FIELDS;
       if (this.#of(change, KEEPS_REPLACED) === 1) {

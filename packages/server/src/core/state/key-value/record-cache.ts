@@ -34,7 +34,8 @@ export class RecordCache {
 
   /** Returns a new owner id, under which nothing is cached. */
   newOwner(): number {
-    return (this.#lastOwner += 1);
+    this.#lastOwner += 1;
+    return this.#lastOwner;
   }
 
   /** Looks up a key. The returned value is a view into the cache, and must not be kept. */

@@ -64,7 +64,10 @@ export const leaseRecords: RecordKind<Lease> = {
   write: (writer, { id, principal, ttlMs, grantedAt, deadlineMs, links, claim, heldSinceMs }) => {
     writer.uint(id).uint(principal).uint(ttlMs).uint(grantedAt).uint(deadlineMs);
     writer.list(links, (w, link) => w.uint(link.group).uint(link.grantedAt));
-    if (claim === undefined) return void writer.u8(NO_CLAIM);
+    if (claim === undefined) {
+      writer.u8(NO_CLAIM);
+      return;
+    }
     writer.u8(claim.label === undefined ? PLAIN_CLAIM : LABELLED_CLAIM);
     writer.bytes(mapKeyToBytes(claim.name)).uint(claim.token).uint(claim.permits).bytes(claim.value);
     if (claim.label === undefined) return;

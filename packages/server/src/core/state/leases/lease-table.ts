@@ -69,8 +69,11 @@ export class LeaseTable implements Table {
 
   /** Whether the token has fewer parts and leased keys than this. */
   hasFewerThan(count: number, principal: number): boolean {
-    for (const id of this.#byPrincipal.get(principal) ?? [])
-      if ((count -= 1 + this.#keys.leased.countOf(id)) <= 0) return false;
+    let held = 0;
+    for (const id of this.#byPrincipal.get(principal) ?? []) {
+      held += 1 + this.#keys.leased.countOf(id);
+      if (held >= count) return false;
+    }
     return true;
   }
 

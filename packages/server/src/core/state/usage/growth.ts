@@ -135,6 +135,9 @@ export function atLeastNone({ keys, bytes }: Use): Use {
 /** The entry of the item, which is created if there is none. */
 export function useIn<T>(uses: Map<T, Use>, item: T): Use {
   let use = uses.get(item);
-  if (use === undefined) uses.set(item, (use = noUse()));
+  if (use === undefined) {
+    use = noUse();
+    uses.set(item, use);
+  }
   return use;
 }

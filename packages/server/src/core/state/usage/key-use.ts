@@ -78,8 +78,10 @@ export function usagePage(keys: LiveKeys, query: UsageQuery): UsageAnswer {
     last = key;
     const length = segmentEndOf(key, query);
     let row = rows.at(-1);
-    if (row === undefined || compareKey(row.name, key, 0, length) !== 0)
-      rows.push((row = { name: key.slice(0, length), keys: 0, bytes: 0, heads: [] }));
+    if (row === undefined || compareKey(row.name, key, 0, length) !== 0) {
+      row = { name: key.slice(0, length), keys: 0, bytes: 0, heads: [] };
+      rows.push(row);
+    }
     addUse(row, useOf(key, value.length));
     const id = linkOf(value);
     if (id === undefined || nameStartOf(key) === undefined) return;
