@@ -73,7 +73,18 @@ describe('a key', () => {
     expect(Math.round(((await cluster.client.ttl('hits'))?.expiresInMs ?? 0) / 3_600_000)).toBe(1);
   });
 
-  it('expires by a TTL or with a lease', async () => {
+  it('expires by the TTL of its put, by a TTL that is set later, or with its lease', async () => {
+    const lease = await cluster.client.lease({ ttlMs: 60_000 });
+    for (const path of ['brief?ttl=100ms', 'touched', `leased?lease=${lease.id}`, 'kept?ttl=1h'])
+      expect(await put(path)).toMatchObject({ status: 200 });
+    expect(await api.send('PUT', '/v1/ttl/touched?ttl=100ms')).toMatchObject({ status: 204 });
+    await lease.revoke();
+    for (const key of ['brief', 'touched', 'leased'])
+      await expect.poll(() => get(key)).toMatchObject(failure(404, 'not-found'));
+    expect(await get('kept')).toMatchObject({ status: 200 });
+  });
+
+  it('shows its TTL or lease, and keeps, changes or drops its TTL', async () => {
     const ttl = async () => (await api.send('GET', '/v1/ttl/t')).json as { expiresInMs?: number };
     await put('t?ttl=1h');
     await put('t?keepTtl=true');

@@ -7,6 +7,7 @@ import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { frame } from '@kvorum/test-support/redis/resp-client';
 import { sampleOf } from '@kvorum/test-support/sample';
 import { shaOf } from '../src/commands/scripts.ts';
+import { ReadBudget } from '../src/execution/transaction/read-budget.ts';
 import { STALL_MS_MAX } from '../src/limits.ts';
 
 const MIB = 1024 * 1024;
@@ -31,6 +32,22 @@ function beforeRead(key: string, action: () => Promise<unknown>): void {
     return read.apply(this, args);
   });
   onTestFinished(() => spy.mockRestore());
+}
+
+/** Counts the transactions that the read budget has stopped and started again. */
+function countRestarts(): { count: number } {
+  const restarts = { count: 0 };
+  const run = Reflect.get(ReadBudget.prototype, 'run');
+  const spy = vi.spyOn(ReadBudget.prototype, 'run').mockImplementation(function (account, deadlineMs, work) {
+    let hasStarted = false;
+    return run.call(this, account, deadlineMs, (hold) => {
+      if (hasStarted) restarts.count += 1;
+      hasStarted = true;
+      return work(hold);
+    });
+  });
+  onTestFinished(() => spy.mockRestore());
+  return restarts;
 }
 
 describe('keys', () => {
@@ -97,9 +114,11 @@ describe('a connection', () => {
     const keys = upTo(20).map((number) => `budget/${number}`);
     for (const key of keys) await client.put(key, 'x'.repeat(MIB));
     const connections = await Promise.all(upTo(4).map(() => gateway.open()));
+    const restarts = countRestarts();
     const replies = await Promise.all(connections.map((redis) => redis.call('exists', ...keys)));
     for (const redis of connections) redis[Symbol.dispose]();
     expect(replies).toEqual(upTo(4).map(() => ':20\r\n'));
+    expect(restarts.count).toBeGreaterThan(0);
   });
 
   it('completes its MULTIs beside native writers of the same keys', async () => {
