@@ -36,7 +36,7 @@ const nativeSource = {
 const BYTE_EQUALITY = fileURLToPath(new URL('test-support/byte-equality.ts', import.meta.url));
 
 // With this variable, Node.js parses all root certificates at every start, which takes longer than the rest of the
-// start. The tests start many processes, and bring their own certificates. Only the project `registry` needs it.
+// start. The tests start many processes, and bring their own certificates. Only those that download need it.
 const { NODE_EXTRA_CA_CERTS } = process.env;
 delete process.env['NODE_EXTRA_CA_CERTS'];
 
@@ -79,14 +79,12 @@ const projects = [
 ];
 
 /** These download packages, and build earlier releases or pack this one. They load compiled code, as users do. */
-const registry = {
-  name: 'registry',
-  include: filesIn('{install,upgrade}'),
-  env: NODE_EXTRA_CA_CERTS === undefined ? {} : { NODE_EXTRA_CA_CERTS },
-  hookTimeout: 900_000,
-  maxWorkers: 1,
-  sequence: { groupOrder: 2 },
-};
+const downloading = [
+  { name: 'upgrade', include: filesIn('upgrade'), sequence: { groupOrder: 2 } },
+  // Packing writes into the checkout.
+  { name: 'install', include: filesIn('install'), maxWorkers: 1, sequence: { groupOrder: 3 } },
+];
+const forDownloads = { env: NODE_EXTRA_CA_CERTS === undefined ? {} : { NODE_EXTRA_CA_CERTS }, hookTimeout: 900_000 };
 
 export default defineConfig({
   test: {
@@ -95,7 +93,7 @@ export default defineConfig({
     reporters: tier === 'quick' ? ['default', new CpuBudget()] : ['default'],
     projects: [
       ...projects.map((project) => ({ ...FROM_SOURCE, test: { ...shared, ...project } })),
-      { test: { ...shared, ...registry } },
+      ...downloading.map((project) => ({ test: { ...shared, ...forDownloads, ...project } })),
     ],
   },
 });

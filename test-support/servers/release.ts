@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type * as library from '@kvorum/client';
 import { expect } from 'vitest';
+import { withLock } from './lock-file.ts';
 
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
@@ -35,6 +36,21 @@ export async function outputOf(command: Promise<Ended>): Promise<string> {
   return output;
 }
 
+async function build(commit: string, root: string): Promise<void> {
+  rmSync(root, { recursive: true, force: true });
+  mkdirSync(root, { recursive: true });
+  await run('git', ['archive', '--output', path.join(root, 'source.tar'), commit], { cwd: ROOT }).catch(
+    (cause: unknown) => {
+      throw new Error(`release ${commit} is not in the git history; run "git fetch --unshallow"`, { cause });
+    },
+  );
+  await run('tar', ['-xf', 'source.tar'], { cwd: root });
+  await run('npm', ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit'], { cwd: root });
+  // The two steps of `npm run build`. This checkout's compiler emits the same code several times faster.
+  await run(path.join(ROOT, 'node_modules/.bin/tsc'), ['--build', '--noCheck'], { cwd: root });
+  await run(process.execPath, ['scripts/bundle.js'], { cwd: root });
+}
+
 export class Release {
   static readonly current = new Release(ROOT);
   readonly #root: string;
@@ -48,21 +64,13 @@ export class Release {
     const commit = COMMITS[name];
     const root = path.join(ROOT, '.kvorum', 'releases', commit);
     const built = path.join(root, 'BUILT');
-    if (!existsSync(built)) {
-      rmSync(root, { recursive: true, force: true });
-      mkdirSync(root, { recursive: true });
-      await run('git', ['archive', '--output', path.join(root, 'source.tar'), commit], { cwd: ROOT }).catch(
-        (cause: unknown) => {
-          throw new Error(`release ${commit} is not in the git history; run "git fetch --unshallow"`, { cause });
-        },
-      );
-      await run('tar', ['-xf', 'source.tar'], { cwd: root });
-      await run('npm', ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit'], { cwd: root });
-      // The two steps of `npm run build`. This checkout's compiler emits the same code several times faster.
-      await run(path.join(ROOT, 'node_modules/.bin/tsc'), ['--build', '--noCheck'], { cwd: root });
-      await run(process.execPath, ['scripts/bundle.js'], { cwd: root });
+    if (existsSync(built)) return new Release(root);
+    await withLock(`${root}.lock`, async () => {
+      // Another test file may have built it meanwhile.
+      if (existsSync(built)) return;
+      await build(commit, root);
       writeFileSync(built, '');
-    }
+    });
     return new Release(root);
   }
 
