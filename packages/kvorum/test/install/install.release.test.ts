@@ -15,10 +15,18 @@ import { install, root, run, tarball } from './project.ts';
 
 const bench = sharedBench();
 const server = { bench, address: '' };
+const fromGit = bench.directory('from git');
+const globalFromGit = bench.directory('global from git');
 
 beforeAll(async () => {
-  await run(root, 'npm', ['run', 'pack:all']);
-  await install(bench.directory('tools'), '--ignore-scripts', 'jest@30.5.2', 'esbuild@0.28.2');
+  const repository = `git+${pathToFileURL(root).href}`;
+  // Each install from git builds a clone of its own, which takes minutes.
+  await Promise.all([
+    run(root, 'npm', ['run', 'pack:all']),
+    install(bench.directory('tools'), '--ignore-scripts', 'jest@30.5.2', 'esbuild@0.28.2'),
+    install(fromGit, repository),
+    install(globalFromGit, '--global', '--install-links', '--prefix', globalFromGit, repository),
+  ]);
   server.address = formatAddress(await bench.start('-p', '0', '--cluster-size', '1').address());
 });
 
@@ -27,22 +35,14 @@ describe('the tarball of', testTarballs);
 describe('all packages together', () => testAllTogether(bench));
 
 describe('from git', () => {
-  const project = bench.directory('from git');
-  beforeAll(() => install(project, `git+${pathToFileURL(root).href}`));
-  testProgram(project, 'node_modules/.bin/kvorum');
-  testPackage(project);
-  testBundledFiles(project, server);
-  testTypedClient(project, 'kvorum', server);
-  testClientInTools(project, 'kvorum', server);
+  testProgram(fromGit, 'node_modules/.bin/kvorum');
+  testPackage(fromGit);
+  testBundledFiles(fromGit, server);
+  testTypedClient(fromGit, 'kvorum', server);
+  testClientInTools(fromGit, 'kvorum', server);
 });
 
-describe('globally from git', () => {
-  const prefix = bench.directory('global from git');
-  beforeAll(() =>
-    install(prefix, '--global', '--install-links', '--prefix', prefix, `git+${pathToFileURL(root).href}`),
-  );
-  testProgram(prefix, 'bin/kvorum');
-});
+describe('globally from git', () => testProgram(globalFromGit, 'bin/kvorum'));
 
 describe('from the tarball', () => {
   const project = bench.directory('from tarball');
