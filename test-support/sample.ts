@@ -1,6 +1,6 @@
 /**
  * Samples of seeds and cases, which are the same at every commit. `sampleOf` and `runsOf` shorten the quick and CI
- * tiers. `completeOr` and `thinned` shorten the release tier too, unless the variable COMPLETE is 1.
+ * tiers. `completeOr`, `thinned` and `pairsOf` shorten the release tier too, unless the variable COMPLETE is 1.
  */
 import { isCompleteRun, tierOfRun } from './tier.ts';
 
@@ -24,6 +24,17 @@ export function completeOr<T>(all: T, few: T): T {
 /** All items in a complete run, and every nth item in any other. */
 export function thinned<T>(all: readonly T[], stride: number): readonly T[] {
   return completeOr(all, everyNth(all, stride));
+}
+
+/** Every pair of a row and a column in a complete run. Any other run gets a diagonal, which has each row and column. */
+export function pairsOf<Row, Column>(rows: readonly Row[], columns: readonly Column[]): [Row, Column][] {
+  const all = rows.flatMap((row) => columns.map((column): [Row, Column] => [row, column]));
+  const length = Math.max(rows.length, columns.length);
+  const diagonal = Array.from({ length }, (_, at): [Row, Column] => [
+    rows[at % rows.length],
+    columns[at % columns.length],
+  ]);
+  return completeOr(all, diagonal);
 }
 
 /** The seeds from 1 to `last`. */

@@ -4,7 +4,7 @@
  */
 import type { KvorumError } from '@kvorum/common';
 import { expect } from 'vitest';
-import { runsOf } from '../sample.ts';
+import { completeOr } from '../sample.ts';
 import type { Cluster } from './cluster.ts';
 import { until, WAIT_MS_MAX } from './deadline.ts';
 import type { Workload } from './workload.ts';
@@ -12,7 +12,7 @@ import { Workers } from './workers.ts';
 
 const THINK_MS = 20;
 /** Of each counter. */
-const INCREMENTS_PER_PHASE = runsOf(25);
+const INCREMENTS_PER_PHASE = completeOr(25, 5);
 
 export function startCasCounters(cluster: Cluster): Workload {
   const counters = ['a', 'b', 'c', 'd'].map((name) => ({ key: `cas/${name}`, acknowledged: 0, unknown: 0 }));

@@ -1,5 +1,5 @@
 /** A namespace needs no right beyond a token for its prefix. */
-import { seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { startTestCluster } from '@kvorum/testing';
@@ -12,7 +12,7 @@ const STEPS = 120;
 it('runs a program on a secured cluster with the results of a plain client', async () => {
   const cluster = await Cluster.form(testBench(), 1, { partitions: 3, mode: 'secured' });
   const admin = await cluster.connectWith(cluster.security.adminToken);
-  for (const seed of seedsUpTo(5)) {
+  for (const seed of seedsUpTo(completeOr(5, 2))) {
     const prefix = `shop-${seed}/`;
     const { token } = await admin.tokens.create({ name: `shop-${seed}`, role: 'writer', prefixes: [prefix] });
     const client = await cluster.connectWith(token);

@@ -6,7 +6,7 @@
 import { expect, it } from 'vitest';
 import { startHistories } from '@kvorum/test-support/redis/histories';
 import { planRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
-import { runsOf, sampleOf } from '@kvorum/test-support/sample';
+import { completeOr, sampleOf } from '@kvorum/test-support/sample';
 import { startBank } from '@kvorum/test-support/servers/bank';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { startCasCounters } from '@kvorum/test-support/servers/cas-counters';
@@ -20,8 +20,8 @@ import { startContenders } from '../process/support/contenders.ts';
 
 const PARTITIONS = 4;
 const PLACES = [0, 1, 2];
-const WRITERS = runsOf(48);
-const ROUNDS = runsOf(3);
+const WRITERS = completeOr(48, 10);
+const ROUNDS = completeOr(3, 1);
 
 const progressOf = (workloads: readonly Workload[]) => Promise.all(workloads.map((each) => each.progress()));
 

@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { pairsOf } from '@kvorum/test-support/sample';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { pause } from '@kvorum/test-support/servers/deadline';
 import { isLinux } from '@kvorum/test-support/servers/platform';
@@ -50,8 +51,11 @@ function killServers(directory: string): void {
   }
 }
 
-describe.runIf(isLinux).each(['the opener', 'the server', 'both'])('killing %s', (victim) => {
-  test.each(cases)('at the $start start, when $step, loses no write and leaves no process', async ({ step, start }) => {
+describe.runIf(isLinux)('killing', () => {
+  const kills = pairsOf(cases, ['the opener', 'the server', 'both']).map(([each, victim]) => ({ ...each, victim }));
+
+  test.each(kills)('$victim at the $start start, when $step, loses no write and leaves no process', async (kill) => {
+    const { victim, start, step } = kill;
     const bench = testBench();
     const directory = bench.directory('data');
     const earlier = start === 'second' ? new Opener(bench, 'earlier', directory) : undefined;
@@ -73,21 +77,24 @@ describe.runIf(isLinux).each(['the opener', 'the server', 'both'])('killing %s',
   });
 });
 
-describe.runIf(isLinux).each(['the opener', 'the server'])('killing %s of a temporary directory', (victim) => {
-  test.each(Object.keys(steps))('when %s leaves nothing', async (step) => {
-    const bench = testBench();
-    const temporary = bench.directory('tmp');
-    mkdirSync(temporary);
-    const opener = new Opener(bench, 'key', undefined, { env: { ...process.env, TMPDIR: temporary } });
-    const made = () => readdirSync(temporary).map((name) => path.join(temporary, name))[0];
-    await reach(step, opener, step === 'the process starts' ? () => temporary : made);
-    if (victim === 'the opener') await opener.kill();
-    else {
-      killServers(temporary);
-      expect(await opener.close()).toEqual({ status: 0, errors: '' });
-    }
+describe.runIf(isLinux)('with a temporary directory, killing', () => {
+  test.each(pairsOf(['the opener', 'the server'], Object.keys(steps)))(
+    '%s when %s leaves nothing',
+    async (victim, step) => {
+      const bench = testBench();
+      const temporary = bench.directory('tmp');
+      mkdirSync(temporary);
+      const opener = new Opener(bench, 'key', undefined, { env: { ...process.env, TMPDIR: temporary } });
+      const made = () => readdirSync(temporary).map((name) => path.join(temporary, name))[0];
+      await reach(step, opener, step === 'the process starts' ? () => temporary : made);
+      if (victim === 'the opener') await opener.kill();
+      else {
+        killServers(temporary);
+        expect(await opener.close()).toEqual({ status: 0, errors: '' });
+      }
 
-    await eventually('end of the server', () => serversIn(temporary).length === 0);
-    expect(readdirSync(temporary)).toEqual([]);
-  });
+      await eventually('end of the server', () => serversIn(temporary).length === 0);
+      expect(readdirSync(temporary)).toEqual([]);
+    },
+  );
 });

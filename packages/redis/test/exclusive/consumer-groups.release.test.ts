@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import type { Answer, Send } from '@kvorum/test-support/redis/caller';
 import { Caller } from '@kvorum/test-support/redis/caller';
 import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
+import { completeOr } from '@kvorum/test-support/sample';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { print } from '@kvorum/test-support/servers/print';
@@ -10,7 +11,7 @@ import { Workers } from '@kvorum/test-support/servers/workers';
 import type { GroupHistory } from '../support/group-history.ts';
 import { checkGroupHistory } from '../support/group-history.ts';
 
-const ENTRIES = 10_000;
+const ENTRIES = completeOr(10_000, 2000);
 const CONSUMERS = 6;
 const ADDS_AT_ONCE = 50;
 const READ_COUNT = 20;
@@ -35,7 +36,7 @@ async function consume(history: GroupHistory, consumer: string, send: Send): Pro
   return idsIn(read).length;
 }
 
-it('delivers each of 10,000 entries to one consumer, and loses no delivery or XACK under kills', async () => {
+it('delivers each entry to one consumer, and loses no delivery or XACK under kills', async () => {
   const bench = testBench();
   const { cluster, ports, start } = await formRedisCluster(bench, 3, { partitions: 2 });
   const observer = new Caller(bench, ports, 0);

@@ -3,7 +3,7 @@ import { beforeAll, expect, it } from 'vitest';
 import { Caller } from '@kvorum/test-support/redis/caller';
 import { ioredisAt } from '@kvorum/test-support/redis/library';
 import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
-import { seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { print } from '@kvorum/test-support/servers/print';
@@ -17,8 +17,9 @@ const THINK_MS = 100;
 const ADDS_AT_ONCE = 100;
 const TIMEOUT_MS = 900_000;
 
-const JOBS = 10_000;
-const DELAYED_JOBS = 5000;
+const JOBS = completeOr(10_000, 2400);
+/** More than the 1,000 that BullMQ promotes in one script. */
+const DELAYED_JOBS = completeOr(5000, 1200);
 
 const shared = sharedBench();
 let servers: Awaited<ReturnType<typeof formRedisCluster>>;

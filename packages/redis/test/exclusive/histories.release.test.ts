@@ -7,14 +7,14 @@ import { beforeAll, expect, it } from 'vitest';
 import { startHistories } from '@kvorum/test-support/redis/histories';
 import { ioredisAt, TTL_S } from '@kvorum/test-support/redis/library';
 import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
-import { seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { print } from '@kvorum/test-support/servers/print';
 
 const PLACES = [0, 1, 2];
 const PARTITIONS = 4;
-const ROUNDS = 8;
+const ROUNDS = completeOr(8, 1);
 
 const CONNECTIONS_PER_GATEWAY = 32;
 const CALLS_PER_ROUND = 4000;

@@ -2,7 +2,7 @@
 import { startTestCluster } from '@kvorum/testing/cluster';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
-import { seedsUpTo } from '@kvorum/test-support/sample';
+import { pairsOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { ALTERNATIVES } from '../../src/commands/alternatives.ts';
 import { allCommands } from '../../src/session/table.ts';
 import { ALGEBRA_GRAMMAR } from '../support/algebra-grammar.ts';
@@ -94,7 +94,7 @@ describe.runIf(process.arch === 'x64' && hasRedisServer())('compared with redis-
     { members: 4000, rounds: 2 },
   ];
 
-  it.for(seedsUpTo(2).flatMap((seed) => sizes.map((size) => ({ seed, ...size }))))(
+  it.for(pairsOf(seedsUpTo(2), sizes).map(([seed, size]) => ({ seed, ...size })))(
     'inputs of up to $members members give the same replies and results, seed $seed',
     { timeout: 120_000 },
     async ({ seed, members, rounds }) => {

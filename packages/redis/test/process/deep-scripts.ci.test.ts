@@ -3,7 +3,7 @@ import { Noise, startTestCluster } from '@kvorum/testing';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { RespClient } from '@kvorum/test-support/redis/resp-client';
-import { runsOf, sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { DEEP_SCRIPTS } from '../support/deep-scripts.ts';
 import { hasRedisServer, startRedisServer } from '../support/redis-server.ts';
 
@@ -28,7 +28,7 @@ describe.runIf(process.env['CI'] !== undefined || hasRedisServer())('a deep scri
 
   it.each(sampleOf(DEEP_SCRIPTS, 4))('of $name gets the same reply as in redis-server', async ({ name, script }) => {
     const noise = new Noise(1);
-    const seeded = seedsUpTo(runsOf(20)).flatMap(() => [1 + noise.below(200), 200 + noise.below(9000)]);
+    const seeded = seedsUpTo(completeOr(20, 4)).flatMap(() => [1 + noise.below(200), 200 + noise.below(9000)]);
     for (const depth of [
       32,
       33,

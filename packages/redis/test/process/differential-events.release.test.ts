@@ -3,10 +3,11 @@ import { startTestCluster } from '@kvorum/testing/cluster';
 import { expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { RespClient } from '@kvorum/test-support/redis/resp-client';
-import { seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import { RandomCommands } from '../support/random-commands.ts';
 import { hasRedisServer, startRedisServer } from '../support/redis-server.ts';
 
+const SEEDS = seedsUpTo(completeOr(8, 2));
 const SETTING = 'notify-keyspace-events';
 const VALUE = `small|${'paged'.repeat(1000)}`;
 const WRITES = ['set KEY', 'rpush KEY', 'sadd KEY', 'zadd KEY 1', 'hset KEY f', 'xadd KEY 1-1 f'];
@@ -47,7 +48,7 @@ async function play(server: { open(): Promise<RespClient> }, seed: number): Prom
   return [...replies, ...events];
 }
 
-it.runIf(hasRedisServer()).each(seedsUpTo(8))('sends the events that Redis sends, with seed %i', async (seed) => {
+it.runIf(hasRedisServer()).each(SEEDS)('sends the events that Redis sends, with seed %i', async (seed) => {
   await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
   await using gateway = await serveRedis(cluster);
   await using redis = await startRedisServer();

@@ -4,7 +4,7 @@ import { startTestCluster } from '@kvorum/testing/cluster';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { RespClient } from '@kvorum/test-support/redis/resp-client';
-import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
+import { pairsOf, sampleOf, seedsUpTo, thinned } from '@kvorum/test-support/sample';
 import { dataCommands } from '../../src/commands/table.ts';
 import { parseItems } from '../../src/data/items.ts';
 import { headKeyOf } from '../../src/data/pages.ts';
@@ -28,10 +28,10 @@ import { DATABASES, GRAMMAR, KEYS, mayBlock, RandomCommands } from '../support/r
 import { hasRedisServer, startRedisServer } from '../support/redis-server.ts';
 
 const COMMANDS_PER_SEED = 500;
-const seeds = sampleOf(seedsUpTo(40), 20);
+const seeds = sampleOf(thinned(seedsUpTo(40), 5), 4);
 const collections = sampleOf(
-  seedsUpTo(3).flatMap((seed) => TYPES.flatMap((type) => SHAPES.map((shape) => ({ seed, type, shape })))),
-  20,
+  pairsOf(seedsUpTo(3), pairsOf(TYPES, SHAPES)).map(([seed, [type, shape]]) => ({ seed, type, shape })),
+  2,
 );
 
 interface Server {

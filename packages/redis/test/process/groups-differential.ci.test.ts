@@ -2,14 +2,16 @@
 import { startTestCluster } from '@kvorum/testing/cluster';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
-import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { decodeLink } from '../../src/data/value.ts';
 import { fromBytes } from '../../src/resp/reply.ts';
 import { GroupCommands, STREAMS, withRoundedTimes } from '../support/group-commands.ts';
 import { hasRedisServer, startRedisServer } from '../support/redis-server.ts';
 
 const PIPELINES_PER_SEED = 100;
-const runs = sampleOf(seedsUpTo(10), 10).flatMap((seed) => [false, true].map((isPaged) => ({ seed, isPaged })));
+const runs = sampleOf(seedsUpTo(completeOr(10, 2)), 10).flatMap((seed) =>
+  [false, true].map((isPaged) => ({ seed, isPaged })),
+);
 
 describe.runIf(process.env['CI'] !== undefined || hasRedisServer())('consumer groups', () => {
   let redis: Awaited<ReturnType<typeof startRedisServer>>;

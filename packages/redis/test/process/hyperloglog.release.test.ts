@@ -3,7 +3,7 @@ import { startTestCluster } from '@kvorum/testing/cluster';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { RespClient, Word } from '@kvorum/test-support/redis/resp-client';
-import { seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import { RandomStream } from '../../../../simulations/src/world/random-stream.ts';
 import { emptyRegisters, RANK_MAX } from '../../src/data/hyperloglog/registers.ts';
 import { Sketch } from '../../src/data/hyperloglog/sketch.ts';
@@ -11,6 +11,7 @@ import { CORRUPT, damaged, HEADER_BYTES, NO_SKETCH } from '../support/damaged-sk
 import { startImportSource } from '../support/import-source.ts';
 import { isEnabled } from './support/installed-clients.ts';
 
+const SEEDS = seedsUpTo(completeOr(8, 2));
 const DENSE_LENGTH = 12_304;
 
 function elements(random: RandomStream, count: number): string[] {
@@ -49,7 +50,7 @@ describe.runIf(isEnabled('redis-server', '--version'))('HyperLogLogs in the gate
     return actual;
   }
 
-  it.for(seedsUpTo(8))('give equal counts as they grow, merge and are swapped, seed %i', async (seed) => {
+  it.for(SEEDS)('give equal counts as they grow, merge and are swapped, seed %i', async (seed) => {
     const random = new RandomStream(seed, 'counters');
     const anyKey = (): string => random.pick(['a', 'b', 'c']);
     const movedForms = new Set<string>();

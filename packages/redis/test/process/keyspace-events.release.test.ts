@@ -11,6 +11,7 @@ import { expect, it } from 'vitest';
 import { ioredisAt } from '@kvorum/test-support/redis/library';
 import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
 import { frame, RespClient } from '@kvorum/test-support/redis/resp-client';
+import { completeOr } from '@kvorum/test-support/sample';
 import type { Bench } from '@kvorum/test-support/servers/bench';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
@@ -44,27 +45,28 @@ async function fill(client: Client, count: number, inMs: number): Promise<void> 
   }
 }
 
-it('announces each of 100,000 keys once, beside a greedy writer and writes of overdue keys', LONG, async () => {
+it('announces each key once, beside a greedy writer and writes of overdue keys', LONG, async () => {
+  const [count, inMs] = completeOr([100_000, 30_000], [30_000, 10_000]);
   const bench = testBench();
   const { cluster, ports } = await formRedisCluster(bench, 3, { partitions: 4 });
   const subscribers = await Promise.all(ports.slice(1).map((port) => subscribe(bench, port)));
   using redis = await RespClient.open(ports[0]);
   using greedy = await RespClient.open(ports[0]);
   await redis.call('config', 'set', SETTING, 'Ex');
-  await fill(await cluster.connect(), 100_000, 30_000);
+  await fill(await cluster.connect(), count, inMs);
   await redis.call('select', 3);
   await subscribers[0].reach(1);
   const flood = greedy.pipeline(Array.from({ length: 200 }, (_, at) => ['set', `large:${at % 8}`, 'x'.repeat(1e6)]));
   const writes = [['set', 2], ['incr'], ['del'], ['expire', 1000], ['persist'], ['rpush', 'a'], ['mset', 1, 'b', 2]];
   for (const [at, [command, ...args]] of writes.entries()) {
-    const key = `key:${99_999 - at}`;
+    const key = `key:${count - 1 - at}`;
     await expect.poll(() => redis.call('get', key), { timeout: WAIT_MS_MAX }).toBe('$-1\r\n');
     expect(await redis.call(command, key, ...args)).toMatch(/^[+:]/);
   }
   expect(new Set(await flood)).toEqual(new Set(['+OK\r\n']));
   for (const { keys, reach } of subscribers) {
-    await reach(100_000);
-    expect([keys.length, new Set(keys).size]).toEqual([100_000, 100_000]);
+    await reach(count);
+    expect([keys.length, new Set(keys).size]).toEqual([count, count]);
   }
 });
 

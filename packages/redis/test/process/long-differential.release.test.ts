@@ -2,7 +2,7 @@
 import { startTestCluster } from '@kvorum/testing/cluster';
 import { expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
-import { seedsUpTo } from '@kvorum/test-support/sample';
+import { pairsOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { CHUNK_BYTES } from '../../src/data/chunks.ts';
 import { brief, MIB, textOf } from '../support/long-values.ts';
 import { RandomCommands } from '../support/random-commands.ts';
@@ -55,9 +55,11 @@ class LongCommands extends RandomCommands {
   }
 }
 
-const cases = Object.entries(FAMILIES).flatMap(([type, grammar]) =>
-  seedsUpTo(3).map((seed) => ({ type, grammar, seed })),
-);
+const cases = pairsOf(Object.entries(FAMILIES), seedsUpTo(3)).map(([[type, grammar], seed]) => ({
+  type,
+  grammar,
+  seed,
+}));
 
 it.runIf(hasRedisServer()).each(cases)(
   'replies as Redis does for a $type with seed $seed',

@@ -17,7 +17,7 @@ import { io as connect } from 'socket.io-client';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ioredisAt, TTL_MS } from '@kvorum/test-support/redis/library';
 import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
-import { seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { HOST } from '@kvorum/test-support/servers/platform';
@@ -35,11 +35,14 @@ beforeAll(async () => {
   [producerPort, workerPort, listenerPort] = ports as [number, number, number];
 }, 2 * WAIT_MS_MAX);
 
-describe.each(['large', '{large}'])('a request of full size on %s', { timeout: 300_000 }, (name) => {
+describe('a request of full size', { timeout: 300_000 }, () => {
+  // With a hash tag, the keys share a partition.
+  const [plain, tagged] = ['large', '{large}'];
+  const namesOr = (sampled: string) => completeOr([plain, tagged], [sampled]);
   const jobs = (length: number, more = {}) =>
     Array.from({ length }, (_, at) => ({ name: 'job', data: { at }, ...more }));
 
-  it('drains 20,000 jobs beside a worker', async () => {
+  it.each(namesOr(tagged))('drains 20,000 jobs of %s beside a worker', async (name) => {
     const app = new BullMq(testBench(), `${name}-drain`);
     const queue = app.queue(producerPort);
     await queue.addBulk(jobs(20_000));
@@ -52,7 +55,7 @@ describe.each(['large', '{large}'])('a request of full size on %s', { timeout: 3
     expect(await queue.getCompletedCount()).toBeLessThan(10_000);
   });
 
-  it('adds a flow of 10,000 children', async () => {
+  it.each(namesOr(plain))('adds a flow of 10,000 children to %s', async (name) => {
     const queueName = `${name}-flow`;
     const producer = new FlowProducer({ connection: { host: HOST, port: producerPort } });
     onTestFinished(() => producer.close());
@@ -60,14 +63,14 @@ describe.each(['large', '{large}'])('a request of full size on %s', { timeout: 3
     expect(await job.getDependenciesCount()).toMatchObject({ unprocessed: 10_000 });
   });
 
-  it('adds 10,000 jobs in Bull', async () => {
+  it.each(namesOr(tagged))('adds 10,000 jobs to %s in Bull', async (name) => {
     const queue = new Bull(`${name}-bulk`, { redis: { host: HOST, port: producerPort } });
     onTestFinished(() => queue.close());
     await queue.addBulk(jobs(10_000));
     expect(await queue.getWaitingCount()).toBe(10_000);
   });
 
-  it('sets and deletes 100,000 keys', async () => {
+  it.each(namesOr(plain))('sets and deletes 100,000 keys with the prefix %s', async (name) => {
     const redis = new Redis(producerPort, HOST);
     onTestFinished(() => redis.disconnect());
     const keys = Array.from({ length: 100_000 }, (_, at) => name + at);

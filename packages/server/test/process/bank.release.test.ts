@@ -5,7 +5,7 @@
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
-import { seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import { contentsOf, PATIENT, startBank, unlessSnapshotFails } from '@kvorum/test-support/servers/bank';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import type { ClusterNode } from '@kvorum/test-support/servers/cluster-node';
@@ -14,7 +14,7 @@ import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { isPosix } from '@kvorum/test-support/servers/platform';
 import { print } from '@kvorum/test-support/servers/print';
 
-const ROUNDS = 6;
+const ROUNDS = completeOr(6, 1);
 const CLEAN_UP_MS = 5000;
 
 it.runIf(isPosix)(

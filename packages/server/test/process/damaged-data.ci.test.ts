@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { chownSync, cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { sampleOf } from '@kvorum/test-support/sample';
+import { thinned } from '@kvorum/test-support/sample';
 import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 import {
@@ -244,7 +244,7 @@ describe('durable state that is lost', () => {
 
   // More than a repair makes: the test ends with the first one that is not killed.
   const changes = Array.from({ length: 64 }, (_, index) => index + 1);
-  const chosen = sampleOf(changes, 5);
+  const chosen = thinned(changes, 3);
 
   it(
     'to a repair that is killed midway: the node does not vote on the remains, and the repair can be repeated',

@@ -7,7 +7,7 @@
  */
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import { seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import { Bench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { pause } from '@kvorum/test-support/servers/deadline';
@@ -18,7 +18,8 @@ import { isPosix } from '@kvorum/test-support/servers/platform';
 import { print } from '@kvorum/test-support/servers/print';
 import { whyNoTrace } from '@kvorum/test-support/servers/system-calls';
 
-const COMBINATIONS = 10;
+/** Every seed has every fault. A multiple of 3 has five servers, and any other seed has three. */
+const SEEDS = completeOr(seedsUpTo(10), [1, 3]);
 const FAULT_MS: readonly [min: number, max: number] = [200, 2500];
 const QUIET_MS: readonly [min: number, max: number] = [100, 1500];
 const CLIENTS = 8;
@@ -100,7 +101,7 @@ function fullDisk(disk: string): Fault {
   };
 }
 
-it.runIf(isPosix).concurrent.each(seedsUpTo(COMBINATIONS))(
+it.runIf(isPosix).concurrent.each(SEEDS)(
   'stays linearizable under mixed faults (seed %i)',
   { timeout: 300_000 },
   endureFaults,

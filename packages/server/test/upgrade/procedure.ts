@@ -3,13 +3,17 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import type { Client } from '@kvorum/client';
 import { expect } from 'vitest';
+import { completeOr } from '@kvorum/test-support/sample';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { Load, loadClient, sharedKeys } from '@kvorum/test-support/servers/load';
 import { Release } from '@kvorum/test-support/servers/release';
 
 const { current } = Release;
-const OPERATIONS_PER_STEP = 300;
+const PARTITIONS = completeOr(12, 4);
+const OPERATIONS_PER_STEP = completeOr(300, 150);
+/** A load that saturates the processors slows every restart down. */
+const THINK_MS = completeOr(5, 25);
 
 export const seed = (cluster: Cluster) => cluster.node(0).endpoint;
 export const admin = (cluster: Cluster, ...args: string[]) => cluster.node(0).kvorum('cluster', ...args);
@@ -21,7 +25,7 @@ export function start(cluster: Cluster, place: number, release: Release, ...flag
 }
 
 export async function form(...releases: Release[]) {
-  const cluster = await Cluster.plan(testBench(), releases.length);
+  const cluster = await Cluster.plan(testBench(), releases.length, { partitions: PARTITIONS });
   for (const [place, release] of releases.entries()) start(cluster, place, release);
   await cluster.healthy();
   return cluster;
@@ -36,7 +40,7 @@ export async function restart(cluster: Cluster, place: number, release: Release)
 /** Puts the cluster under load from one client of each of the releases. */
 export async function startLoad(cluster: Cluster, releases: readonly Release[]) {
   const clients = await Promise.all(releases.map((release) => cluster.connect({}, release)));
-  const load = new Load(cluster.bench, clients.map(loadClient), { keyOf: sharedKeys(25), pauseMs: 5 });
+  const load = new Load(cluster.bench, clients.map(loadClient), { keyOf: sharedKeys(25), pauseMs: THINK_MS });
   await load.progress(OPERATIONS_PER_STEP);
   return {
     step: async (place: number, release: Release) => {

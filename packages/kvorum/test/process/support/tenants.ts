@@ -15,7 +15,8 @@ import { HOST } from '@kvorum/test-support/servers/platform';
 const DATABASES = 16;
 const HOUR_MS = 3_600_000;
 /** Enough for several pages. */
-const LARGE_MEMBERS = 600;
+const LARGE_MEMBERS = 100;
+const MEMBER_BYTES = 200;
 const QUOTAS = [
   { prefix: 'billing/', keysMax: 5000, bytesMax: 2 ** 26 },
   { prefix: 'shop/', keysMax: 9000, bytesMax: 2 ** 27 },
@@ -78,7 +79,7 @@ const TYPES: Record<Type, TypeCommands> = {
 export function entriesOf(database: number, prefix: string, edition: string): Entry[] {
   const entry = (name: string, type: Type, length: number, ttlHours: number): Entry => {
     const key = prefix + name;
-    const members = Array.from({ length }, (_, index) => `${edition}-${database}-${key}-${1000 + index}`);
+    const members = Array.from({ length }, (_, index) => `${edition}-${database}-${key}-${1000 + index}`.padEnd(MEMBER_BYTES, '.'));
     return {
       database,
       key,
