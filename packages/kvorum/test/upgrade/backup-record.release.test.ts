@@ -62,7 +62,7 @@ it("the backup record uses the server's clock, survives FLUSHALL and a crash, an
   const released = await Release.of('0.5');
   expect(await outputOf(released.kvorum('client', '-s', node.endpoint, 'restore', file))).toMatch(/\b1 key\b/);
   expect(await recordOn(node)).toMatchObject({ takenMs: null });
-}, 300_000);
+});
 
 it("refuses the record from a token with prefixes, and lets a reader's backup succeed without it", async () => {
   const bench = testBench();
@@ -92,4 +92,4 @@ it('backs up a cluster of release 0.5 without a record', async () => {
   await client(node, 'backup', bench.directory('backup.kvorum'));
   expect(await recordOn(node)).toBeUndefined();
   expect((await node.kvorum('cluster', 'set', 'backup-interval', '1h')).output).toContain('needs cluster version 6');
-}, 300_000);
+});

@@ -11,8 +11,6 @@ import { testBench } from '@kvorum/test-support/servers/bench';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { outputOf, Release } from '@kvorum/test-support/servers/release';
 
-vi.setConfig({ testTimeout: 300_000 });
-
 async function startNode(release = Release.current, clusterSize = 1) {
   const bench = testBench();
   const { cluster, ports } = await formRedisCluster(bench, clusterSize, { partitions: 2, program: release.server });

@@ -51,7 +51,7 @@ it('a client of 0.5 backs up no retained page, and restores a list over its edit
   expect(await redis.call('lrange', 'kept', 0, -1)).toBe(items);
   expect(await count('attachment')).toBe(pages);
   await released('client', 'verify');
-}, 300_000);
+});
 
 it('a purge by a client of 0.5 erases the retained pages of its keys, and spares a reverted list', async () => {
   const { cluster, port, client, released, awaitOwners } = await setUp();
@@ -79,4 +79,4 @@ it('a purge by a client of 0.5 erases the retained pages of its keys, and spares
   await vi.waitFor(() => expect(['other', 'reverted'].map(isStored)).toEqual([false, true]));
   expect(await redis.call('lrange', 'reverted', 0, -1)).toBe(items);
   await released('client', 'verify');
-}, 300_000);
+});
