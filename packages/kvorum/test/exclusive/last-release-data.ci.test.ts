@@ -1,6 +1,6 @@
 /** Real servers open what release 0.5 stored: its directories after a kill, its backup and its export. */
 import { expect, it } from 'vitest';
-import type { Opened } from './release-fixtures.ts';
+import type { Opened } from '../process/support/release-fixtures.ts';
 import {
   expectCollections,
   expectHistory,
@@ -8,7 +8,7 @@ import {
   importExport,
   openDirectories,
   restoreBackup,
-} from './release-fixtures.ts';
+} from '../process/support/release-fixtures.ts';
 
 const COMMIT = '61d75fd2';
 

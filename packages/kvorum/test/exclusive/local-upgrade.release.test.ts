@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:f
 import path from 'node:path';
 import { describe, expect } from 'vitest';
 import { fingerprint, unpack } from '@kvorum/test-support/fixture';
-import { it, LOCAL, served, valuesOf } from './stored-cluster.ts';
+import { it, LOCAL, served, valuesOf } from '../process/support/stored-cluster.ts';
 
 describe.concurrent('kvorum local', () => {
   function unpackOldFolders(cwd: string) {

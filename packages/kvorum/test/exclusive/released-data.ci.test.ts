@@ -8,7 +8,7 @@ import { describe, expect, vi } from 'vitest';
 import { sampleOf } from '@kvorum/test-support/sample';
 import type { Contents } from '@kvorum/test-support/fixture';
 import { extract, fixturePath, hex, unpack } from '@kvorum/test-support/fixture';
-import { it, PROGRAM, served, valuesOf } from './stored-cluster.ts';
+import { it, PROGRAM, served, valuesOf } from '../process/support/stored-cluster.ts';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 
 // A node on a new port spends seconds on waiting for its old address.

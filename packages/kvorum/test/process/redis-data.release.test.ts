@@ -4,8 +4,8 @@ import { extract } from '@kvorum/test-support/fixture';
 import { editFormat3, expectFormat3 } from '@kvorum/test-support/redis/format-3';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { outputOf, Release } from '@kvorum/test-support/servers/release';
-import type { Opened } from './release-fixtures.ts';
-import { start } from './release-fixtures.ts';
+import type { Opened } from './support/release-fixtures.ts';
+import { start } from './support/release-fixtures.ts';
 
 function unpacked() {
   const bench = testBench();

@@ -12,8 +12,8 @@ import { test } from 'vitest';
 import type { Contents } from '@kvorum/test-support/fixture';
 import { hex } from '@kvorum/test-support/fixture';
 
-export const PROGRAM = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
-const SERVER = fileURLToPath(new URL('../../bin/server.js', import.meta.url));
+export const PROGRAM = fileURLToPath(new URL('../../../bin/kvorum.js', import.meta.url));
+const SERVER = fileURLToPath(new URL('../../../bin/server.js', import.meta.url));
 export const LOCAL = '.kvorum/local';
 
 /** Each test has a working directory of its own, so that tests can overlap while their clusters start. */

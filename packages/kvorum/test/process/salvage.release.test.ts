@@ -4,7 +4,7 @@ import { extract } from '@kvorum/test-support/fixture';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { Release } from '@kvorum/test-support/servers/release';
 import { expect, it } from 'vitest';
-import { expectCollections, expectKeys, start } from './release-fixtures.ts';
+import { expectCollections, expectKeys, start } from './support/release-fixtures.ts';
 
 function salvagerOf(fixture: string) {
   const bench = testBench();

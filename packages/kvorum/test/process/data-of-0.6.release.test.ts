@@ -7,7 +7,7 @@ import { hiddenKinds, RETENTION_RECORDS } from '@kvorum/common/internal';
 import { expect } from 'vitest';
 import { unpack } from '@kvorum/test-support/fixture';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
-import { it, served } from './stored-cluster.ts';
+import { it, served } from './support/stored-cluster.ts';
 
 /** The end of the purged range, the sweep's four numbers, and the key of a retention record. */
 const STORED_CURSOR = /purged\0.{4,16}\xff\0kvorum:tr\{purged0{10}\}/s;

@@ -7,7 +7,7 @@ import {
   importExport,
   openDirectories,
   restoreBackup,
-} from './release-fixtures.ts';
+} from './support/release-fixtures.ts';
 
 const COMMIT = '3d80a38d';
 
