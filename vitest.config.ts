@@ -81,7 +81,7 @@ const projects = [
 /** These download packages, and build earlier releases or pack this one. They load compiled code, as users do. */
 const downloading = [
   // The first test that needs a release waits for its build.
-  { name: 'upgrade', include: filesIn('upgrade'), testTimeout: 900_000, sequence: { groupOrder: 2 } },
+  { name: 'upgrade', include: filesIn('upgrade'), maxWorkers: 2, testTimeout: 900_000, sequence: { groupOrder: 2 } },
   // Packing writes into the checkout.
   { name: 'install', include: filesIn('install'), maxWorkers: 1, sequence: { groupOrder: 3 } },
 ];

@@ -79,7 +79,9 @@ const TYPES: Record<Type, TypeCommands> = {
 export function entriesOf(database: number, prefix: string, edition: string): Entry[] {
   const entry = (name: string, type: Type, length: number, ttlHours: number): Entry => {
     const key = prefix + name;
-    const members = Array.from({ length }, (_, index) => `${edition}-${database}-${key}-${1000 + index}`.padEnd(MEMBER_BYTES, '.'));
+    const members = Array.from({ length }, (_, index) =>
+      `${edition}-${database}-${key}-${1000 + index}`.padEnd(MEMBER_BYTES, '.'),
+    );
     return {
       database,
       key,
