@@ -2,12 +2,13 @@ import { inspect } from 'node:util';
 import { KvorumError } from '@kvorum/common';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { formatConnectionUrl, isConnectionUrl, parseConnectionUrl } from '../src/api/options/connection-url.ts';
 import { hideTokens } from '../src/api/options/secret.ts';
 import { resolveTarget } from '../src/api/options/target.ts';
 
 const TOKEN = `kvorum_${'S3cr3t-'.repeat(6)}x`;
-const SEEDED = { seed: 7, numRuns: 500 };
+const SEEDED = { seed: 7, numRuns: runsOf(500) };
 
 it('reads every part of a URL', () => {
   expect(parseConnectionUrl(`KVORUMS://${TOKEN}@db1,10.0.0.2:7, [::1],[::2]:8/shop?ca=a%26b.crt&timeout=2s`)).toEqual({

@@ -201,7 +201,7 @@ function truncationsOf<T>(whole: readonly T[], frame: Uint8Array, decode: (bytes
 }
 
 describe('damaged frames', () => {
-  const some = { ...fixed, numRuns: 60 };
+  const some = { ...fixed, numRuns: runsOf(60) };
 
   it('decode to a prefix of their messages or throw a DecodeError when truncated', () => {
     fc.assert(
@@ -249,7 +249,7 @@ describe('single values', () => {
         expect(survives((bytes) => decodeAll<unknown>(bytes, read), encoded.subarray(0, length))).toBe(false);
       }
     });
-    fc.assert(property, { ...fixed, numRuns: 150 });
+    fc.assert(property, { ...fixed, numRuns: runsOf(150) });
   });
 
   it.each(cases)('a %s of an unknown kind or format is refused', (_name, _arbitrary, _write, read) => {

@@ -95,7 +95,7 @@ describe('round trips', () => {
         expect(() => written.forEach((item) => read(reader, item.type))).toThrow(DecodeError);
       }
     });
-    fc.assert(property, { ...fixed, numRuns: 100 });
+    fc.assert(property, { ...fixed, numRuns: runsOf(100) });
   });
 
   fuzz('throws nothing but DecodeError for random buffers', 1, (noise, decodes) => {

@@ -4,6 +4,7 @@
  */
 import type { NodeId } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { Cluster } from './cluster.ts';
 import { ballot, heartbeat, Lone } from './lone.ts';
 import { MultiPaxosCluster } from './multi-paxos/multi-paxos-cluster.ts';
@@ -116,10 +117,10 @@ it.each([
   ['Multi-Paxos', runMultiPaxos],
 ])('random schedules of %s keep all invariants across leadership transfers', (_name, run) => {
   let transfers = 0;
-  for (let seed = 1; seed <= 100; seed += 1) {
+  for (let seed = 1; seed <= runsOf(100); seed += 1) {
     const ids = seed % 2 === 0 ? [7, 2, 40] : [3, 9, 1, 12, 5];
     const cluster = run(ids, seed, 400);
     transfers += cluster.counts.get('leader-transferred') ?? 0;
   }
-  expect(transfers).toBeGreaterThan(100);
+  expect(transfers).toBeGreaterThan(runsOf(100));
 });

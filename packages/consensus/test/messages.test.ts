@@ -3,6 +3,7 @@ import { decodeAll, DecodeError, Writer } from '@kvorum/common';
 import { survives } from '@kvorum/testing';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { Ballot } from '../src/sequence-paxos/ballot.ts';
 import { BALLOT_NUMBER_MAX } from '../src/sequence-paxos/ballot.ts';
 import type { Entry } from '../src/entry.ts';
@@ -79,7 +80,7 @@ describe('messages', () => {
             if (decode(bytes.subarray(0, length)) !== undefined) throw new Error(`the first ${length} bytes decode`);
           }
         }),
-        { seed: 2026, numRuns: 100 },
+        { seed: 2026, numRuns: runsOf(100) },
       );
     });
   }
@@ -98,17 +99,17 @@ describe('messages', () => {
     expect(decode(head.uint(8_000_000).raw(new Uint8Array(10)).finish())).toBeUndefined();
   });
 
-  it('300,000 random and damaged frames only ever throw a DecodeError', () => {
+  it('random and damaged frames only ever throw a DecodeError', () => {
     const random = new Random(20_260_101);
     const samples = types.flatMap((type) => fc.sample(messageOf(type), { seed: 7, numRuns: 20 })).map(encode);
     let refused = 0;
-    for (let i = 0; i < 300_000; i += 1) {
+    for (let i = 0; i < runsOf(300_000); i += 1) {
       const sample = random.pick(samples);
       const damaged = damage(random, sample, i % 3);
       const isDecoded = survives((bytes) => decodeAll(bytes, readMessage), damaged);
       if (!isDecoded) refused += 1;
     }
-    expect(refused).toBeGreaterThan(150_000);
+    expect(refused).toBeGreaterThan(runsOf(150_000));
   });
 });
 

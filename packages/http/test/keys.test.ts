@@ -4,6 +4,7 @@ import { startTestCluster } from '@kvorum/testing/cluster';
 import { formatToken, parseToken } from '@kvorum/client';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { Answer, TestApi } from './support/test-api.ts';
 import { serveApi } from './support/test-api.ts';
 
@@ -64,7 +65,7 @@ describe('a key', () => {
       expect((await cluster.client.get(key))?.value).toEqual(value);
       expect((await get(path)).bytes).toEqual(Buffer.from(value));
     });
-    await fc.assert(property, { seed: 1, numRuns: 30 });
+    await fc.assert(property, { seed: 1, numRuns: runsOf(30) });
   });
 
   it('gets a TTL from an addition with keepTtl only if the addition creates it', async () => {

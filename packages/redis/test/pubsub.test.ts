@@ -5,6 +5,7 @@ import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { RespClient, Word } from '@kvorum/test-support/redis/resp-client';
 import { frame } from '@kvorum/test-support/redis/resp-client';
 import { skippableTime } from '@kvorum/test-support/skippable-time';
+import { runsOf } from '@kvorum/test-support/sample';
 
 const MIB = 1024 * 1024;
 const skipping = skippableTime();
@@ -37,7 +38,7 @@ it.each(['in one pipeline', 'one by one'])(
     const publish = (channel: string): Word[] => ['publish', ...message(channel)];
     const script = `redis.call('publish', ARGV[1], ARGV[2]) redis.call('incr', KEYS[1])
       redis.call('publish', ARGV[3], ARGV[4])`;
-    const commands = Array.from({ length: 60 }, (_, round): Word[][] => [
+    const commands = Array.from({ length: runsOf(60) }, (_, round): Word[][] => [
       publish('order.z'),
       ...[['multi'], publish('order.b'), ['incr', `key ${round}`], publish('order.a'), publish('order.a'), ['exec']],
       publish('order.y'),
@@ -79,7 +80,7 @@ it('publishes nothing from a MULTI whose WATCH fails', async () => {
 it('delivers exactly the messages between SUBSCRIBE and UNSUBSCRIBE', async () => {
   using subscriber = await subscriberAt(far, 'subscribe', 'stays');
   using redis = await near.open();
-  for (let round = 0; round < 20; round += 1) {
+  for (let round = 0; round < runsOf(20); round += 1) {
     expect(await redis.call('publish', 'brief', 'outside')).toBe(':0\r\n');
     expect(await subscriber.call('subscribe', 'brief')).toMatch(/\nsubscribe\r.*:2\r\n$/s);
     expect(await redis.call('publish', 'brief', round)).toBe(':1\r\n');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { frame } from '@kvorum/test-support/redis/resp-client';
-import { seedsUpTo } from '@kvorum/test-support/sample';
+import { runsOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { RandomStream } from '../../../simulations/src/world/random-stream.ts';
 import { ARGUMENT_BYTES, INLINE_BYTES_MAX, REQUEST_BYTES_MAX, TEXT_BYTES_MAX, VALUE_BYTES_MAX } from '../src/limits.ts';
 import { splitInline } from '../src/resp/inline-command.ts';
@@ -143,7 +143,7 @@ describe('the request parser', () => {
   );
 });
 
-describe.each(seedsUpTo(5))('the request parser with seed %i', (seed) => {
+describe.each(seedsUpTo(runsOf(5)))('the request parser with seed %i', (seed) => {
   const PIECES = [
     '\r\n',
     '\r',

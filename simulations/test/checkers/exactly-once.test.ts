@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { checkKey, countIncrements, exactlyOnceComplaints, type Call } from '../../src/checkers/index.ts';
 import { KEY, cas, casMismatch, casVersion, get, put } from './calls.ts';
 import { drawFrom, randomHistory } from './random-history.ts';
@@ -56,7 +57,7 @@ describe('the increments of a history', () => {
 });
 
 describe('a write that failed for certain', () => {
-  const SEEDS = 2_000;
+  const SEEDS = runsOf(2_000);
   const SHAPE = { operations: 10, clients: 3, unknownPercent: 5, failedPercent: 5, values: 0, order: true };
 
   function valueOf(call: Call): string | undefined {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { checkHistory, sessionComplaints, type Call } from '../../src/checkers/index.ts';
 import { brokenSessions } from './broken-sessions.ts';
 import { cas, casVersion, get, lostGet, put, remove, type Interval } from './calls.ts';
@@ -83,7 +84,7 @@ describe('the session guarantees', () => {
 });
 
 describe('histories of a correct key', () => {
-  const SEEDS = 4_000;
+  const SEEDS = runsOf(4_000);
   // Use sequence numbers. Without them, a client's operations that meet at one tick are ordered for the session
   // checker, but concurrent for the linearizability checker.
   const shape = { operations: 12, clients: 3, unknownPercent: 8, failedPercent: 8, values: 0, order: true };

@@ -1,5 +1,6 @@
 /** The checker of sums: linearizable histories, and each kind of violation. */
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { SumCall } from '../../src/checkers/index.ts';
 import { sumComplaints } from '../../src/checkers/index.ts';
 
@@ -66,7 +67,7 @@ describe('the sum checker, on invalid histories', () => {
       return (seed >>> 8) % below;
     };
     let fitting = 0;
-    for (let i = 0; i < 20_000; i += 1) {
+    for (let i = 0; i < runsOf(20_000); i += 1) {
       const calls: SumCall[] = Array.from({ length: 1 + random(4) }, () => {
         const invoked = random(10) * 2;
         const kind = random(3) === 0 ? 'read' : 'add';
@@ -79,7 +80,7 @@ describe('the sum checker, on invalid histories', () => {
       expect(sumComplaints('s', calls, final).length === 0, JSON.stringify({ calls, final })).toBe(fits);
       if (fits) fitting += 1;
     }
-    expect(fitting).toBeGreaterThan(200);
+    expect(fitting).toBeGreaterThan(runsOf(200));
   });
 });
 

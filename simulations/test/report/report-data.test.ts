@@ -1,5 +1,6 @@
 /** The data of a report: elections, the operations' points of effect, the story and the initial view. */
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { electionsOf } from '../../../packages/report/src/elections.ts';
 import { effectPoints, keyTimelines } from '../../../packages/report/src/operations.ts';
 import { reportData } from '../../../packages/report/src/report-data.ts';
@@ -148,7 +149,7 @@ describe('the moments at which operations take effect', () => {
   it('lie within the operations and follow the order, in any linearizable history', () => {
     let checked = 0;
     const shape = { operations: 20, clients: 4, unknownPercent: 15, failedPercent: 5, values: 0, order: false };
-    for (let seed = 1; seed <= 300; seed += 1) {
+    for (let seed = 1; seed <= runsOf(300); seed += 1) {
       const calls = randomHistory(drawFrom(seed), shape);
       for (const { order, pointsUs, verdict } of keyTimelines(calls, 1_000_000)) {
         if (verdict === 'linearizable') checked += 1;
@@ -161,7 +162,7 @@ describe('the moments at which operations take effect', () => {
         });
       }
     }
-    expect(checked).toBeGreaterThan(50);
+    expect(checked).toBeGreaterThan(runsOf(50));
   });
 
   it('are the midpoints of the intervals that neighbouring operations allow', () => {

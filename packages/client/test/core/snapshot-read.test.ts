@@ -7,6 +7,7 @@ import { decodeUtf8, encodeUtf8, KvorumError } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { Reservation } from '../../src/core/procedures/reservation.ts';
 import type { KeyRead, ReadHost } from '../../src/core/procedures/snapshot-read.ts';
 import { readSnapshot } from '../../src/core/procedures/snapshot-read.ts';
@@ -88,7 +89,7 @@ it('returns only states that existed, whatever is written and deleted meanwhile'
     const versions = versionsRead(store, keys);
     expect(store.history.map((state) => keys.map((key) => state[key] ?? 0))).toContainEqual(versions);
   });
-  fc.assert(property, { seed: 1, numRuns: 3000 });
+  fc.assert(property, { seed: 1, numRuns: runsOf(3000) });
 });
 
 it('returns the new versions of two keys if both change between the first read of one and of the other', () => {

@@ -7,6 +7,7 @@ import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
+import { runsOf } from '@kvorum/test-support/sample';
 
 const [CONTINUATION, TEXT, BINARY, CLOSE, PING] = [0, 1, 2, 8, 9];
 const FINAL = 0x80;
@@ -86,12 +87,12 @@ async function receive(seed: number, hasShortcut: boolean) {
 
 it('the whole-message shortcut changes no WebSocket event, and bypasses the stream for some chunks', async () => {
   let spared = 0;
-  for (let seed = 1; seed <= 300; seed += 1) {
+  for (let seed = 1; seed <= runsOf(300); seed += 1) {
     const [usual, short] = [await receive(seed, false), await receive(seed, true)];
     expect(short.events, `seed ${seed}`).toEqual(usual.events);
     spared += usual.chunks - short.chunks;
   }
-  expect(spared).toBeGreaterThan(300);
+  expect(spared).toBeGreaterThan(runsOf(300));
 });
 
 it.each([0, 1, 125, 126, 4000])(

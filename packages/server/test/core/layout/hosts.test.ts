@@ -4,6 +4,7 @@ import { ListLogger } from '@kvorum/testing';
 import { fixed } from '@kvorum/test-support/core/arbitraries';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { ChangeLog } from '../../../src/core/cluster/changes/change-log.ts';
 import { hasStarted } from '../../../src/core/layout/moves.ts';
 import type { Spare } from '../../../src/core/layout/roster.ts';
@@ -110,7 +111,7 @@ describe('healing', () => {
         if (started !== undefined) layout = establish(layout, started);
       }
     });
-    fc.assert(property, { ...fixed, numRuns: 60 });
+    fc.assert(property, { ...fixed, numRuns: runsOf(60) });
   });
 });
 

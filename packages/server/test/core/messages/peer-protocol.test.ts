@@ -185,7 +185,7 @@ describe('peer messages', () => {
         if (ok) expect(decoded.length).toBeLessThan(sent.length);
       }
     });
-    fc.assert(property, { seed: 20260102, numRuns: 60 });
+    fc.assert(property, { seed: 20260102, numRuns: runsOf(60) });
   });
 
   fuzz('throw nothing but DecodeError for random and mutated frames', 13, (noise, decodes) => {

@@ -14,6 +14,7 @@ import {
 import { unlistedAccount } from '@kvorum/common/internal';
 import { FakeConnection, ManualClock, Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { ClientLink, RequestHandler, Responder } from '../../../src/core/requests/client-endpoint.ts';
 import { ClientEndpoint } from '../../../src/core/requests/client-endpoint.ts';
 import { RequestMetrics } from '../../../src/core/requests/request-metrics.ts';
@@ -107,14 +108,14 @@ describe('a client frame', () => {
     const rig = new Rig();
     const noise = new Noise(9);
     let closed = 0;
-    for (let round = 0; round < 20_000; round += 1) {
+    for (let round = 0; round < runsOf(20_000); round += 1) {
       const { connection, link } = rig.open();
       rig.endpoint.onFrame(link, noise.bytes(1 + noise.below(30)));
       closed += Number(connection.closedWith?.startsWith('bad frame: ') === true);
       rig.endpoint.onClose(link);
     }
     expect(rig.endpoint.badFrames).toBe(closed);
-    expect(closed).toBeGreaterThan(15_000);
+    expect(closed).toBeGreaterThan(runsOf(15_000));
     expect(rig.endpoint.connections).toBe(0);
   });
 

@@ -2,6 +2,7 @@ import { writeEntries } from '@kvorum/consensus';
 import { asNewerFormat, Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import { b, entries, text } from '@kvorum/test-support/core/values';
+import { runsOf } from '@kvorum/test-support/sample';
 import {
   CorruptRecord,
   decodeEntries,
@@ -81,7 +82,7 @@ describe('log records', () => {
 
   it('with a valid checksum and a malformed body throw only CorruptRecord', () => {
     const noise = new Noise(5);
-    for (let round = 0; round < 20_000; round += 1) {
+    for (let round = 0; round < runsOf(20_000); round += 1) {
       const record = seal(1, (writer) => writer.raw(noise.bytes(noise.below(20))));
       for (const read of [decodeEntries, decodeLogHead]) {
         try {

@@ -3,12 +3,13 @@ import type { Change, GroupId, KeyRange, WatchTarget } from '@kvorum/common';
 import { encodeChanges, groupOfKey, keysWith, Writer } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { ChangeRing } from '../../../../src/core/features/watch/change-ring.ts';
 import { RangeTree } from '../../../../src/core/features/watch/range-tree.ts';
 import { HubRig, report } from './hub-rig.ts';
 import type { Stream, WireClient } from './wire-client.ts';
 
-const SEEDS = Array.from({ length: 40 }, (_, seed) => seed);
+const SEEDS = Array.from({ length: runsOf(40) }, (_, seed) => seed);
 
 const pick = <T>(noise: Noise, items: readonly T[]): T => items[noise.below(items.length)] as T;
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
@@ -245,7 +246,7 @@ describe('a watch hub', () => {
         }
       }
     }
-    expect(seen.changes).toBeGreaterThan(10_000);
-    expect(Math.min(seen.compacted, seen.atHead)).toBeGreaterThan(100);
+    expect(seen.changes).toBeGreaterThan(runsOf(10_000));
+    expect(Math.min(seen.compacted, seen.atHead)).toBeGreaterThan(runsOf(100));
   });
 });

@@ -2,6 +2,7 @@ import { bytesToMapKey, fnv1a, mapKeyToBytes } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import { b } from '@kvorum/test-support/core/values';
+import { runsOf } from '@kvorum/test-support/sample';
 import { decodeKeyRecord } from '../../../../src/core/state/key-value/key-record.ts';
 import { Overlay } from '../../../../src/core/state/key-value/overlay.ts';
 
@@ -13,7 +14,7 @@ describe('an overlay', () => {
     const overlay = new Overlay();
     const model = new Map<string, number | undefined>();
     const name = (): string => String.fromCharCode(...Array.from({ length: noise.below(4) }, () => noise.below(256)));
-    for (let version = 1; version < 3000; version += 1) {
+    for (let version = 1; version < runsOf(3000); version += 1) {
       const [changed, isRemoved] = [name(), noise.below(4) === 0];
       const bytes = named(changed);
       if (isRemoved) overlay.remove(bytes);
