@@ -35,15 +35,18 @@ function start(seed, nodes = 3, options = {}) {
 }
 
 describe.each(sampleOf([1, 2, 3], 3))('seed %i', (seed) => {
-  it.each([3, 5])('a transaction over all partitions of %i nodes syncs once per node and phase', (nodes) => {
-    const { world, put, countDuring } = start(seed, nodes);
-    const { syncs } = countDuring(() => {
-      put(KEYS);
-      world.runFor(300);
-    });
-    // Every node syncs its prepares, a majority syncs the coordinator's decision, and every node syncs its finishes.
-    expect(syncs).toBe(nodes + 2 + nodes);
-  });
+  it.each(sampleOf([3, 5], 2))(
+    'a transaction over all partitions of %i nodes syncs once per node and phase',
+    (nodes) => {
+      const { world, put, countDuring } = start(seed, nodes);
+      const { syncs } = countDuring(() => {
+        put(KEYS);
+        world.runFor(300);
+      });
+      // Every node syncs its prepares, a majority syncs the coordinator's decision, and every node syncs its finishes.
+      expect(syncs).toBe(nodes + 2 + nodes);
+    },
+  );
 
   it('idle partitions with TTLs share their ticks, and seldom flush', () => {
     const { world, put, countDuring } = start(seed);

@@ -2,18 +2,22 @@ import { encodeUtf8 } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { KEYS, SlowDiskRig } from './slow-disk-rig.ts';
 
-it('after one write to an idle cluster, a slow disk leads nothing until it recovers, and then all syncs end', () => {
-  const rig = new SlowDiskRig();
-  rig.setSyncMs([600]);
-  rig.put();
-  rig.world.runFor(7000);
-  expect(rig.slow).toEqual([0]);
-  expect(rig.world.runUntil(() => rig.leads(0), 30_000, 100)).toBe(false);
-  rig.setSyncMs([]);
-  expect(rig.world.runUntil(() => rig.leads(0), 30_000, 100)).toBe(true);
-  rig.world.runFor(2000);
-  expect([rig.slow, rig.syncsWithin(3000)]).toEqual([[], 0]);
-});
+it(
+  'after one write to an idle cluster, a slow disk leads nothing until it recovers, and then all syncs end',
+  { tags: 'release' },
+  () => {
+    const rig = new SlowDiskRig();
+    rig.setSyncMs([600]);
+    rig.put();
+    rig.world.runFor(7000);
+    expect(rig.slow).toEqual([0]);
+    expect(rig.world.runUntil(() => rig.leads(0), 30_000, 100)).toBe(false);
+    rig.setSyncMs([]);
+    expect(rig.world.runUntil(() => rig.leads(0), 30_000, 100)).toBe(true);
+    rig.world.runFor(2000);
+    expect([rig.slow, rig.syncsWithin(3000)]).toEqual([[], 0]);
+  },
+);
 
 it('after a stalled read, a node is slow by status and metric, and leads nothing until it reads fast again', () => {
   const rig = new SlowDiskRig();

@@ -76,7 +76,7 @@ it.each([
 it.each([
   ['', 'default'],
   ['given', 'given'],
-])('with TIER="%s", Vitest gets the tier "%s"', (given, used) => {
+])('with TIER="%s", Vitest gets the tier "%s"', { tags: 'release' }, (given, used) => {
   // The configuration refuses both, and names the one it got.
   const { status, stderr } = run('vitest.js', ['--default', 'TIER', 'default', 'list', '--filesOnly'], {
     TIER: given,

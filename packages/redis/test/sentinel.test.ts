@@ -64,7 +64,7 @@ it.each(sampleOf(Object.keys(FAULTS), 7))('fails over once when the primary %s, 
 it.each([
   ['loses packets', 'dismisses its clients once', 1],
   ['loses one link', 'keeps its clients', 0],
-])('a primary that %s %s', async (fault, _, count) => {
+])('a primary that %s %s', { tags: 'release' }, async (fault, _, count) => {
   const { cluster, world, pass, first, others } = await start();
   FAULTS[fault](world, first, others);
   await pass(30);
@@ -189,18 +189,22 @@ it('a spare lists itself as the replica while a member names a primary', async (
   expect(await ask(3, 'replicas', 'kvorum')).toEqual([]);
 });
 
-it('live nodes agree on a live primary while one group of a seven-node cluster has no quorum', async () => {
-  const { cluster, world, pass, namedBy } = await start({ nodes: 7, partitions: 7 });
-  const dead = world
-    .node(0)!
-    .layout!.groups[1].members.slice(0, 2)
-    .map((id) => world.processOf(id)!);
-  for (const process of dead) world.kill(process);
-  await pass(5);
-  const live = cluster.ports.filter((process) => !dead.includes(process));
-  expect(live.map((process) => `db${process}:6379`)).toContain(await namedBy(...live));
-  expect(live.filter((process) => world.node(process)!.reachesCluster)).toEqual(live);
-});
+it(
+  'live nodes agree on a live primary while one group of a seven-node cluster has no quorum',
+  { tags: 'release' },
+  async () => {
+    const { cluster, world, pass, namedBy } = await start({ nodes: 7, partitions: 7 });
+    const dead = world
+      .node(0)!
+      .layout!.groups[1].members.slice(0, 2)
+      .map((id) => world.processOf(id)!);
+    for (const process of dead) world.kill(process);
+    await pass(5);
+    const live = cluster.ports.filter((process) => !dead.includes(process));
+    expect(live.map((process) => `db${process}:6379`)).toContain(await namedBy(...live));
+    expect(live.filter((process) => world.node(process)!.reachesCluster)).toEqual(live);
+  },
+);
 
 it("keeps events and clients' messages apart on the same channel", async () => {
   const { cluster, world, time, pass, listen, first, others } = await start();

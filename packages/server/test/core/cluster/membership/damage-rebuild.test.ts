@@ -73,25 +73,29 @@ it('a damaged node gives up leadership, and rebuilds only after one fresh scrub 
   expectRebuild();
 });
 
-it('a node that restarts damaged asks for no second scrub, and applies nothing until its groups need it', () => {
-  const { cluster, scrubs } = setUp();
-  const applied = (port: number) =>
-    cluster
-      .server(port)
-      .node.report()
-      .groups.map(({ appliedIndex }) => appliedIndex)
-      .join();
-  cluster.run(SEVERAL_REQUESTS_MS);
-  cluster.kill(1);
-  cluster.start(1);
-  const writer = new Caller(cluster, 2, ANONYMOUS);
-  writer.ask(execute(writer.openSession(), [put('a', '1')]));
-  cluster.run(SEVERAL_REQUESTS_MS);
-  expect(applied(1)).not.toBe(applied(2));
-  expect(scrubs.map(({ waiters }) => waiters.length)).toEqual([0, 1, 1]);
-  cluster.kill(3);
-  cluster.until(() => applied(1) === applied(2) && cluster.server(2).node.healthy);
-});
+it(
+  'a node that restarts damaged asks for no second scrub, and applies nothing until its groups need it',
+  { tags: 'release' },
+  () => {
+    const { cluster, scrubs } = setUp();
+    const applied = (port: number) =>
+      cluster
+        .server(port)
+        .node.report()
+        .groups.map(({ appliedIndex }) => appliedIndex)
+        .join();
+    cluster.run(SEVERAL_REQUESTS_MS);
+    cluster.kill(1);
+    cluster.start(1);
+    const writer = new Caller(cluster, 2, ANONYMOUS);
+    writer.ask(execute(writer.openSession(), [put('a', '1')]));
+    cluster.run(SEVERAL_REQUESTS_MS);
+    expect(applied(1)).not.toBe(applied(2));
+    expect(scrubs.map(({ waiters }) => waiters.length)).toEqual([0, 1, 1]);
+    cluster.kill(3);
+    cluster.until(() => applied(1) === applied(2) && cluster.server(2).node.healthy);
+  },
+);
 
 it('a damaged node that applies nothing passes stale reads to the leader', () => {
   const { cluster } = setUp();

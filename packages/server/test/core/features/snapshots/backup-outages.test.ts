@@ -1,5 +1,6 @@
 /** How backups and snapshot scans outlast outages, in virtual time. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { refusal } from '../../../../src/core/messages/replies.ts';
 import { PinReads } from '../../../../src/core/features/snapshots/pin-reads.ts';
 import { BackupRig, CLIENT, KEYS } from './backup-rig.ts';
@@ -31,7 +32,7 @@ describe('a backup', () => {
     expect(await rig.backUp(() => cutFor(rig, 20_000, (one) => one === CLIENT))).toMatchObject(AT_FIRST_ATTEMPT);
   });
 
-  it.each([COORDINATOR, 3])('that has read for 20 s waits 15 s for a silent n%i', async (node) => {
+  it.each(sampleOf([COORDINATOR, 3], 2))('that has read for 20 s waits 15 s for a silent n%i', async (node) => {
     const rig = await BackupRig.start();
     const backup = await rig.backUp(() => rig.sleep(20_000).then(() => cutFor(rig, 15_000, (one) => one === node)));
     expect(backup).toMatchObject(AT_FIRST_ATTEMPT);
