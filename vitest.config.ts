@@ -20,6 +20,8 @@ const V8_FLAGS = [
   '--single-threaded-gc',
   // With type feedback from the first call on, V8 discards less optimized code.
   '--no-lazy-feedback-allocation',
+  // Quick tests end before inlining repays the time that its compilation takes.
+  ...(tier === 'quick' ? ['--no-turbo-inlining'] : []),
 ];
 
 /**
