@@ -176,28 +176,10 @@ function hasValue(found: Versioned | undefined, expected: Uint8Array | undefined
   return equalBytes(found.value, expected);
 }
 
-/** The definition of put, which decoded puts, encoded puts and successful compare-and-swaps share. */
-export function put(
-  records: Records,
-  key: Uint8Array,
-  keyStart: number,
-  keyEnd: number,
-  version: Version,
-  value: Uint8Array,
-  valueStart: number,
-  valueEnd: number,
-): BasicResult {
-  if (records.setSlice !== undefined) records.setSlice(key, keyStart, keyEnd, version, value, valueStart, valueEnd);
-  else records.set(slice(key, keyStart, keyEnd), version, slice(value, valueStart, valueEnd));
-  return { type: 'written', version };
-}
-
 function written(records: Records, key: Uint8Array, version: Version, value: Uint8Array): BasicResult {
-  return put(records, key, 0, key.length, version, value, 0, value.length);
-}
-
-function slice(bytes: Uint8Array, start: number, end: number): Uint8Array {
-  return end - start === bytes.length ? bytes : bytes.subarray(start, end);
+  if (records.setSlice !== undefined) records.setSlice(key, 0, key.length, version, value, 0, value.length);
+  else records.set(key, version, value);
+  return { type: 'written', version };
 }
 
 function mismatch(found: Versioned | undefined): BasicResult {

@@ -7,7 +7,7 @@
 import type { Reader, Writer } from '../encoding/codec.ts';
 import { KvorumError } from '../errors/errors.ts';
 import type { BasicCommand, BasicDefinition, BasicResult } from './basic-commands.ts';
-import { basicCommands, basicResults, put } from './basic-commands.ts';
+import { basicCommands, basicResults } from './basic-commands.ts';
 import type {
   CommandDefinition,
   CommandDefinitions,
@@ -212,20 +212,4 @@ export function applyCommand(records: Records, command: Command, version: Versio
   if (!isBasicType(command.type)) throw new KvorumError('unsupported', `${command.type} needs a protocol with a log`);
   const definition = basicCommands[command.type] as BasicDefinition<Command>;
   return definition.apply(records, command, version);
-}
-
-/**
- * Like {@link applyCommand}, for a command that is still encoded. A put is applied in place, without decoding it.
- *
- * @internal
- */
-export function applyEncodedCommand(
-  records: Records,
-  command: CommandSpan & { readonly bytes: Uint8Array; decode(): Command },
-  version: Version,
-): CommandResult {
-  if (command.type !== 'put') return applyCommand(records, command.decode(), version);
-  // The encoding of a put ends with its value.
-  const { bytes, keyStart, keyEnd, valueBytes, end } = command;
-  return put(records, bytes, keyStart, keyEnd, version, bytes, end - valueBytes, end);
 }

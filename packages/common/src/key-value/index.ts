@@ -6,7 +6,6 @@ export { CommandCursor, decodeCommands, encodeCommands, readCommandBlock, writeC
 export type { Command, CommandResult } from './commands.ts';
 export {
   applyCommand,
-  applyEncodedCommand,
   commandBytes,
   CommandSpan,
   isBasicType,

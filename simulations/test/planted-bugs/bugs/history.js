@@ -40,9 +40,9 @@ export const historyBugs = [
     bound: 'author "admin"',
     edits: [
       {
-        at: 'KeyValueMachine.apply',
-        find: 'history.author = context.author;',
-        replace: 'history.author = context.author || history.author;',
+        at: 'GroupState.#applyLogged',
+        find: "logged.author ?? ''",
+        replace: 'logged.author || this.#context.author',
       },
     ],
   },

@@ -96,7 +96,7 @@ export function applyStep(keys: Keyspace, { freed, workBytes }: Step, context: A
   context.workBytes += workBytes;
   if (freed.length === 0) return;
   const revision = context.nextRevision();
-  for (const key of freed) keys.remove(key, 'delete', revision);
+  for (const key of freed) keys.remove(key, 'delete', revision, context);
 }
 
 /** The pages to free with an owner record that no gateway has settled yet; undefined if the record stays. */

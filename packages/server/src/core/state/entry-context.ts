@@ -12,6 +12,7 @@ export class EntryContext implements ApplyContext {
   leaseMs = 0;
   principal = 0;
   author = '';
+  isLarge = false;
   header: EntryHeader | undefined;
   workBytes = 0;
   tombstoneBytesLeft = Infinity;
@@ -33,6 +34,8 @@ export class EntryContext implements ApplyContext {
     this.#revision = revision;
     this.logMs = logMs;
     this.leaseMs = leaseMs;
+    this.author = '';
+    this.isLarge = false;
     this.workBytes = 0;
     this.header = limits?.header;
     this.expiredKeysMax = Math.min(limits?.expiredKeysMax ?? Infinity, EXPIRED_KEYS_MAX);

@@ -23,7 +23,7 @@ import type {
   ReadReply,
   Version,
 } from '@kvorum/common';
-import { applyEncodedCommand, CommandCursor, isBasicType } from '@kvorum/common';
+import { CommandCursor, isBasicType } from '@kvorum/common';
 import type { KeyScope, PrepareCommand } from '@kvorum/common/internal';
 import { definitionOf, supports } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
@@ -286,16 +286,16 @@ export class KeyValueMachine implements StateMachine {
       !hasPriority(cursor.type)
     )
       return { type: 'not-executed', ...tooMuchWork };
-    // A put is not decoded, so that it allocates nothing.
-    const { keys, intents, history } = this.#tables;
-    history.author = context.author;
-    history.isPlainPut = cursor.type === 'put';
-    history.isLarge = false;
+    const { keys, intents } = this.#tables;
+    context.isLarge = false;
     this.#unflushedBytes = undefined;
-    if (cursor.type === 'put' && (intents.size === 0 || !intents.isLocked(keyLock(keyOf(cursor)))))
-      return applyEncodedCommand(keys, cursor, version);
+    // A put is not decoded, so that it allocates nothing.
+    if (cursor.type === 'put' && (intents.size === 0 || !intents.isLocked(keyLock(keyOf(cursor))))) {
+      keys.put(cursor, version, context);
+      return { type: 'written', version };
+    }
     if (context.workBytes > workBytesMax(cursor.type)) return { type: 'not-executed', ...tooMuchWork };
-    history.isLarge = cursor.end - cursor.start > ORDINARY_COMMAND_BYTES_MAX && !isBasicType(cursor.type);
+    context.isLarge = cursor.end - cursor.start > ORDINARY_COMMAND_BYTES_MAX && !isBasicType(cursor.type);
     const execution = execute(this.#tables, cursor.decode(), version, context);
     if (execution.type === 'mismatch') this.#mismatchBytes += execution.value?.length ?? 0;
     return execution;

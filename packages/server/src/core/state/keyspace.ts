@@ -1,12 +1,13 @@
 /**
  * The keys of a group with the tables that follow them. Every change of a key passes through `#change`, which updates
- * those tables and reports the change to watches and to the history.
+ * those tables and reports the change to watches. The history records a change before that, while the key still has its
+ * previous value.
  *
  * Invariants: a key's own record says what ends it; a key with a deadline has a timer for that deadline, unless its
  * expiry waits for an intent. A plain put need not read, so it may leave one stale timer, which is discarded when it
  * fires.
  */
-import type { Counter, GroupId, KeyRange, Metrics, Records, Version } from '@kvorum/common';
+import type { CommandCursor, Counter, GroupId, KeyRange, Metrics, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes, NO_KEY } from '@kvorum/common';
 import type { KeyScope } from '@kvorum/common/internal';
 import { isEvent, isHidden, visibleParts } from '@kvorum/common/internal';
@@ -26,10 +27,8 @@ import type { KeyRecord, Lifetime } from './key-value/key-record.ts';
 import type { KeyAndRecord, KeyTable } from './key-value/key-table.ts';
 import { RestoreTable } from './key-value/restore-table.ts';
 
-/** Why a key is removed. A fence or a recovery drops keys without an event. */
-type Removal = 'delete' | 'expired' | 'dropped';
-/** A touch changes only the lifetime, which is no event either. */
-type Cause = 'put' | 'touch' | Removal;
+/** A touch changes only the lifetime, and a fence or a recovery drops keys. Neither is an event. */
+type Cause = 'put' | 'delete' | 'expired' | 'touch' | 'dropped';
 
 const NO_LIFETIME: Lifetime = {};
 
@@ -38,7 +37,7 @@ interface Neighbours {
   readonly history: HistoryTable;
 }
 
-export class Keyspace implements Records {
+export class Keyspace {
   readonly table: KeyTable;
   readonly restore: RestoreTable;
   readonly leased: LeasedKeys;
@@ -128,38 +127,43 @@ export class Keyspace implements Records {
       if (probe.takeSample()) probe.read(() => this.get(mapKeyToBytes(id)));
   }
 
-  set(key: Uint8Array, version: Version, value: Uint8Array): void {
-    this.setSlice(key, 0, key.length, version, value, 0, value.length);
+  /** Applies a plain put, which is still encoded. */
+  put({ bytes, keyStart, keyEnd, valueBytes, end }: CommandCursor, version: Version, context: ApplyContext): void {
+    const history = this.#history;
+    // The encoding of a put ends with its value.
+    const start = end - valueBytes;
+    let defers = false;
+    if (history.admit(version, bytes, keyStart, keyEnd)) {
+      const reads = history.readsPrevious(bytes, keyStart, keyEnd, true);
+      const previous = reads ? (this.get(bytes.subarray(keyStart, keyEnd)) ?? 'absent') : undefined;
+      defers = history.add(PUT, version, bytes, keyStart, keyEnd, bytes, start, end, undefined, previous, context);
+    }
+    this.#change('put', version, bytes, keyStart, keyEnd, bytes, start, end, undefined, defers);
   }
 
-  /** The plain put. */
-  setSlice(
-    key: Uint8Array,
-    keyStart: number,
-    keyEnd: number,
-    version: Version,
-    value: Uint8Array,
-    valueStart: number,
-    valueEnd: number,
-  ): void {
-    this.#change('put', version, key, keyStart, keyEnd, value, valueStart, valueEnd, undefined);
+  /** Gives the key a value without a lifetime. Like a plain put, it may leave a stale timer. */
+  set(key: Uint8Array, version: Version, value: Uint8Array, context: ApplyContext): void {
+    const defers = this.#record(PUT, version, key, value, undefined, context);
+    this.#change('put', version, key, 0, key.length, value, 0, value.length, undefined, defers);
   }
 
   /**
    * Gives the key this record, which is a touch if its version is older than `revision`. Undefined deletes a key that
    * exists.
    */
-  write(key: Uint8Array, record: KeyRecord | undefined, revision: Version): void {
+  write(key: Uint8Array, record: KeyRecord | undefined, revision: Version, context: ApplyContext): void {
     if (record === undefined) {
       const found = this.get(key);
-      return this.remove(key, 'delete', revision, found?.version, found);
+      return this.remove(key, 'delete', revision, context, found?.version, found);
     }
     const { version, value } = record;
-    this.#change(version === revision ? 'put' : 'touch', version, key, 0, key.length, value, 0, value.length, record);
+    if (version !== revision) return this.#touch(key, record);
+    const defers = this.#record(PUT, version, key, value, record, context);
+    this.#change('put', version, key, 0, key.length, value, 0, value.length, record, defers);
   }
 
   /** Reports the writes of an intent to watches and to the history, which hold them back until it has finished. */
-  announce(writes: readonly Write[], revision: Version, home: GroupId): void {
+  announce(writes: readonly Write[], revision: Version, home: GroupId, context: ApplyContext): void {
     const changes = writes.filter(({ key, record }) =>
       record ? record.version === revision : this.get(key) !== undefined,
     );
@@ -169,17 +173,16 @@ export class Keyspace implements Records {
     );
     this.#history.preparing(home);
     for (const { key, record } of changes) {
-      const value = record?.value ?? NO_KEY;
-      if (this.#record(record ? PUT : DELETE, revision, key, 0, key.length, value, 0, value.length, record))
-        this.table.keepPresent(key);
+      const defers = this.#record(record ? PUT : DELETE, revision, key, record?.value ?? NO_KEY, record, context);
+      if (defers) this.table.keepPresent(key);
     }
     this.#history.prepared(revision);
   }
 
   /** Like `write`, without an event. */
   writeAnnounced(key: Uint8Array, record: KeyRecord | undefined): void {
-    if (record === undefined) return this.remove(key);
-    this.#change('touch', record.version, key, 0, key.length, record.value, 0, record.value.length, record);
+    if (record === undefined) this.drop(key);
+    else this.#touch(key, record);
   }
 
   /** Expires a key out of turn if its TTL has run out, unless an intent has locked it. */
@@ -194,18 +197,39 @@ export class Keyspace implements Records {
    */
   remove(
     key: Uint8Array,
-    cause: Removal = 'dropped',
-    revision = 0,
-    version = revision || this.get(key)?.version,
+    cause: 'delete' | 'expired',
+    revision: Version,
+    context: ApplyContext,
+    version = revision,
     found?: KeyRecord,
   ): void {
-    this.#removedVersionMax = Math.max(this.#removedVersionMax, version ?? 0);
-    if (this.leased.isDropped(key)) cause = 'dropped';
-    this.#change(cause, revision, key, 0, key.length, undefined, 0, 0, NO_LIFETIME, found);
+    if (this.leased.isDropped(key)) return this.drop(key, version);
+    this.#removedVersionMax = Math.max(this.#removedVersionMax, version);
+    const defers = this.#record(
+      cause === 'delete' ? DELETE : EXPIRED,
+      revision,
+      key,
+      NO_KEY,
+      NO_LIFETIME,
+      context,
+      found,
+    );
+    this.#change(cause, revision, key, 0, key.length, undefined, 0, 0, NO_LIFETIME, defers);
+  }
+
+  /** Like `remove`, without an event. Without a `version`, it reads the key's. */
+  drop(key: Uint8Array, version: Version = 0): void {
+    this.#removedVersionMax = Math.max(this.#removedVersionMax, version || (this.get(key)?.version ?? 0));
+    this.#change('dropped', 0, key, 0, key.length, undefined, 0, 0, NO_LIFETIME, false);
+  }
+
+  #touch(key: Uint8Array, record: KeyRecord): void {
+    this.#change('touch', record.version, key, 0, key.length, record.value, 0, record.value.length, record, false);
   }
 
   /**
-   * A removal has no `value`. Only a plain put has no `lifetime`, and only its key may be a slice of a larger array.
+   * A removal has no `value`. Only a plain put and `set` have no `lifetime`, and only the key of a plain put is a slice
+   * of a larger array. `defers`: the history needs the keys' table to keep the previous value.
    */
   #change(
     cause: Cause,
@@ -217,25 +241,8 @@ export class Keyspace implements Records {
     valueStart: number,
     valueEnd: number,
     lifetime: Lifetime | undefined,
-    found?: KeyRecord,
+    defers: boolean,
   ): void {
-    let defers = false;
-    if (cause !== 'touch' && cause !== 'dropped') {
-      const kind = cause === 'put' ? PUT : cause === 'delete' ? DELETE : EXPIRED;
-      defers = this.#record(
-        kind,
-        version,
-        key,
-        keyStart,
-        keyEnd,
-        value ?? NO_KEY,
-        valueStart,
-        valueEnd,
-        lifetime,
-        found,
-      );
-    }
-
     if (value !== undefined && isEvent(key, keyStart, keyEnd) && this.#history.hidesKeys) {
       if (cause === 'put') this.changes.put(key, keyStart, keyEnd, version, value, valueStart, valueEnd);
       return;
@@ -270,35 +277,26 @@ export class Keyspace implements Records {
     kind: number,
     revision: Version,
     key: Uint8Array,
-    keyStart: number,
-    keyEnd: number,
     value: Uint8Array,
-    valueStart: number,
-    valueEnd: number,
     lifetime: Lifetime | undefined,
+    context: ApplyContext,
     found?: KeyRecord,
   ): boolean {
     const history = this.#history;
-    if (!history.admit(revision, key, keyStart, keyEnd)) return false;
-    const previous = history.defers ? found : this.#readPrevious(kind, key, keyStart, keyEnd, found);
-    return history.add(kind, revision, key, keyStart, keyEnd, value, valueStart, valueEnd, lifetime, previous);
+    if (!history.admit(revision, key, 0, key.length)) return false;
+    const previous = history.defers ? found : this.#readPrevious(kind, key, found);
+    return history.add(kind, revision, key, 0, key.length, value, 0, value.length, lifetime, previous, context);
   }
 
   /**
    * Reads the previous value, by the rule before cluster version 5. The removal of a leased key keeps none, so that the
    * end of a lease reads nothing.
    */
-  #readPrevious(
-    kind: number,
-    key: Uint8Array,
-    start: number,
-    end: number,
-    found?: KeyRecord,
-  ): KeyRecord | 'absent' | undefined {
+  #readPrevious(kind: number, key: Uint8Array, found?: KeyRecord): KeyRecord | 'absent' | undefined {
     const keepsPrevious =
-      this.#history.keepsPrevious(kind, key, start, end) &&
+      this.#history.readsPrevious(key, 0, key.length, false) &&
       (kind === PUT || this.leased.leaseOf(bytesToMapKey(key)) === undefined);
-    return keepsPrevious ? (found ?? this.get(key.subarray(start, end)) ?? 'absent') : undefined;
+    return keepsPrevious ? (found ?? this.get(key) ?? 'absent') : undefined;
   }
 
   /** A leased key has no timer, so the end of a lease reads nothing. */
@@ -311,7 +309,7 @@ export class Keyspace implements Records {
     const key = mapKeyToBytes(timer.id);
     const found = this.get(key);
     if (found?.deadlineMs === timer.atMs && !this.#intents.deferExpiry(keyLock(key))) {
-      this.remove(key, 'expired', context.nextRevision(), found.version, found);
+      this.remove(key, 'expired', context.nextRevision(), context, found.version, found);
       this.#expirations.add(1);
     }
     return found?.value.length ?? 0;

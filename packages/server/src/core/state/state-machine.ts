@@ -56,6 +56,11 @@ export interface ApplyContext extends LogTime {
   readonly principal: number;
   /** The name of the sender's token, or empty. @internal */
   readonly author: string;
+  /**
+   * Whether the entry's latest command nearly fills a segment of the history. The machine sets it. It outlasts the
+   * command, because every release treats the expiries before the next command alike. @internal
+   */
+  isLarge: boolean;
   /** @internal */
   readonly header: EntryHeader | undefined;
   /** The last revision that was taken. @internal */

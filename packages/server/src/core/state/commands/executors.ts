@@ -2,7 +2,7 @@
  * What each command and query does with the tables of a group. The compiler demands an entry for every type. Stateless.
  */
 import type { Answer, Command, FenceCommand, Query, Version } from '@kvorum/common';
-import { answerQuery, applyCommand, FENCE_REVISION_JUMP } from '@kvorum/common';
+import { answerQuery, FENCE_REVISION_JUMP } from '@kvorum/common';
 import { needsAliases, supports } from '@kvorum/common/internal';
 import { resultName } from '../idempotency/result-records.ts';
 import type { Footprint } from './footprints.ts';
@@ -11,7 +11,7 @@ import { historyPage } from './history-page.ts';
 import { executeOnce } from './execute-once.ts';
 import { CONFLICT, conflictOfCommand } from './conflicts.ts';
 import { decide, decideParts, ENDED, finish, forget, prepareShare, resolve } from './two-phase-commands.ts';
-import { compareVersion, deleteRange, hasKeys, updateKey } from './key-commands.ts';
+import { compareVersion, deleteRange, hasKeys, setKey, updateKey } from './key-commands.ts';
 import { answerWithLifetimes } from '../key-value/answer-with-lifetimes.ts';
 import { countTtls } from './count-ttls.ts';
 import { lifetimeOf } from './lifetime-of.ts';
@@ -31,16 +31,19 @@ interface Executor<C> extends Footprint<C> {
 const PURGE_WORK_BYTES = 1024 * 1024;
 
 const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { type: T }>> } = {
-  put: { ...onKey, run: ({ keys }, command, revision) => applyCommand(keys, command, revision) },
-  cas: { ...onKey, run: ({ keys }, command, revision) => applyCommand(keys, command, revision) },
-  'cas-version': { ...onKey, run: ({ keys }, command, revision) => compareVersion(keys, command, revision) },
-  delete: { ...onKey, run: ({ keys }, command, revision) => updateKey(keys, command, revision) },
-  add: { ...onKey, run: ({ keys }, command, revision) => updateKey(keys, command, revision) },
+  put: { ...onKey, run: ({ keys }, command, revision, context) => setKey(keys, command, revision, context) },
+  cas: { ...onKey, run: ({ keys }, command, revision, context) => setKey(keys, command, revision, context) },
+  'cas-version': {
+    ...onKey,
+    run: ({ keys }, command, revision, context) => compareVersion(keys, command, revision, context),
+  },
+  delete: { ...onKey, run: ({ keys }, command, revision, context) => updateKey(keys, command, revision, context) },
+  add: { ...onKey, run: ({ keys }, command, revision, context) => updateKey(keys, command, revision, context) },
   atomic: {
     ...onSteps,
     run: ({ keys, leases }, command, revision, context) => {
       const prepared = prepare(keys, leases, command, revision, context);
-      return prepared.type === 'draft' ? commit(keys, prepared) : prepared;
+      return prepared.type === 'draft' ? commit(keys, prepared, context) : prepared;
     },
   },
   'delete-range': { ...onRange, run: ({ keys, overdue }, ...rest) => deleteRange(keys, overdue.view(), ...rest) },

@@ -1,5 +1,13 @@
-/** The commands on keys that are neither transactions nor plain writes. Stateless. */
-import type { BasicCommand, CommandResult, DeleteRangeCommand, RangeDeleted, Version, Versioned } from '@kvorum/common';
+/** The commands on keys that are neither transactions nor plain puts. Stateless. */
+import type {
+  BasicCommand,
+  CommandResult,
+  DeleteRangeCommand,
+  RangeDeleted,
+  Records,
+  Version,
+  Versioned,
+} from '@kvorum/common';
 import { applyCommand, DELETE_RANGE_BYTES_MAX, DELETE_RANGE_KEYS_MAX, NO_KEY } from '@kvorum/common';
 import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import { OWNER_RECORDS } from '../end-retentions.ts';
@@ -29,12 +37,22 @@ export function applyUpdate(
   );
 }
 
+/** Runs a put or a compare-and-swap, as @kvorum/common defines them. */
+export function setKey(keys: Keyspace, command: BasicCommand, revision: Version, context: ApplyContext): CommandResult {
+  const records: Records = {
+    get: (key) => keys.get(key),
+    set: (key, version, value) => keys.set(key, version, value, context),
+    remove: (key) => keys.write(key, undefined, revision, context),
+  };
+  return applyCommand(records, command, revision);
+}
+
 /** A counter keeps its TTL or lease. */
-export function updateKey(keys: Keyspace, command: Update, version: Version): CommandResult {
+export function updateKey(keys: Keyspace, command: Update, version: Version, context: ApplyContext): CommandResult {
   const { key } = command;
   const found = keys.get(key);
   return applyUpdate(found, command, version, (value) =>
-    keys.write(key, value && { ...(found && keptLifetime(found)), version, value }, version),
+    keys.write(key, value && { ...(found && keptLifetime(found)), version, value }, version, context),
   );
 }
 
@@ -42,15 +60,16 @@ export function compareVersion(
   keys: Keyspace,
   command: Extract<BasicCommand, { type: 'cas-version' }>,
   version: Version,
+  context: ApplyContext,
 ): CommandResult {
   const { key, expectedVersion, next } = command;
   const operation = keys.restore.operationOf(key, expectedVersion);
-  if (operation === 'compare') return applyCommand(keys, command, version);
+  if (operation === 'compare') return setKey(keys, command, version, context);
   if (operation === 'replace-marker') return keys.restore.replaceMarker(expectedVersion, next, version);
   const found = keys.get(key);
   // A rerun skips many keys, and has no use for their values.
   if (!keys.restore.mayRestore(key, found)) return { type: 'mismatch', version: found?.version ?? 0, value: undefined };
-  keys.set(key, version, next);
+  keys.set(key, version, next, context);
   keys.restore.countRestored(1);
   return { type: 'written', version };
 }
@@ -67,7 +86,7 @@ export function deleteRange(
   let count = 0;
   for (const found of batch) {
     const hasExpired = overdue?.hasKey(found.key, found) === true;
-    keys.remove(found.key, hasExpired ? 'expired' : 'delete', revision, revision, found);
+    keys.remove(found.key, hasExpired ? 'expired' : 'delete', revision, context, revision, found);
     if (!hasExpired) count += 1;
   }
   context.workBytes += bytes + KEY_WORK_BYTES * (1 + batch.length);

@@ -72,10 +72,14 @@ export function failsChecks(keys: Keyspace, leases: LeaseTable, { checks }: Step
   return outcome !== undefined;
 }
 
-export function commit(keys: Keyspace, { version, writes, restoredKeys, results }: Draft): Committed {
+export function commit(
+  keys: Keyspace,
+  { version, writes, restoredKeys, results }: Draft,
+  context: ApplyContext,
+): Committed {
   for (const { key, record } of writes) {
     // A key that the transaction has created and deleted again leaves no trace.
-    if (record !== undefined || keys.get(key) !== undefined) keys.write(key, record, version);
+    if (record !== undefined || keys.get(key) !== undefined) keys.write(key, record, version, context);
   }
   keys.restore.countRestored(restoredKeys);
   return { type: 'committed', version, results };

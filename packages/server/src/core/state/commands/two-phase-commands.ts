@@ -52,7 +52,7 @@ export function prepareShare(
   const isPart = command.kind === 'part';
   if (isPart) context.workBytes += KEY_WORK_BYTES * Math.max(shared.length, exclusive.length);
   intents.add({ revision, home, base, isPart, logMs: context.logMs, shared, exclusive, writes, overdue: [] });
-  keys.announce(writes, revision, home);
+  keys.announce(writes, revision, home, context);
   return { type: 'verdict', outcome: outcomeOf(prepared), intents: [{ group, revision }], timeMs: history.timeMs };
 }
 
@@ -69,7 +69,7 @@ export function decide(
   const outcome = mergeOutcomes([outcomeOf(prepared), others.outcome], owners, revision);
   if (outcome.type === 'committed' && prepared.type === 'draft') {
     history.advanceTo(others.timeMs ?? 0);
-    commit(keys, prepared);
+    commit(keys, prepared, context);
     for (const intent of others.intents) decisions.commit(intent, revision, history.timeMs);
   }
   return { type: 'verdict', outcome, intents: others.intents };

@@ -87,12 +87,6 @@ const NO_PREFIXES: HistoryPolicy['prefixes'] = [];
 export class HistoryTable implements Table {
   /** The purges whose changes may not be erased yet. `PurgeTable` stores them. */
   purges: readonly Purge[] = [];
-  /** The name of the token whose command is being applied. */
-  author = '';
-  /** Whether that command is a plain put. */
-  isPlainPut = false;
-  /** Whether its new values alone nearly fill a segment. */
-  isLarge = false;
   /** The size of the previous values that the current entry has read. */
   previousBytes = 0;
   readonly previous: PreviousValues;
@@ -307,8 +301,6 @@ export class HistoryTable implements Table {
     this.#logMs = logMs;
     this.#prefixes = summary.policy.prefixes;
     this.#writtenAuthor = undefined;
-    this.author = '';
-    this.isLarge = false;
     this.#isBusy = header?.isBusy === true;
     if (summary.holds.size > 0)
       for (const [name, untilLogMs] of summary.holds) if (untilLogMs <= logMs) summary.holds.delete(name);
@@ -355,8 +347,10 @@ export class HistoryTable implements Table {
     return prefix === undefined;
   }
 
-  keepsPrevious(kind: number, key: Uint8Array, start: number, end: number): boolean {
-    if (this.#keepsByDefault(kind === PUT && this.isPlainPut)) return true;
+  /** Whether a change of the key reads its previous value when it is applied, as it does before cluster version 5. */
+  readsPrevious(key: Uint8Array, start: number, end: number, isPlainPut: boolean): boolean {
+    if (this.defers) return false;
+    if (this.#keepsByDefault(isPlainPut)) return true;
     return this.#prefixes.length > 0 && prefixOf(key, start, end, this.#prefixes) !== undefined;
   }
 
@@ -375,11 +369,12 @@ export class HistoryTable implements Table {
     valueEnd: number,
     lifetime: Lifetime | undefined,
     previous: KeyRecord | 'absent' | undefined,
+    context: ApplyContext,
   ): boolean {
     const span = this.#spanFor(revision);
     const { open, header, timeline } = this.#summary;
     const start = open.length;
-    const author = kind === EXPIRED ? '' : this.author;
+    const author = kind === EXPIRED ? '' : context.author;
     const timeMs = timeline === undefined ? header.wallMs : timeline.nowMs;
     if (author !== this.#writtenAuthor) {
       if (timeline === undefined) writeOrigin(open, timeMs, author);
@@ -387,7 +382,7 @@ export class HistoryTable implements Table {
       this.#writtenAuthor = author;
       if (this.#home !== 0 && !this.#pendingAt.has(revision)) this.#pendingAt.set(revision, start);
     }
-    const isDeferred = (previous === undefined || !this.#addPrevious(previous, start)) && this.defers;
+    const isDeferred = (previous === undefined || !this.#addPrevious(previous, start, context.isLarge)) && this.defers;
     if (isDeferred) this.previous.defer(this.#summary.openNumber, span.first, this.#deferredCount++);
     if (lifetime !== undefined && timeline !== undefined) writeExpiry(open, lifetime);
     open.u8(kind).uint(revision);
@@ -503,14 +498,14 @@ export class HistoryTable implements Table {
   }
 
   /** Returns false if the value is too large for the segment. */
-  #addPrevious(previous: KeyRecord | 'absent', start: number): boolean {
+  #addPrevious(previous: KeyRecord | 'absent', start: number, isLarge: boolean): boolean {
     const { open, timeline } = this.#summary;
     if (previous === 'absent') {
       if (timeline !== undefined) writeAbsent(open);
       return true;
     }
     this.previousBytes += previous.value.length;
-    if (start + previous.value.length > PREVIOUS_BYTES_MAX || (this.isLarge && timeline !== undefined)) return false;
+    if (start + previous.value.length > PREVIOUS_BYTES_MAX || (isLarge && timeline !== undefined)) return false;
     if (timeline !== undefined) writeExpiry(open, previous);
     writePrevious(open, previous);
     return true;

@@ -171,7 +171,7 @@ export class LeaseTable implements Table {
     const keys = leased.keysOf(lease.id);
     const copies = isBounded(context) ? NAME_COPIES : 0;
     for (const key of keys) {
-      this.#keys.remove(key, event, revision);
+      this.#keys.remove(key, event, revision, context);
       context.workBytes += KEY_WORK_BYTES + copies * key.length;
     }
     const successor = this.#remove(lease);
@@ -198,7 +198,7 @@ export class LeaseTable implements Table {
       keysLeft -= keyCount;
       // What an intent has locked cannot be overdue.
       const endsNow = keyCount === 0 || keysLeft >= 0 || this.#intents.isLocked(leaseLock(lease.id));
-      if (endsNow) for (const key of this.#keys.leased.keysOf(lease.id)) this.#keys.remove(key, 'dropped', revision);
+      if (endsNow) for (const key of this.#keys.leased.keysOf(lease.id)) this.#keys.drop(key, revision);
       this.#remove(lease);
       if (!endsNow) this.set({ ...lease, ttlMs: DROPPED_TTL_MS, deadlineMs: 0, links: [], claim: undefined });
     }
