@@ -59,7 +59,7 @@ export class ReplayedGroup {
     this.isComplete = condition === 'complete';
     this.hasUnfinishedRestore = restore !== undefined;
     this.tables = replayed?.machine.pin(pin) ?? storedTables({ group, storage });
-    this.historyPolicy = replayed?.machine.history.policy;
+    this.historyPolicy = replayed?.machine.history.view.policy;
     this.#logMs = applied.logMs;
     this.#unreplayed = { logEntries: appliedIndex + tail.length - applied.index, isPositionLost };
     this.revision = isPositionLost ? this.#highestVersion() : applied.revision;

@@ -143,7 +143,7 @@ class Model {
   check(replica) {
     const seen = new Map();
     // The values of a span that overflows the budget are missing until the leader has trimmed it.
-    const mayLack = historyIn(replica).uncounted?.bytes === DEFERRED_BYTES_MAX;
+    const mayLack = historyIn(replica).trimmer.uncounted?.bytes === DEFERRED_BYTES_MAX;
     return changesOf(replica).map(({ key, revision, previous }) => {
       const place = seen.get(text(key)) ?? 0;
       seen.set(text(key), place + 1);
@@ -177,7 +177,7 @@ it.for(seedsUpTo(runsOf(10)))(
     const [noise, leader, follower, log] = [new Noise(seed), new Rig(), new Follower(storage), []];
     const model = new Model(noise);
     const append = (commands) => {
-      const deferred = historyIn(leader).uncounted;
+      const deferred = historyIn(leader).trimmer.uncounted;
       const header = log.length < FINALIZE_AT ? VERSION_4 : { ...VERSION_4, clusterVersion: 5, deferred };
       log.push({ header, commands });
       apply(follower.replica, log.at(-1));
@@ -203,7 +203,7 @@ it.for(seedsUpTo(runsOf(10)))(
       Buffer.concat(all.filter(isPrevious).map((r) => r.value)),
     );
     expect(previous.equals(expected)).toBe(true);
-    expect(historyIn(leader).floor).toBeGreaterThan(FINALIZE_AT);
+    expect(historyIn(leader).view.floor).toBeGreaterThan(FINALIZE_AT);
     expect(previous.length).toBeGreaterThan(0);
     expect(previous.length).toBeLessThan(BUDGET);
     const everything = Buffer.concat(stored.map(({ value }) => value));

@@ -9,7 +9,7 @@ export const historyBugs = [
     wrong: 'The changes of an aborted intent stay in the history.',
     scenario: 'chaos-transactions',
     bound: 'history of',
-    edits: [{ at: 'HistoryTable.finished', find: 'isCommitted || number === undefined', replace: 'true' }],
+    edits: [{ at: 'HistoryRecorder.finished', find: 'isCommitted || number === undefined', replace: 'true' }],
   },
   {
     ...common,
@@ -23,7 +23,7 @@ export const historyBugs = [
     name: 'history-floor-not-raised',
     wrong: 'The history drops its oldest span, and still serves cursors from before it.',
     bound: 'watch of',
-    edits: [{ at: 'HistoryTable.#dropOldest', find: 'through > floor', replace: 'false' }],
+    edits: [{ at: 'HistoryTrimmer.#dropOldest', find: 'through > floor', replace: 'false' }],
   },
   {
     ...common,
@@ -65,7 +65,7 @@ export const historyBugs = [
     name: 'deferred-count-lost-at-restart',
     wrong: 'After a restart, the open segment numbers its deferred changes from zero again.',
     bound: 'history of',
-    edits: [{ at: 'HistoryTable.constructor', find: 'deferredCountIn(open.written)', replace: '0' }],
+    edits: [{ at: 'HistoryRecorder.constructor', find: 'deferredCountIn(table.summary.open.written)', replace: '0' }],
   },
   {
     ...common,
@@ -112,6 +112,6 @@ export const historyBugs = [
     name: 'trim-keeps-previous-values',
     wrong: 'The previous values of a trimmed segment stay stored, where no purge finds them.',
     bound: 'purged value',
-    edits: [{ at: 'HistoryTable.#removeTrimmed', find: 'this.defersIn(summary.firstStored)', replace: 'false' }],
+    edits: [{ at: 'HistoryTable.removeTrimmed', find: 'this.defersIn(summary.firstStored)', replace: 'false' }],
   },
 ];

@@ -146,7 +146,7 @@ export const transactionBugs = [
     'no-commit-record',
     'Home commits without a record, so a participant that asks is told to abort.',
     'decide',
-    'decisions.commit(intent, revision, history.timeMs);',
+    'decisions.commit(intent, revision, history.recorder.timeMs);',
     ';',
     commands,
   ),

@@ -291,7 +291,7 @@ export class NodeCore {
 
   /** The limits of a group's history; undefined without a replica. @internal */
   historyLimitsOf(group: GroupId): HistoryLimits | undefined {
-    return this.#local.groups?.replicas.get(group)?.logState?.coordination?.history.limits;
+    return this.#local.groups?.replicas.get(group)?.logState?.coordination?.history.view.limits;
   }
 
   /** This node's replica of the group; undefined if it has none. */

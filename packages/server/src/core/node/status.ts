@@ -85,7 +85,7 @@ export function nodeStatus(
       voting: replica.isVoter,
       caughtUp: replica.members.includes(node) ? parts?.fitness.isCaughtUp(replica) : undefined,
       keysRevision: replica.logState?.coordination?.keysRevision(replica.logState.revision, 'all'),
-      historyLimits: replica.logState?.coordination?.history.limits,
+      historyLimits: replica.logState?.coordination?.history.view.limits,
       hiddenKeysRevision: replica.logState?.coordination?.keysRevision(replica.logState.revision, 'hidden'),
       acceptedBallot: ballotFields(replica.log?.acceptedBallot),
       copiedBytes: groups?.copiedBytesOf(replica.group),
@@ -105,7 +105,7 @@ export function nodeStatus(
 
 function revertReachOf(state: CoordinationView | undefined): RevertReach | undefined {
   if (state === undefined) return undefined;
-  const { sinceMs, bornMs, nowMs } = state.history.reachOf(keysWith(NO_KEY));
+  const { sinceMs, bornMs, nowMs } = state.history.view.reachOf(keysWith(NO_KEY));
   // The reach begins in the future while nothing is recorded, and after the leaders' clocks have stepped back.
   return { sinceMs: sinceMs > nowMs ? null : sinceMs, bornMs };
 }

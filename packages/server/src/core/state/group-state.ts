@@ -238,7 +238,7 @@ export class GroupState {
         this.#sessions.dropAll();
         this.machine.endLeases?.(this.#context.revision);
         this.#changes.reset(this.#context.jump(logged.after), 'recovered');
-        this.coordination?.history.reset(this.#context.revision, 'recovered');
+        this.coordination?.history.trimmer.reset(this.#context.revision, 'recovered');
         return { type: 'revision' };
       case 'execute': {
         const { after, commands } = logged;

@@ -37,7 +37,7 @@ import { conflictOfRead, locksOfSteps } from './commands/conflicts.ts';
 import { answer, execute, executorOf } from './commands/executors.ts';
 import { DiscardTable } from './discard-table.ts';
 import { OverdueTable } from './overdue.ts';
-import { HistoryTable } from './history/history-table.ts';
+import { GroupHistory } from './history/group-history.ts';
 import { PreviousValues } from './history/previous-values.ts';
 import { ResultTable } from './idempotency/result-table.ts';
 import { DecisionTable } from './intents/decision-table.ts';
@@ -84,14 +84,21 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
   const intents = new IntentTable(place);
   const table = new KeyTable(place, cache);
   const previous = new PreviousValues(place, table);
-  const history = new HistoryTable(place, previous);
-  const keys = new Keyspace(place, table, metrics, changes, { intents, history });
+  const history = new GroupHistory(place, previous);
+  const keys = new Keyspace(place, table, metrics, changes, { intents, history: history.recorder });
   const leases = new LeaseTable(place, keys, metrics, intents);
   const decisions = new DecisionTable(place);
   const results = new ResultTable(place);
   const overdue = new OverdueTable(place, keys.timers, leases, intents);
   const discards = new DiscardTable(place, keys);
-  const purges = new PurgeTable(place, { group: place.group, history, results, intents, keys, discards });
+  const purges = new PurgeTable(place, {
+    group: place.group,
+    history: history.table,
+    results,
+    intents,
+    keys,
+    discards,
+  });
   const usage = new UsageTable(place, table, intents);
   const largeCommits = new LargeCommitTable(place);
   const backups = new BackupTable(place);
@@ -104,7 +111,7 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
     results,
     intents,
     decisions,
-    history,
+    history.table,
     overdue,
     purges,
     previous,
@@ -205,7 +212,7 @@ export class KeyValueMachine implements StateMachine {
     return this.#tables.decisions;
   }
 
-  get history(): HistoryTable {
+  get history(): GroupHistory {
     return this.#tables.history;
   }
 
@@ -253,7 +260,7 @@ export class KeyValueMachine implements StateMachine {
    * compare-and-swaps.
    */
   get copiedBytes(): number {
-    return this.#tables.history.previousBytes + this.#mismatchBytes;
+    return this.#tables.history.recorder.previousBytes + this.#mismatchBytes;
   }
 
   mayBeOverdueAt(time: LogTime | undefined): boolean {
@@ -311,7 +318,7 @@ export class KeyValueMachine implements StateMachine {
 
   /** Reads what `apply` will read from the storage, and changes nothing. */
   probe(commands: CommandBlock, principal: number, probe: ReadProbe): void {
-    const putsRead = this.#tables.history.mayPutsRead || this.#tables.overdue.mayExist;
+    const putsRead = this.#tables.history.recorder.mayPutsRead || this.#tables.overdue.mayExist;
     if (commands.hasOnlyPuts === true && !putsRead) return;
     for (const cursor = new CommandCursor(commands); cursor.next();) {
       const { type, start, end } = cursor;

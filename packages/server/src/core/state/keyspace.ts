@@ -14,7 +14,7 @@ import { isEvent, isHidden, visibleParts } from '@kvorum/common/internal';
 import type { ChangeSink } from './change-sink.ts';
 import { TimerIndex } from './expiry/timer-index.ts';
 import type { Timer } from './expiry/timer-records.ts';
-import type { HistoryTable } from './history/history-table.ts';
+import type { HistoryRecorder } from './history/history-recorder.ts';
 import { DELETE, EXPIRED, PUT } from './history/segment.ts';
 import type { Write } from './intents/intent-record.ts';
 import type { IntentTable } from './intents/intent-table.ts';
@@ -34,7 +34,7 @@ const NO_LIFETIME: Lifetime = {};
 
 interface Neighbours {
   readonly intents: IntentTable;
-  readonly history: HistoryTable;
+  readonly history: HistoryRecorder;
 }
 
 export class Keyspace {
@@ -44,7 +44,7 @@ export class Keyspace {
   readonly timers: TimerIndex;
   readonly changes: ChangeSink;
   readonly #intents: IntentTable;
-  readonly #history: HistoryTable;
+  readonly #history: HistoryRecorder;
   readonly #expirations: Counter;
   #removedVersionMax: Version = 0;
   #expiringVersionMax: Version = 0;

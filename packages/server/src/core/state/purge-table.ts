@@ -143,7 +143,7 @@ export class PurgeTable implements Table {
     history.closeSegment();
     this.#set({
       purges,
-      segment: history.openNumber,
+      segment: history.summary.openNumber,
       result: results.end,
       retention,
       logMs,

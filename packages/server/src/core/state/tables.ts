@@ -3,7 +3,7 @@ import type { GroupId } from '@kvorum/common';
 import type { BackupTable } from './backup-table.ts';
 import type { DiscardTable } from './discard-table.ts';
 import type { Overdue, OverdueTable } from './overdue.ts';
-import type { HistoryTable } from './history/history-table.ts';
+import type { GroupHistory } from './history/group-history.ts';
 import type { ResultTable } from './idempotency/result-table.ts';
 import type { CommitRecord, DecisionTable } from './intents/decision-table.ts';
 import type { Intent } from './intents/intent-record.ts';
@@ -22,7 +22,7 @@ export interface Tables {
   readonly results: ResultTable;
   readonly intents: IntentTable;
   readonly decisions: DecisionTable;
-  readonly history: HistoryTable;
+  readonly history: GroupHistory;
   readonly overdue: OverdueTable;
   readonly purges: PurgeTable;
   readonly usage: UsageTable;

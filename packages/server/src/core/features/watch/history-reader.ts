@@ -8,7 +8,7 @@
 import type { Arena, KeyRange, Version, WatchEnd } from '@kvorum/common';
 import { Writer } from '@kvorum/common';
 import { mark } from '../../support/marks.ts';
-import type { HistoryTable } from '../../state/history/history-table.ts';
+import type { HistoryView } from '../../state/history/history-view.ts';
 import type { Segment } from '../../state/history/segment.ts';
 import { SegmentCursor } from '../../state/history/segment.ts';
 import { Prefetcher } from '../../storage/prefetcher.ts';
@@ -60,7 +60,7 @@ export class HistoryReader {
    * `place`.
    */
   read(
-    history: HistoryTable,
+    history: HistoryView,
     place: HistoryPlace,
     read: HistoryRead,
     arena: Arena,
@@ -101,7 +101,7 @@ function emptyBatch(from: Version, to: Version, readBytes: number): Batch {
  * Whole revisions, up to the one that reaches `bytesMax`. Stops before a pending change of the target, and ends at a
  * purged one.
  */
-function batchOf(segment: Segment, history: HistoryTable, read: HistoryRead, arena: Arena): Batch | WatchEnd {
+function batchOf(segment: Segment, history: HistoryView, read: HistoryRead, arena: Arena): Batch | WatchEnd {
   const { range, from, bytesMax } = read;
   const writer = new Writer();
   let to = Math.min(segment.through, read.through);

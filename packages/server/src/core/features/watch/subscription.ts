@@ -9,7 +9,7 @@ import type { Arena, FloorReason, GroupId, Version, WatchEnd, WatchProgress, Wat
 import { isCaughtUp } from '@kvorum/common/internal';
 import type { Instant } from '../../support/instant.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
-import type { HistoryTable } from '../../state/history/history-table.ts';
+import type { HistoryView } from '../../state/history/history-view.ts';
 import type { Confirmations } from './confirmations.ts';
 import type { Batch, Feed, FeedReader } from './feed.ts';
 import type { GroupFeeds } from './group-feeds.ts';
@@ -33,7 +33,7 @@ export interface SubscribedGroup {
   readonly feeds: GroupFeeds;
   readonly expiryFeeds: GroupFeeds;
   readonly confirmations: Confirmations;
-  readonly history: HistoryTable | undefined;
+  readonly history: HistoryView | undefined;
   readonly historyReader: HistoryReader;
   readonly largeCommits: CoordinationView['largeCommits'] | undefined;
   /**

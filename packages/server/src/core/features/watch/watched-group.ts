@@ -14,7 +14,7 @@ import { WATCH_PROGRESS_MS } from '@kvorum/common';
 import type { Instant } from '../../support/instant.ts';
 import type { AppliedState } from '../../replication/replication-protocol.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
-import type { HistoryTable } from '../../state/history/history-table.ts';
+import type { HistoryView } from '../../state/history/history-view.ts';
 import { rangeLock } from '../../state/intents/lock-set.ts';
 import type { ChangeRing } from './change-ring.ts';
 import type { RevisionQuery } from './confirmations.ts';
@@ -65,8 +65,8 @@ export class WatchedGroup implements SubscribedGroup {
     this.#coordination = coordination;
   }
 
-  get history(): HistoryTable | undefined {
-    return this.#coordination?.history;
+  get history(): HistoryView | undefined {
+    return this.#coordination?.history.view;
   }
 
   get largeCommits(): SubscribedGroup['largeCommits'] {

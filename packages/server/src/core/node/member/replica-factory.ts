@@ -117,7 +117,7 @@ export class ReplicaFactory {
     const clusterVersion = supports(layout, 'overdueAbsent') ? clusterVersionOf(layout) : undefined;
     const limits = clusterVersion === undefined ? undefined : this.#host.budgets.limitsOf(group);
     const { keptReplyBytesMax, sessionBytesMax } = limits ?? {};
-    const deferred = clusterVersion === undefined ? undefined : logState?.coordination?.history.uncounted;
+    const deferred = clusterVersion === undefined ? undefined : logState?.coordination?.history.trimmer.uncounted;
     const ignoresTags = layout.routing === 'key' ? supports(layout, 'retainedPages') : undefined;
     return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, deferred, sessionBytesMax, ignoresTags };
   }

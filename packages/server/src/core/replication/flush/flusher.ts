@@ -183,7 +183,7 @@ export class Flusher {
   #costOf(group: GroupId): number {
     const replica = this.#host.replicas.get(group);
     const unflushedBytes = replica?.applied?.unflushedBytes ?? 0;
-    const historyBytes = replica?.logState?.coordination?.history.unflushedBytes ?? 0;
+    const historyBytes = replica?.logState?.coordination?.history.table.unflushedBytes ?? 0;
     return Math.max(unflushedBytes - historyBytes, unflushedBytes >> 1);
   }
 

@@ -64,7 +64,7 @@ export class TickSchedule<T extends LogTypes> {
     const spareBytes = this.#services.spareForHistory();
     // The history of a group without changes is complete, whenever it starts.
     const shares = applied.revision === 0 ? 0 : this.#services.historyShares();
-    const historyMs = coordination?.history.tickInMs(applied.logMs, passed.elapsedMs, spareBytes, shares);
+    const historyMs = coordination?.history.trimmer.tickInMs(applied.logMs, passed.elapsedMs, spareBytes, shares);
     const purgeMs = coordination?.purges.tickInMs(passed.elapsedMs);
     const discardMs = coordination?.discards.tickInMs(passed.elapsedMs);
     return Math.min(

@@ -96,14 +96,14 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
     },
   },
   'history-hold': {
-    run: ({ history }, { id, isHeld }, version, { principal }) => {
-      history.hold(`${principal} ${id}`, isHeld);
+    run: ({ history }, { id, isHeld }, version, { principal, logMs }) => {
+      history.trimmer.hold(`${principal} ${id}`, isHeld, logMs);
       return { type: 'written', version };
     },
   },
   'history-set': {
     run: ({ history, purges, keys }, command, revision, context) => {
-      const result = history.configure(command, revision);
+      const result = history.configure(command, revision, context.logMs);
       if (command.purges && supports(context.header, 'erasure')) purges.add(undefined, revision, context);
       // The gateways end the retentions of excluded keys.
       if (command.excluded !== undefined) keys.markHiddenChanged();
@@ -167,7 +167,7 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
       // An overdue key counts as removed.
       return { type: 'removals', versionMax: Math.max(keys.removedVersionMax, overdue ? keys.expiringVersionMax : 0) };
     case 'history':
-      return historyPage(tables.history, query);
+      return historyPage(tables.history.view, query);
     case 'usage':
       return usagePage(keys.table.without(overdue), query);
     case 'quota-use':
@@ -190,7 +190,7 @@ function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyCon
   if (discardsPages) tables.discards.discardBefore(version, context);
   tables.leases.endAll(version);
   tables.keys.changes.reset(version, 'fenced');
-  tables.history.reset(version, 'fenced');
+  tables.history.trimmer.reset(version, 'fenced');
   return { type: 'fenced', version };
 }
 

@@ -40,7 +40,7 @@ export const onKey: Footprint<BasicCommand> = {
   locks: (_, { key }) => exclusive(keyLock(key)),
   probe: ({ keys, overdue, history }, { type, key }, probe) => {
     if (type === 'delete' || type === 'add' || overdue.mayExist) keys.probe(key, true, probe);
-    else if (type !== 'put' || history.willKeepPrevious(key, true)) probe.read(() => keys.get(key));
+    else if (type !== 'put' || history.recorder.willKeepPrevious(key, true)) probe.read(() => keys.get(key));
   },
   expire: (tables, { key }, context) => expireKey(tables, key, context),
 };
@@ -100,7 +100,7 @@ export const onGroup: Footprint<Command> = {
 export const onIntents: Footprint<FinishCommand> = {
   probe: ({ keys, intents, history }, fates, probe) => {
     const [{ commit, abort }] = intents.divide(fates);
-    for (const revision of [...commit, ...abort]) probe.read(() => history.probeFinish(revision));
+    for (const revision of [...commit, ...abort]) probe.read(() => history.recorder.probeFinish(revision));
     for (const revision of commit)
       for (const { key, record } of intents.get(revision)?.writes ?? NONE)
         keys.probe(key, record?.version !== revision, probe);

@@ -5,7 +5,7 @@ import { copyBytes, PAGE_BYTES_MAX, PAGE_BYTES_READ_MAX } from '@kvorum/common';
 import type { HistoryAnswer, HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
 import { pastChangeBytes } from '@kvorum/common/internal';
 import { COLD, overlap } from '../../storage/cold-read.ts';
-import type { HistoryTable } from '../history/history-table.ts';
+import type { HistoryView } from '../history/history-view.ts';
 import type { Previous } from '../history/previous-records.ts';
 import type { PreviousReader } from '../history/previous-values.ts';
 import { pastExpiryOf, SegmentCursor } from '../history/segment.ts';
@@ -24,12 +24,12 @@ interface Match {
 }
 
 /** Throws `COLD`. */
-export function historyPage(history: HistoryTable, query: HistoryQuery): HistoryAnswer {
+export function historyPage(history: HistoryView, query: HistoryQuery): HistoryAnswer {
   const page = changesPage(history, query);
   return query.isDetailed ? { ...page, reach: history.reachOf({ start: query.key, end: query.end }) } : page;
 }
 
-function changesPage(history: HistoryTable, query: HistoryQuery): HistoryAnswer {
+function changesPage(history: HistoryView, query: HistoryQuery): HistoryAnswer {
   const { openNumber, spans } = history;
   const oldest = spans.find(({ wallMsMax }) => wallMsMax >= query.sinceWallMs)?.first ?? Infinity;
   const { before, version } = query;
@@ -41,7 +41,7 @@ function changesPage(history: HistoryTable, query: HistoryQuery): HistoryAnswer 
     const bytes = segmentBytes(history, position.segment);
     readBytes += bytes.length;
     const matches = matchesBefore(position, bytes, history, query).reverse();
-    const previous = history.previous.readerOf(position.segment);
+    const previous = history.previousValuesOf(position.segment);
     for (const place of matches.keys()) {
       const change = completed(matches, place, previous);
       if (version === undefined || version === change.revision || version === change.previous?.version) {
@@ -57,7 +57,7 @@ function changesPage(history: HistoryTable, query: HistoryQuery): HistoryAnswer 
   return { type: 'history', changes, next: position.segment >= oldest ? position : undefined };
 }
 
-function segmentBytes(history: HistoryTable, number: number): Uint8Array {
+function segmentBytes(history: HistoryView, number: number): Uint8Array {
   try {
     return history.segment(number)?.bytes ?? new Uint8Array();
   } catch (error) {
@@ -94,7 +94,7 @@ function withPrevious(change: PastChange, found: Previous): PastChange {
 function matchesBefore(
   { segment, offset }: HistoryPosition,
   bytes: Uint8Array,
-  history: HistoryTable,
+  history: HistoryView,
   { key: start, end, sinceWallMs, version, isDetailed }: HistoryQuery,
 ): Match[] {
   const range = { start, end };

@@ -53,7 +53,12 @@ export function prepareShare(
   if (isPart) context.workBytes += KEY_WORK_BYTES * Math.max(shared.length, exclusive.length);
   intents.add({ revision, home, base, isPart, logMs: context.logMs, shared, exclusive, writes, overdue: [] });
   keys.announce(writes, revision, home, context);
-  return { type: 'verdict', outcome: outcomeOf(prepared), intents: [{ group, revision }], timeMs: history.timeMs };
+  return {
+    type: 'verdict',
+    outcome: outcomeOf(prepared),
+    intents: [{ group, revision }],
+    timeMs: history.recorder.timeMs,
+  };
 }
 
 /** The serialization point of the transaction. */
@@ -68,9 +73,9 @@ export function decide(
   const prepared = prepare(keys, leases, command, revision, context);
   const outcome = mergeOutcomes([outcomeOf(prepared), others.outcome], owners, revision);
   if (outcome.type === 'committed' && prepared.type === 'draft') {
-    history.advanceTo(others.timeMs ?? 0);
+    history.recorder.advanceTo(others.timeMs ?? 0);
     commit(keys, prepared, context);
-    for (const intent of others.intents) decisions.commit(intent, revision, history.timeMs);
+    for (const intent of others.intents) decisions.commit(intent, revision, history.recorder.timeMs);
   }
   return { type: 'verdict', outcome, intents: others.intents };
 }
@@ -78,8 +83,8 @@ export function decide(
 /** Commits the parts of a large transaction. The client needs only the latest intent of each group, for its session. */
 export function decideParts({ decisions, history }: Tables, command: DecidePartsCommand, version: Version): Execution {
   if (command.base < decisions.partsWatermark) return ENDED;
-  history.advanceTo(command.timeMs);
-  for (const part of command.intents) decisions.commit(part, version, history.timeMs);
+  history.recorder.advanceTo(command.timeMs);
+  for (const part of command.intents) decisions.commit(part, version, history.recorder.timeMs);
   const latest = new Map(command.intents.map((intent) => [intent.group, intent]));
   return { type: 'verdict', outcome: { type: 'committed', version, results: [] }, intents: [...latest.values()] };
 }
@@ -87,7 +92,7 @@ export function decideParts({ decisions, history }: Tables, command: DecideParts
 export function finish(tables: Tables, fates: FinishCommand, context: ApplyContext): Settled {
   const [command, left] = tables.intents.divide(fates);
   for (const decision of command.decisions ?? [])
-    if (tables.intents.has(decision.revision)) tables.history.decided(decision);
+    if (tables.intents.has(decision.revision)) tables.history.recorder.decided(decision);
   for (const revision of command.commit) finishIntent(tables, revision, true, context);
   for (const revision of command.abort) finishIntent(tables, revision, false, context);
   return { type: 'settled', ...left };
@@ -123,7 +128,7 @@ function finishIntent(tables: Tables, revision: Version, isCommitted: boolean, c
   if (isCommitted && intent.isPart) tables.largeCommits.add(intent, intents.all);
   if (isCommitted) applyWrites(tables, intent, context);
   keys.changes.finished(revision, isCommitted);
-  tables.history.finished(revision, isCommitted);
+  tables.history.recorder.finished(revision, isCommitted);
   for (const locked of intent.overdue.map(lockedBy)) {
     if (typeof locked === 'number') leases.resumeExpiry(locked, context);
     else keys.expireIfDue(locked, context);

@@ -31,5 +31,5 @@ export function sweepSegments(history: HistoryTable, end: number, context: Apply
         if (change.ordinal >= 0 && history.defersIn(end)) history.previous.erase(end, change.ordinal);
       }
   }
-  return end > history.firstStored ? end : 0;
+  return end > history.summary.firstStored ? end : 0;
 }

@@ -17,7 +17,11 @@ export interface FakeReplica {
   readonly sink: ChangeSink;
   readonly applied: { revision: Version; readonly isBeingReplaced: boolean };
   readonly logState: {
-    readonly coordination: { readonly intents: LockSet; largeCommits?: CoordinationView['largeCommits'] };
+    readonly coordination: {
+      readonly intents: LockSet;
+      readonly history: { readonly view: undefined };
+      largeCommits?: CoordinationView['largeCommits'];
+    };
   };
   /** What the leader confirms, if it is not the applied revision. */
   leader: Version | 'unreachable' | undefined;
@@ -89,7 +93,7 @@ export class HubRig {
     const create = (sink: ChangeSink): FakeReplica => ({
       sink,
       applied: { revision, isBeingReplaced: false },
-      logState: { coordination: { intents: new LockSet() } },
+      logState: { coordination: { intents: new LockSet(), history: { view: undefined } } },
       leader: undefined,
     });
     this.#replicas.set(group, this.hub.openGroup(group, create));

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { deleteRange, execute, fence, Rig, VERSION_4, VERSION_3 } from '@kvorum/test-support/core/rig';
 import { b, casVersion, historyOf } from '@kvorum/test-support/core/values';
 import { growingCommands } from '../../../../src/core/state/growing-commands.ts';
-import type { HistoryTable } from '../../../../src/core/state/history/history-table.ts';
+import type { HistoryView } from '../../../../src/core/state/history/history-view.ts';
 import type { ChangeRing } from '../../../../src/core/features/watch/change-ring.ts';
 import { HistoryReader } from '../../../../src/core/features/watch/history-reader.ts';
 import { HubRig, report } from '../../features/watch/hub-rig.ts';
@@ -16,7 +16,7 @@ const EVENT = `${hiddenKinds.event}12345678news`;
 
 const put = (key: string): Command => ({ type: 'put', key: mapKeyToBytes(key), value: b('v') });
 const rangeOf = (prefix: string): KeyRange => keysWith(mapKeyToBytes(prefix));
-const tableOf = (rig: Rig): HistoryTable => rig.state.coordination?.tables?.history as HistoryTable;
+const viewOf = (rig: Rig): HistoryView => rig.state.coordination?.history.view as HistoryView;
 
 function rigWith(header: Rig['header'], ...keys: string[]): Rig {
   const rig = new Rig();
@@ -86,7 +86,7 @@ describe('a watch that has fallen behind the change ring', () => {
     const from = rig.state.applied.revision;
     rig.runAll([put(EVENT), put('plain')]);
     const read = { range: rangeOf(prefix), from, through: rig.state.applied.revision, bytesMax: 1000 };
-    const batch = new HistoryReader({}).read(tableOf(rig.reopen()), { low: 0, high: Infinity }, read, new Arena());
+    const batch = new HistoryReader({}).read(viewOf(rig.reopen()), { low: 0, high: Infinity }, read, new Arena());
     expect(typeof batch === 'object').toBe(resumes);
   });
 

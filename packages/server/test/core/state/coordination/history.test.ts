@@ -20,7 +20,7 @@ import {
 import { b, historyOf, put, remove, setHistory, text } from '@kvorum/test-support/core/values';
 import { runsOf } from '@kvorum/test-support/sample';
 import { decodeBatch, encodeBatch } from '../../../../src/core/state/batch.ts';
-import type { HistoryTable } from '../../../../src/core/state/history/history-table.ts';
+import type { GroupHistory } from '../../../../src/core/state/history/group-history.ts';
 import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
 import { HistoryReader } from '../../../../src/core/features/watch/history-reader.ts';
 import { abort, commit, intentOf, prepare } from '../../features/transactions/commands.ts';
@@ -34,8 +34,8 @@ function recording(): Rig {
   return rig;
 }
 
-const tableOf = (rig: Rig): HistoryTable => rig.state.coordination?.tables?.history as HistoryTable;
-const bytesOf = (rig: Rig): number => Number(tableOf(rig).describe().historyBytes ?? 0);
+const historyIn = (rig: Rig): GroupHistory => rig.state.coordination?.tables?.history as GroupHistory;
+const bytesOf = (rig: Rig): number => Number(historyIn(rig).table.describe().historyBytes ?? 0);
 const storedOf = (rig: Rig, kind: number) =>
   rig
     .flush()
@@ -65,7 +65,7 @@ function resume(rig: Rig, prefix: string, from: number, bytesMax: number): strin
   const [reader, place, lines] = [new HistoryReader({}), { low: 0, high: Infinity }, new Array<string>()];
   const read = { range: keysWith(b(prefix)), from, through: rig.state.applied.revision, bytesMax };
   while (read.from < read.through) {
-    const batch = reader.read(tableOf(rig), place, read, new Arena());
+    const batch = reader.read(historyIn(rig).view, place, read, new Arena());
     if (typeof batch !== 'object') return undefined;
     lines.push(...decodeChanges(batch.changes).map(lineOf));
     if (batch.isHeld) break;
@@ -77,7 +77,7 @@ function resume(rig: Rig, prefix: string, from: number, bytesMax: number): strin
 it('starts recording at the first entry with a header, and continues for entries without one', () => {
   const rig = new Rig();
   rig.run(put('before', ''));
-  expect([storedOf(rig, sideKinds.historySummary), tableOf(rig).floor]).toEqual([[], Infinity]);
+  expect([storedOf(rig, sideKinds.historySummary), historyIn(rig).view.floor]).toEqual([[], Infinity]);
   rig.header = HEADER;
   rig.run(put('a', ''));
   rig.header = undefined;
@@ -150,7 +150,7 @@ it('keeps the previous values of the largest batch of a delete by prefix', () =>
 describe('from cluster version 4', () => {
   const at = (wallMs: number, more = {}) => ({ ...HEADER, wallMs, clusterVersion: 4, ...more });
   const detailed = historyOf('', undefined, { isDetailed: true });
-  const sinceOf = (rig: Rig): number => tableOf(rig).reachOf(keysWith(b(''))).sinceMs;
+  const sinceOf = (rig: Rig): number => historyIn(rig).view.reachOf(keysWith(b(''))).sinceMs;
   const hold = (isHeld: boolean, id = 1): Command => ({ type: 'history-hold', key: b(''), end: undefined, id, isHeld });
 
   function undoing(): Rig {
@@ -182,7 +182,7 @@ describe('from cluster version 4', () => {
   it("gives an intent its transaction's time and id, and no later change an earlier time", () => {
     const rig = undoing();
     const revision = intentOf(rig.run(prepare([step.put('a', 'v'.repeat(200_000), ttl(900))])));
-    expect(tableOf(rig).segment(tableOf(rig).openNumber)?.bytes).toHaveLength(0);
+    expect(historyIn(rig).view.segment(historyIn(rig).view.openNumber)?.bytes).toHaveLength(0);
     rig.reopen().run({ ...commit(revision), decisions: [{ revision, decidedAt: 77, timeMs: 5000 }] } as Command);
     rig.reopen().run(remove('a'));
     expect(changesOf(rig, { ...detailed, sinceWallMs: 5000 })).toMatchObject([
@@ -199,7 +199,7 @@ describe('from cluster version 4', () => {
     rig.run(put('a', ''));
     expect([changesOf(rig)[0]?.wallMs, sinceOf(rig.reopen())]).toEqual([9, 1000 * HOUR_MS]);
     rig.tick(24 * HOUR_MS);
-    expect(tableOf(rig).reachOf(keysWith(b('')))).toMatchObject({ sinceMs: 9, bornMs: 9 });
+    expect(historyIn(rig).view.reachOf(keysWith(b('')))).toMatchObject({ sinceMs: 9, bornMs: 9 });
   });
 
   it('distinguishes a previous value without a TTL from one whose TTL is unknown', () => {
@@ -320,10 +320,10 @@ describe('from cluster version 5', () => {
     for (const key of names(8)) rig.run(put(key, 'x'.repeat(MIB / 4)));
     rig.flush().run(setHistory({ isEnabled: true, bytes: MIB }));
     for (const key of names(8)) rig.run(put(key, ''));
-    rig.header = { ...rig.header, deferred: tableOf(rig.flush()).uncounted };
+    rig.header = { ...rig.header, deferred: historyIn(rig.flush()).trimmer.uncounted };
     rig.tick(25);
     expect(previousOf(rig)).toEqual(Array(8).fill(MIB / 4));
-    expect(tableOf(rig).tickInMs(25, 0, undefined, 1)).toBeGreaterThan(1000);
+    expect(historyIn(rig).trimmer.tickInMs(25, 0, undefined, 1)).toBeGreaterThan(1000);
     rig.run(put('new', 'x'.repeat(MIB / 2)));
     rig.tick(25);
     expect(previousOf(rig)).toEqual([undefined]);
@@ -343,7 +343,7 @@ describe('from cluster version 5', () => {
     flush.flushed();
     const storedBytes = () => storedOf(rig, sideKinds.historySegment).reduce((sum, { value }) => sum + value.length, 0);
     expect(storedBytes()).toBeLessThan(3.3 * MIB);
-    rig.header = { ...rig.header, deferred: tableOf(rig).uncounted };
+    rig.header = { ...rig.header, deferred: historyIn(rig).trimmer.uncounted };
     rig.tick(25);
     expect([changesOf(rig), storedBytes()]).toEqual([[], 0]);
   });
@@ -368,7 +368,7 @@ describe('from cluster version 5', () => {
           rig.run(put(key, ''));
         }
       }
-      const deferred = tableOf(leader.flush()).uncounted;
+      const deferred = historyIn(leader.flush()).trimmer.uncounted;
       return [leader, follower].map((rig) => {
         rig.header = { ...rig.header, deferred };
         rig.tick(25);
@@ -392,13 +392,13 @@ describe('trimming', () => {
     rig.run(put('a', ''));
     let ticks = 0;
     for (; ticks < 100 && bytesOf(rig) > 0; ticks += 1)
-      rig.tick(tableOf(rig).tickInMs(rig.state.applied.logMs, 0, undefined, 1));
+      rig.tick(historyIn(rig).trimmer.tickInMs(rig.state.applied.logMs, 0, undefined, 1));
     expect([ticks, rig.state.applied.logMs]).toEqual([64, 24 * HOUR_MS]);
-    expect([tableOf(rig).tickInMs(24 * HOUR_MS, 0, undefined, 1), storedOf(rig, sideKinds.historySegment)]).toEqual([
-      Infinity,
-      [],
-    ]);
-    expect([resume(rig, '', 0, 1), tableOf(rig).floor]).toEqual([undefined, 1]);
+    expect([
+      historyIn(rig).trimmer.tickInMs(24 * HOUR_MS, 0, undefined, 1),
+      storedOf(rig, sideKinds.historySegment),
+    ]).toEqual([Infinity, []]);
+    expect([resume(rig, '', 0, 1), historyIn(rig).view.floor]).toEqual([undefined, 1]);
   });
 
   it("keeps the stored history between 95% and 100% of the group's share", () => {
@@ -415,7 +415,7 @@ describe('trimming', () => {
     const rig = recording();
     for (let count = 0; count < 100; count += 1) rig.runAll([put('k', 'v'.repeat(1000))], 0, HOUR_MS / 10);
     const short = { ...HEADER, spareBytes: 50_000 };
-    expect(tableOf(rig).tickInMs(rig.state.applied.logMs, 100, short.spareBytes, 1)).toBeLessThan(0);
+    expect(historyIn(rig).trimmer.tickInMs(rig.state.applied.logMs, 100, short.spareBytes, 1)).toBeLessThan(0);
     rig.header = short;
     rig.tick(0);
     expect(bytesOf(rig)).toSatisfy((bytes: number) => bytes > 40_000 && bytes <= 50_000);
@@ -431,7 +431,7 @@ describe('trimming', () => {
     const rig = new Rig();
     rig.run(put('before', ''));
     const isDue = (spareBytes: number | undefined, shares: number) =>
-      tableOf(rig).tickInMs(0, 100, spareBytes, shares) <= 0;
+      historyIn(rig).trimmer.tickInMs(0, 100, spareBytes, shares) <= 0;
     expect([isDue(undefined, 0), isDue(0, 1), isDue(undefined, 1)]).toEqual([false, false, true]);
     rig.header = HEADER;
     rig.tick(0);
@@ -499,7 +499,7 @@ it('matches a model, and is the same on replicas that flush and restart at diffe
           }
         }
       }
-      const { floor } = tableOf(one);
+      const { floor } = historyIn(one).view;
       if (bytes > 3_000_000 && one.state.applied.logMs < 24 * HOUR_MS) expect(floor).toBe(0);
       const retained = model.filter(({ revision, key }) => revision > floor && key.startsWith('a/'));
       const listed = changesOf(one, historyOf('a/', 'a0', { changesMax })).map(lineOf);

@@ -4,7 +4,7 @@ import type { HistoryAnswer, HistoryQuery } from '@kvorum/common/internal';
 import { expect, it } from 'vitest';
 import { atomic, execute, GROUP, names, putAll, Rig, step, ttl, VERSION_4 } from '@kvorum/test-support/core/rig';
 import { b, historyOf, put, remove, setHistory, text } from '@kvorum/test-support/core/values';
-import type { HistoryTable } from '../../../../src/core/state/history/history-table.ts';
+import type { HistoryView } from '../../../../src/core/state/history/history-view.ts';
 import { HistoryReader } from '../../../../src/core/features/watch/history-reader.ts';
 import { abort, decide, intentOf, prepare } from '../../features/transactions/commands.ts';
 
@@ -71,7 +71,7 @@ it('a watch that catches up ends as compacted only if it needs a purged change',
   rig.runAll([put('a', SECRET), put('b', 'kept'), purge('a')]);
   const resume = (prefix: string, from: number) => {
     const read = { range: keysWith(b(prefix)), from, through: 3, bytesMax: 1000 };
-    const history = rig.state.coordination?.history as HistoryTable;
+    const history = rig.state.coordination?.history.view as HistoryView;
     return new HistoryReader({}).read(history, { low: 0, high: Infinity }, read, new Arena());
   };
   const expected = [{ type: 'compacted' }, { count: 1 }, { count: 1 }];

@@ -1,0 +1,91 @@
+/** What queries, watches and the status read of a group's history. Stateless. */
+import type { FloorReason, KeyRange, Version } from '@kvorum/common';
+import type { HistoryLimits, HistoryPolicy, HistoryReach } from '@kvorum/common/internal';
+import type { HistoryTable } from './history-table.ts';
+import type { HistoryTrimmer } from './history-trimmer.ts';
+import type { PreviousReader } from './previous-values.ts';
+import { hasOmissionAfter, reachOf } from './reach.ts';
+import { budgetOf } from './retention.ts';
+import type { Segment, SegmentCursor } from './segment.ts';
+import type { Span, Summary } from './summary.ts';
+
+export class HistoryView {
+  readonly #table: HistoryTable;
+  readonly #summary: Readonly<Summary>;
+  readonly #trimmer: Pick<HistoryTrimmer, 'endedThrough'>;
+
+  constructor(table: HistoryTable, trimmer: Pick<HistoryTrimmer, 'endedThrough'>) {
+    this.#table = table;
+    this.#summary = table.summary;
+    this.#trimmer = trimmer;
+  }
+
+  /** A watch can resume from any revision from this one on. */
+  get floor(): Version {
+    return this.#summary.isRecording ? this.#summary.floor : Infinity;
+  }
+
+  get floorReason(): FloorReason {
+    return this.#summary.floorReason;
+  }
+
+  /** No new watch may get the changes up to this revision from memory. */
+  get endedThrough(): Version {
+    return this.#trimmer.endedThrough;
+  }
+
+  /** @internal */
+  get policy(): HistoryPolicy {
+    return this.#summary.policy;
+  }
+
+  /** The limits as of the last entry, without the holds. @internal */
+  get limits(): HistoryLimits {
+    const { policy, header, timeline } = this.#summary;
+    const bytes = budgetOf(policy, header.shares, header.spareBytes);
+    return { bytes, ageMs: policy.ageMs, sinceMs: timeline?.sinceMs ?? 0 };
+  }
+
+  reachOf(range: KeyRange): HistoryReach {
+    return reachOf(this.#summary, range);
+  }
+
+  /** Whether a change of the range above this revision may be unrecorded, because its prefix was excluded. */
+  hasGapAfter(range: KeyRange, revision: Version): boolean {
+    return hasOmissionAfter(this.#summary, range, revision);
+  }
+
+  get spans(): readonly Readonly<Span>[] {
+    return this.#summary.spans;
+  }
+
+  get openNumber(): number {
+    return this.#summary.openNumber;
+  }
+
+  /**
+   * Returns a segment. The bytes are valid until any group applies an entry. Undefined if the segment is trimmed.
+   * Throws `COLD`.
+   */
+  segment(number: number): Segment | undefined {
+    return this.#table.segment(number);
+  }
+
+  /** Whether the segment's changes leave the previous values that they lack to `previousValuesOf`. */
+  defersIn(segment: number): boolean {
+    return this.#table.defersIn(segment);
+  }
+
+  previousValuesOf(segment: number): PreviousReader {
+    return this.#table.previous.readerOf(segment);
+  }
+
+  /** Whether the changes of the revision belong to an intent that has not finished. */
+  isPending(revision: Version): boolean {
+    return this.#summary.pending.has(revision);
+  }
+
+  isPurged(change: SegmentCursor): boolean {
+    return this.#table.isPurged(change);
+  }
+}
