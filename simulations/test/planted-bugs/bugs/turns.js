@@ -38,7 +38,7 @@ export const turnBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'LogReplica.step',
+        at: 'LogReplica.#takeInputs',
         find: 'for (const input of inputs)',
         replace: 'for (const input of [...inputs].reverse())',
       },

@@ -190,29 +190,73 @@ export class LogReplica<T extends LogTypes> implements Replica {
 
   // ---- One step ----
 
+  /**
+   * The order of the phases matters for these reasons:
+   *
+   * 1. The clock counts the outage since the last step before a proposal reads it, or a received entry restarts it.
+   * 2. The inputs precede the proposals, so that the requests of a turn share entries and one read index.
+   * 3. A batch of reads closes before the log steps. Its read index is thus taken after each of its reads arrived,
+   *    which makes them linearizable.
+   * 4. The log's outcomes precede the apply, so that a read that was just confirmed keeps it from being postponed.
+   * 5. The apply precedes the answers. A read that the applied state cannot answer yet asks for no further step.
+   * 6. The effects are taken once every reply and event exists.
+   *
+   * The methods of the phases give the orders within them.
+   */
   step(inputs: readonly ReplicaInput[], nowMs: number, share = 1): ReplicaEffects {
     this.#time.clock.onTurn(nowMs);
+    this.#takeInputs(inputs, nowMs);
+    if (!this.#isParking) this.#propose(nowMs);
+    const effects = this.#stepLog(nowMs);
+    const canApplyLater = !this.#isApplying && this.deferral.canApplyLater(inputs, this.#state.applied.index);
+    if (!canApplyLater) this.#apply(nowMs, share);
+    this.#answer(nowMs);
+    return this.#endStep(inputs, effects, nowMs);
+  }
+
+  /**
+   * Held messages precede new ones, which keeps the leader's order. Resumed writes may come at any point, because
+   * `ColdWrites` keeps the order of each session.
+   */
+  #takeInputs(inputs: readonly ReplicaInput[], nowMs: number): void {
     this.#coldWrites.resume();
-    if (!this.#heldMessages.isEmpty && !this.#isLagging(nowMs))
+    if (this.#canReleaseMessages(nowMs))
       for (const { from, body } of this.#heldMessages.takeAll()) this.#onMessage(from, body);
     for (const input of inputs) if (!this.#holdsBack(input, nowMs)) this.#onInput(input);
-    if (!this.#isParking) this.#propose(nowMs);
-    this.mayTickEarly = false;
+  }
+
+  /**
+   * The events follow the clock's restart, which would clear the `isUnshared` that a reconfiguration sets. They also
+   * follow the outcomes of proposals, so that a loss of leadership fails the proposals of this step too. The outcomes
+   * of reads may come at any point: that changes only the leader that a refusal names.
+   */
+  #stepLog(nowMs: number): Effects<T> {
     const effects = this.#log.step(this.#inputs);
     this.#inputs = [];
     this.#time.onEffects(effects, nowMs);
     this.#onProposalOutcomes(effects);
     for (const event of effects.events) this.#onEvent(event);
     this.#onReadOutcomes(effects);
-    const canApplyLater = !this.#isApplying && this.deferral.canApplyLater(inputs, this.#state.applied.index);
-    if (!canApplyLater) this.#apply(nowMs, share);
+    return effects;
+  }
+
+  /** Reads use the estimate of log time, so its update precedes them. Renewals may come at any point. */
+  #answer(nowMs: number): void {
     this.decisions.answerRenewals();
     const { leader } = this;
-    this.#time.onStepEnd(leader !== 0 && leader !== this.#seat.self, nowMs);
+    const isFollowing = leader !== 0 && leader !== this.#seat.self;
+    this.#time.onStepEnd(isFollowing, nowMs);
     this.#reads.serve();
-    if (this.#state.installedProof !== undefined && this.#log.applicableIndex >= this.#state.applied.index) {
-      this.#state.noteInstalled();
-    }
+  }
+
+  /**
+   * Prepares the next step. The order is free, except that `RedundantRounds` needs the effects. `Deferral` must note
+   * its role no earlier than this phase: the role depends on who still waits, and `canApplyLater` reads the old one.
+   */
+  #endStep(inputs: readonly ReplicaInput[], effects: Effects<T>, nowMs: number): ReplicaEffects {
+    this.mayTickEarly = false;
+    const { installedProof, applied } = this.#state;
+    if (installedProof !== undefined && this.#log.applicableIndex >= applied.index) this.#state.noteInstalled();
     const taken = this.#takeEffects(effects, nowMs);
     this.deferral.onStepEnd();
     this.#rounds.onStep(inputs, taken, nowMs);
@@ -232,6 +276,10 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const { unflushedBytesMax, flushBytesPerNode } = this.#seat.settings.limits;
     const isFlushBehind = this.applied.unflushedBytes > unflushedBytesMax + flushBytesPerNode;
     return this.#applier.isLagging(nowMs) || isFlushBehind || this.#seat.isDiskBehind();
+  }
+
+  #canReleaseMessages(nowMs: number): boolean {
+    return !this.#heldMessages.isEmpty && !this.#isLagging(nowMs);
   }
 
   #holdsBack(input: ReplicaInput, nowMs: number): boolean {
@@ -518,7 +566,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const events = this.#events.length === 0 ? none : this.#events.splice(0);
     const canPropose = !this.#isParking && (this.#proposals.hasQueued || this.#reads.hasQueued);
     const isAtSeal = this.#log.reconfiguration?.onApplied(this.#state.applied.index) === true;
-    const canRelease = !this.#heldMessages.isEmpty && !this.#isLagging(nowMs);
+    const canRelease = this.#canReleaseMessages(nowMs);
     const again = canPropose || canRelease || isAtSeal || this.#applier.isBehind || this.#reads.isBehind;
     const persist = effects.persist && {
       write: logWriteOf(this.#protocol, this.#seat.group, effects.persist),
