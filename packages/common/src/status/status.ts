@@ -178,7 +178,11 @@ export interface GroupStatus extends ReplicaFigures {
   readonly voting: boolean;
   /** Absent where the node is not a member, as during a move. */
   readonly caughtUp?: boolean | undefined;
-  /** A revision after which no key has changed. Renewals of leases do not raise it. Absent before 0.6.0. */
+  /**
+   * A revision after which no key has changed. Renewals of leases do not raise it. Replicas with the same state may
+   * report different ones: each reports the revision at which it was first asked after a change or a restart. Absent
+   * before 0.6.0.
+   */
   readonly keysRevision?: number | undefined;
   /** The same for hidden keys, such as the pages of large collections. */
   readonly hiddenKeysRevision?: number | undefined;
