@@ -126,8 +126,11 @@ export class PreviousFlush {
   #applyFormerCeilings(sizes: readonly Size[]): void {
     for (const [end, ceiling] of this.#pending.ceilings) {
       let bytesLeft = Math.max(ceiling, BUDGET_MIN);
-      for (const { segment, span, bytes } of sizes)
-        if (segment < end && (bytesLeft -= bytes) < 0) this.spanBytes.set(span, OVERFLOWED);
+      for (const { segment, span, bytes } of sizes) {
+        if (segment >= end) continue;
+        bytesLeft -= bytes;
+        if (bytesLeft < 0) this.spanBytes.set(span, OVERFLOWED);
+      }
     }
   }
 

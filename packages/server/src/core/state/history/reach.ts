@@ -23,9 +23,11 @@ export function prefixOf(
 /** Notes that the history lacks a change under the prefix. */
 export function widenOmission({ omissions }: Summary, prefix: Uint8Array, through: Version, timeMs: number): void {
   const omission = omissions.find((each) => equalBytes(each.prefix, prefix));
-  if (omission === undefined) return void omissions.push({ prefix, through, timeMs });
-  omission.through = through;
-  omission.timeMs = timeMs;
+  if (omission === undefined) omissions.push({ prefix, through, timeMs });
+  else {
+    omission.through = through;
+    omission.timeMs = timeMs;
+  }
 }
 
 export function hasOmissionAfter({ omissions }: Summary, range: KeyRange, revision: Version): boolean {

@@ -270,6 +270,8 @@ export class SegmentCursor {
     this.#keyStart = this.#keyEnd - keyBytes;
     if (kind === PUT) reader.skipBytes(FRAME_BYTES_MAX);
     this.end = reader.offset;
-    this.ordinal = this.previousVersion === 0 && !this.#wasAbsent ? this.#deferredCount++ : -1;
+    const isDeferred = this.previousVersion === 0 && !this.#wasAbsent;
+    this.ordinal = isDeferred ? this.#deferredCount : -1;
+    if (isDeferred) this.#deferredCount += 1;
   }
 }

@@ -27,7 +27,8 @@ export function sweepSegments(history: HistoryTable, end: number, context: Apply
     let copy: Uint8Array | undefined;
     for (const change = new SegmentCursor(bytes); change.next(true);)
       if (!change.isErased && history.isPurged(change)) {
-        change.eraseIn((copy ??= history.editSegment(end) as Uint8Array));
+        copy ??= history.editSegment(end) as Uint8Array;
+        change.eraseIn(copy);
         if (change.ordinal >= 0 && history.defersIn(end)) history.previous.erase(end, change.ordinal);
       }
   }

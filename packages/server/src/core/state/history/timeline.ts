@@ -77,6 +77,8 @@ export class Timeline {
 
   onTrimmed(through: Version, timeMsMax: number): void {
     this.onLost(timeMsMax);
-    if (through >= this.#stepRevision) this.#stepFromMs = this.#stepRevision = 0;
+    if (through < this.#stepRevision) return;
+    this.#stepFromMs = 0;
+    this.#stepRevision = 0;
   }
 }
