@@ -445,6 +445,22 @@ tests:
               runbook_url: docs/operations/troubleshooting.md#kvorumdamagedfile
       - { alertname: KvorumDamagedFile, eval_time: 63m, exp_alerts: [] }
 
+  # The node restarts after three minutes.
+  - interval: 1m
+    input_series:
+      - series: kvorum_invariant_violations_total{job="kvorum-a",instance="a1"}
+        values: 0 1 1 0
+    alert_rule_test:
+      - { alertname: KvorumInvariantViolated, eval_time: 0m, exp_alerts: [] }
+      - alertname: KvorumInvariantViolated
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: a1 of kvorum-a has found an inconsistency in a replica.
+              runbook_url: docs/operations/troubleshooting.md#kvoruminvariantviolated
+      - { alertname: KvorumInvariantViolated, eval_time: 3m, exp_alerts: [] }
+
   # Reads do not dilute the share of a. b stays below the threshold, and c has less than one write per second.
   - interval: 1m
     input_series:

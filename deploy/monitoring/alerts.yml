@@ -226,6 +226,15 @@ groups:
           summary: '{{ $labels.instance }} of {{ $labels.job }} has found a damaged file.'
           runbook_url: docs/operations/troubleshooting.md#kvorumdamagedfile
 
+      # A replay may count a violation before the first scrape, so the alert lasts until the node restarts.
+      - alert: KvorumInvariantViolated
+        expr: kvorum_invariant_violations_total > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} has found an inconsistency in a replica.'
+          runbook_url: docs/operations/troubleshooting.md#kvoruminvariantviolated
+
   - name: kvorum-clients
     rules:
       - alert: KvorumUnknownOutcomes

@@ -1,2 +1,2 @@
 /** For Kvorum's own packages. These names may change in any release. */
-export {};
+export { isStrictMode, strictInvariant, withStrictMode } from './invariant.ts';

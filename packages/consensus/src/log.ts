@@ -7,6 +7,7 @@
 import { fnv1a } from '@kvorum/common';
 import type { Entry } from './entry.ts';
 import { entryBytes } from './entry.ts';
+import { strictInvariant } from './invariant.ts';
 
 /**
  * The number of entries in a log's fingerprint, and of the bytes at the start of each, which identify the senders of
@@ -96,11 +97,13 @@ export class Log {
 
   /** Drops every entry at `length` and above. */
   truncate(length: number): void {
+    strictInvariant(length >= this.#compactedIndex, 'a log is never cut below its compacted index');
     this.#forget(this.#entries.splice(length - this.#compactedIndex));
   }
 
   /** Drops every entry below `index`. If `index` is beyond the end, the log becomes empty and starts there. */
   compact(index: number): void {
+    strictInvariant(index >= this.#compactedIndex, 'the compacted index only grows');
     this.#forget(this.#entries.splice(0, index - this.#compactedIndex));
     this.#compactedIndex = index;
   }

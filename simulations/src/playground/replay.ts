@@ -50,7 +50,8 @@ export function replay(plan: Plan, atMs: number): Replay {
     run.world.runFor(LOAD_MS);
     run.finish({ okShareMin: 0.1 });
   };
-  const { verdicts, complaints } = runScenario({ ...shapeOf(plan), run: play }, { seed: plan.seed, seconds: 0 });
+  const options = { seed: plan.seed, seconds: 0, isStrict: false };
+  const { verdicts, complaints } = runScenario({ ...shapeOf(plan), run: play }, options);
   if (ofPlan === undefined) throw new Error(complaints.join('\n'));
   const judged = new Set(verdicts.flatMap((verdict) => verdict.complaints));
   const progress = {

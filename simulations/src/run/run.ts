@@ -12,6 +12,7 @@ import {
 } from '@kvorum/common';
 import type { ClientCore } from '@kvorum/client/core';
 import { defaultClientTimings } from '@kvorum/client/core';
+import { withStrictMode } from '@kvorum/consensus/internal';
 import type { ProtocolTable, ReplicationProtocol, Traits } from '@kvorum/server/core';
 import { protocols as knownProtocols, UnknownProtocol } from '@kvorum/server/core';
 import { Agreement } from './agreement.ts';
@@ -58,6 +59,8 @@ export interface RunOptions {
   readonly branches?: readonly Branch[] | undefined;
   /** The longest turn of an event loop, in microseconds. By default the seed chooses it. */
   readonly turnUsMax?: number | undefined;
+  /** Whether the nodes check every invariant, and stop the run at a violation. Default: true. */
+  readonly isStrict?: boolean | undefined;
 }
 
 /** The result of one of the checks that every run has. */
@@ -671,7 +674,7 @@ export function runScenario(scenario: Scenario, options: RunOptions): RunResult 
   const run = new Run(scenario, options);
   let thrown: string | undefined;
   try {
-    scenario.run(run);
+    withStrictMode(options.isStrict ?? true, () => scenario.run(run));
   } catch (error) {
     if (!(error instanceof Abandoned)) thrown = error instanceof Error ? (error.stack ?? error.message) : String(error);
   }

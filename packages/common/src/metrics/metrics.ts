@@ -203,6 +203,12 @@ export const metricFamilies = {
     help: 'Tokens that clients have used on this node in the last quarter of their lifetime, at most 30 days before their expiry, and that are still valid.',
     labels: {},
   },
+  invariant_violations_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: "Failed checks of a replica's state or log, across all groups on this node. Each indicates a bug or corrupt memory.",
+    labels: {},
+  },
   sessions_evicted_total: {
     kind: 'counter',
     unit: 'none',

@@ -7,7 +7,7 @@
  */
 import { mark } from '../marks.ts';
 import type { Entry } from '../entry.ts';
-import { invariant, InvariantViolation } from '../invariant.ts';
+import { invariant, InvariantViolation, strictInvariant } from '../invariant.ts';
 import { Log } from '../log.ts';
 import type { Configuration, Persist } from '../replicated-log.ts';
 import { formatTerm } from '../replicated-log.ts';
@@ -167,6 +167,7 @@ export class ReplicaState {
    * may depend on it. A shorter log becomes the decided prefix, which every log of a higher ballot has too.
    */
   installSnapshot(index: number): void {
+    strictInvariant(index >= this.#decidedIndex, 'a snapshot covers every decided entry');
     this.log.compact(index);
     this.#decidedIndex = index;
     this.#hardStateChanged = true;
@@ -210,6 +211,7 @@ export class ReplicaState {
   #checkInvariants(): void {
     const { compactedIndex, length } = this.log;
     const decided = this.#decidedIndex;
+    strictInvariant(this.#durableLength <= length, 'only entries of the log count as durable');
     // This runs twice per step, so the messages are built only on failure.
     if (compactedIndex > decided || decided > length)
       throw new InvariantViolation(`compacted ${compactedIndex} <= decided ${decided} <= length ${length}`);

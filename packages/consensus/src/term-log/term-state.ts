@@ -7,7 +7,7 @@
  * `sendAfterPersist` in the same step cannot outrun what it depends on.
  */
 import type { Entry } from '../entry.ts';
-import { invariant } from '../invariant.ts';
+import { invariant, strictInvariant } from '../invariant.ts';
 import { Log } from '../log.ts';
 import type { Persist, RecoveredLog } from '../replicated-log.ts';
 import type { TermRun } from './terms.ts';
@@ -151,6 +151,7 @@ export abstract class TermState<H extends TermHardState> {
    * kept if this log contains the snapshot's last entry. Otherwise the log has diverged, and is discarded (section 7).
    */
   installSnapshot(index: number, terms: LogTerms): void {
+    strictInvariant(index >= this.#decidedIndex, 'a snapshot covers every decided entry');
     const lastTerm = terms.before(index);
     if (this.log.length < index || this.logTerms.before(index) !== lastTerm) {
       if (this.log.length > this.#decidedIndex) this.cut(this.#decidedIndex);
@@ -207,6 +208,7 @@ export abstract class TermState<H extends TermHardState> {
   #check(): void {
     const { compactedIndex, length } = this.log;
     const decided = this.#decidedIndex;
+    strictInvariant(this.#durableLength <= length, 'only entries of the log count as durable');
     invariant(
       compactedIndex <= decided && decided <= length,
       `compacted ${compactedIndex} <= decided ${decided} <= length ${length}`,

@@ -84,6 +84,7 @@ function filled(): MetricsRegistry {
     'moves_completed_total',
     'nodes_declared_dead_total',
     'bad_frames_total',
+    'invariant_violations_total',
     'sessions_evicted_total',
     'sessions_expired_total',
   ] as const) {

@@ -470,6 +470,7 @@ export class NodeCore {
     const { address, protocols, createMachine, observer } = this.#options;
     const cache = new RecordCache(this.#settings.limits.recordCacheBytes);
     const { metrics } = this.#measures;
+    const { logger } = this.#ports;
     const groups: HostedGroups = new HostedGroups(this.#ports, this.#loop, {
       self,
       incarnation,
@@ -486,7 +487,7 @@ export class NodeCore {
       learning: this.#recovery.learning,
       createMachine:
         createMachine ??
-        ((group, storage, changes) => new KeyValueMachine(group, storage, { cache, metrics, changes })),
+        ((group, storage, changes) => new KeyValueMachine(group, storage, { cache, metrics, changes, logger })),
       onLayout: (newer, done, former) => {
         this.#useVersionOf(newer);
         this.#claim.check(newer, self, () => this.#joiner.reclaimAddress());

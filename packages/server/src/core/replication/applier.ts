@@ -10,7 +10,7 @@
  */
 import type { Histogram } from '@kvorum/common';
 import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';
-import { entryBytes, invariant } from '@kvorum/consensus';
+import { entryBytes } from '@kvorum/consensus';
 import { mark } from '../support/marks.ts';
 import type { ReplySink } from '../messages/replies.ts';
 import { groupReply } from '../messages/replies.ts';
@@ -75,7 +75,7 @@ export class Applier<T extends LogTypes> {
   apply(nowMs: number, share: number): boolean {
     const from = this.#state.applied.index;
     const to = this.#log.applicableIndex;
-    invariant(from <= this.#log.decidedIndex, 'a state is not ahead of its log');
+    if (from > this.#log.decidedIndex) throw this.#state.invariants.violation('a state is not ahead of its log');
     this.#isBehind = false;
     this.#waitsForFlush = false;
     if (from >= to || this.#state.isBeingReplaced) {

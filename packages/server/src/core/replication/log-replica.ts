@@ -22,6 +22,7 @@ import { AppliedView } from './applied-view.ts';
 import { Applier } from './applier.ts';
 import { assign } from './assignment.ts';
 import { ColdWrites } from './admission/cold-writes.ts';
+import { checkedStep } from './checked-step.ts';
 import { DecisionGate } from './decision-gate.ts';
 import { Deferral } from './inputs/deferral.ts';
 import { HeldMessages } from './inputs/held-messages.ts';
@@ -231,7 +232,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
    * of reads may come at any point: that changes only the leader that a refusal names.
    */
   #stepLog(nowMs: number): Effects<T> {
-    const effects = this.#log.step(this.#inputs);
+    const effects = checkedStep(this.#log, this.#inputs, this.#state);
     this.#inputs = [];
     this.#time.onEffects(effects, nowMs);
     this.#onProposalOutcomes(effects);

@@ -7,6 +7,7 @@
  */
 import type { Answer, CommandOutcome, GroupId, GroupReply, Metrics, Query, Settings, Version } from '@kvorum/common';
 import { CommandCursor, OtherFormat } from '@kvorum/common';
+import { isStrictMode } from '@kvorum/consensus/internal';
 import { checkSeal } from '../storage/sealed-record.ts';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
@@ -17,6 +18,7 @@ import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
 import { KeyValueMachine } from './key-value-machine.ts';
 import { EntryContext } from './entry-context.ts';
+import { Invariants } from './invariants.ts';
 import { ReadProbe } from './read-probe.ts';
 import { notAdmitted, Sessions } from './sessions.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
@@ -100,6 +102,7 @@ export class GroupState {
   readonly machine: StateMachine;
   /** The same machine if it is the built-in one. Any other has no probes, history or transactions across groups. */
   readonly coordination: KeyValueMachine | undefined;
+  readonly invariants: Invariants;
   /** The sum of `workBytes` over all entries that this object has applied. */
   totalWorkBytes = 0;
   /** The size of the entries that were applied since the last flush began. @internal */
@@ -124,6 +127,7 @@ export class GroupState {
     this.group = group;
     this.machine = machine;
     this.coordination = machine instanceof KeyValueMachine ? machine : undefined;
+    this.invariants = this.coordination?.invariants ?? new Invariants(group, options.metrics);
     this.#place = { group, storage };
     this.#probe = new ReadProbe(storage);
     this.#options = options;
@@ -139,6 +143,7 @@ export class GroupState {
     this.#durableIndex = this.applied.index;
     this.unflushedLogBytes = 0;
     this.#loadedRevision = this.applied.revision;
+    this.invariants.moveTo(this.applied.index);
   }
 
   get applied(): Applied {
@@ -176,6 +181,7 @@ export class GroupState {
   /** Applies the entry at `index`; the replies are in the order of its commands. */
   apply(index: number, payload: Uint8Array, batch = this.decode(payload)): AppliedReply[] {
     const { logMs, leaseMs } = this.#timeAfter(batch);
+    this.#beginEntry(index);
     this.#context.begin(this.applied.revision, logMs, leaseMs, batch);
     for (const table of this.#tables) table.expire?.(this.#context);
     if (batch.header?.sessionBytesMax !== undefined) this.#sessions.shrink(batch.header.sessionBytesMax, leaseMs);
@@ -187,7 +193,18 @@ export class GroupState {
     this.#position.set({ index: index + 1, revision: this.#context.revision, logMs, leaseMs });
     this.totalWorkBytes += this.#context.workBytes;
     this.unflushedLogBytes += payload.length;
+    this.invariants.audit(this);
     return replies;
+  }
+
+  #beginEntry(index: number): void {
+    this.invariants.moveTo(index);
+    this.invariants.check(index === this.applied.index, 'entries are applied in order, and once');
+  }
+
+  audit(invariants: Invariants): void {
+    this.#sessions.audit(invariants, this.applied);
+    this.coordination?.audit(invariants);
   }
 
   /**
@@ -207,6 +224,7 @@ export class GroupState {
 
   /** Counts the entry at `index`, which has no commands, as applied. */
   skip(index: number): void {
+    this.#beginEntry(index);
     this.#position.set({ ...this.applied, index: index + 1 });
   }
 
@@ -228,6 +246,7 @@ export class GroupState {
     switch (logged.type) {
       case 'open-session': {
         const session = this.#context.nextRevision();
+        this.invariants.check(!this.#sessions.has(session), 'a new session has a new id');
         this.#sessions.open(session, leaseMs, logged.principal);
         return { type: 'session', session };
       }
@@ -269,6 +288,7 @@ export class GroupState {
       case 'execute': {
         const execution = this.machine.apply(command, revision, this.#context);
         if (execution.type !== 'not-executed') this.#sessions.remember(session, sequence, execution, shareBytes);
+        if (isStrictMode() && execution.type !== 'not-executed') this.#checkRemembered(session, sequence);
         return outcomeOf(execution);
       }
       case 'done':
@@ -276,6 +296,11 @@ export class GroupState {
       default:
         return { type: 'refused', ...notAdmitted[admission.type] };
     }
+  }
+
+  #checkRemembered(session: number, sequence: number): void {
+    const isKept = !this.#sessions.has(session) || this.#sessions.hasReply(session, sequence);
+    this.invariants.check(isKept, 'a session keeps the reply of an executed command');
   }
 
   query(query: Query, now: QueryTime = this.applied): Answer {

@@ -9,6 +9,7 @@ import type { CommandResult } from '@kvorum/common';
 import { copyBytes, decodeAll, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
 import { countBefore } from '../storage/key-order.ts';
 import { ERASED_REPLY, holdsValues } from './erased-reply.ts';
+import type { Invariants } from './invariants.ts';
 
 /**
  * A result with lists is kept encoded, which makes it compact, gives it a size and detaches it from the memory that it
@@ -134,6 +135,19 @@ export class KeptReplies {
         yield [sequence, resultAt(range, sequence)];
     for (let sequence = this.#runFirst; sequence < this.#runEnd; sequence += 1)
       yield [sequence, this.get(sequence) as CommandResult];
+  }
+
+  audit(invariants: Invariants, floor: number): void {
+    const inOrder = 'kept replies are in order, from the floor of their session on';
+    let next = floor;
+    let bytes = (this.#runEnd - this.#runFirst) * REPLY_BYTES;
+    for (const { first, last, result } of this.#ranges) {
+      invariants.check(next <= first && first <= last, inOrder);
+      next = last + 1;
+      bytes += (last - first + 1) * bytesOf(result);
+    }
+    invariants.check(this.#runFirst === this.#runEnd || next <= this.#runFirst, inOrder);
+    invariants.check(bytes === this.#bytes, 'the size of the kept replies is their sum');
   }
 
   #rangeOf(sequence: number): Range | undefined {

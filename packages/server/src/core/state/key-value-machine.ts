@@ -17,6 +17,7 @@ import type {
   GetBlock,
   GroupId,
   LogFields,
+  Logger,
   Metrics,
   PageEntry,
   Query,
@@ -38,7 +39,10 @@ import { answer, execute, executorOf } from './commands/executors.ts';
 import { DiscardTable } from './discard-table.ts';
 import { OverdueTable } from './overdue.ts';
 import { GroupHistory } from './history/group-history.ts';
+import { HistoryAudit } from './history/history-audit.ts';
 import { PreviousValues } from './history/previous-values.ts';
+import type { Audited } from './invariants.ts';
+import { Invariants } from './invariants.ts';
 import { ResultTable } from './idempotency/result-table.ts';
 import { DecisionTable } from './intents/decision-table.ts';
 import { IntentTable } from './intents/intent-table.ts';
@@ -68,6 +72,8 @@ export interface MachineOptions {
   readonly cache: RecordCache;
   readonly metrics: Metrics;
   readonly changes?: ChangeSink | undefined;
+  /** Takes the violations of invariants. */
+  readonly logger?: Logger | undefined;
 }
 
 export interface LoadedTables extends Tables {
@@ -78,15 +84,20 @@ export interface LoadedTables extends Tables {
   readonly all: readonly Table[];
   /** The tables that can have deadlines, which every entry visits. */
   readonly timed: readonly Table[];
+  readonly audited: readonly Audited[];
 }
 
-export function loadTables(place: GroupStorage, { cache, metrics, changes = unwatched }: MachineOptions): LoadedTables {
+export function loadTables(
+  place: GroupStorage,
+  { cache, metrics, changes = unwatched }: MachineOptions,
+  invariants = new Invariants(place.group, metrics),
+): LoadedTables {
   const intents = new IntentTable(place);
   const table = new KeyTable(place, cache);
   const previous = new PreviousValues(place, table);
   const history = new GroupHistory(place, previous);
-  const keys = new Keyspace(place, table, metrics, changes, { intents, history: history.recorder });
-  const leases = new LeaseTable(place, keys, metrics, intents);
+  const keys = new Keyspace(place, table, metrics, changes, { intents, history: history.recorder, invariants });
+  const leases = new LeaseTable(place, keys, metrics, intents, invariants);
   const decisions = new DecisionTable(place);
   const results = new ResultTable(place);
   const overdue = new OverdueTable(place, keys.timers, leases, intents);
@@ -121,8 +132,10 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
     discards,
   ];
   const timed = all.filter((table) => 'expire' in table);
+  const audited = [intents, leases, new HistoryAudit(history.table, (revision) => intents.has(revision))];
   return {
     group: place.group,
+    invariants,
     keys,
     leases,
     results,
@@ -137,6 +150,7 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
     discards,
     all,
     timed,
+    audited,
   };
 }
 
@@ -159,6 +173,7 @@ function keyOf({ bytes, keyStart, keyEnd }: CommandCursor): Uint8Array {
 /** What the rest of a node may read of the tables. A result is valid only within one turn. */
 export type CoordinationView = Pick<
   KeyValueMachine,
+  | 'invariants'
   | 'intents'
   | 'decisions'
   | 'history'
@@ -179,6 +194,7 @@ export type CoordinationView = Pick<
 >;
 
 export class KeyValueMachine implements StateMachine {
+  readonly invariants: Invariants;
   readonly #load: () => LoadedTables;
   #tables: LoadedTables;
   /** The cached sum over the tables. Every change clears it. */
@@ -187,7 +203,8 @@ export class KeyValueMachine implements StateMachine {
 
   /** Throws CorruptRecord or UnknownFormat. */
   constructor(group: GroupId, storage: GroupStorage['storage'], options: MachineOptions) {
-    this.#load = () => loadTables({ group, storage }, options);
+    this.invariants = new Invariants(group, options.metrics, options.logger);
+    this.#load = () => loadTables({ group, storage }, options, this.invariants);
     this.#tables = this.#load();
   }
 
@@ -373,6 +390,10 @@ export class KeyValueMachine implements StateMachine {
     let dueInMs = Infinity;
     for (const table of this.#tables.timed) dueInMs = Math.min(dueInMs, table.dueInMs?.(now) ?? Infinity);
     return dueInMs;
+  }
+
+  audit(invariants: Invariants): void {
+    for (const table of this.#tables.audited) table.audit(invariants);
   }
 
   describe(): LogFields {

@@ -11,6 +11,7 @@ import type { CommandCursor, Counter, GroupId, KeyRange, Metrics, Version } from
 import { bytesToMapKey, mapKeyToBytes, NO_KEY } from '@kvorum/common';
 import type { KeyScope } from '@kvorum/common/internal';
 import { isEvent, isHidden, visibleParts } from '@kvorum/common/internal';
+import { isStrictMode } from '@kvorum/consensus/internal';
 import type { ChangeSink } from './change-sink.ts';
 import { TimerIndex } from './expiry/timer-index.ts';
 import type { Timer } from './expiry/timer-records.ts';
@@ -19,6 +20,7 @@ import { DELETE, EXPIRED, PUT } from './history/segment.ts';
 import type { Write } from './intents/intent-record.ts';
 import type { IntentTable } from './intents/intent-table.ts';
 import { keyLock } from './intents/lock-set.ts';
+import type { Invariants } from './invariants.ts';
 import { LeasedKeys } from './key-value/leased-keys.ts';
 import type { ReadProbe } from './read-probe.ts';
 import type { GroupStorage } from './side-records.ts';
@@ -35,6 +37,7 @@ const NO_LIFETIME: Lifetime = {};
 interface Neighbours {
   readonly intents: IntentTable;
   readonly history: HistoryRecorder;
+  readonly invariants: Invariants;
 }
 
 export class Keyspace {
@@ -45,6 +48,7 @@ export class Keyspace {
   readonly changes: ChangeSink;
   readonly #intents: IntentTable;
   readonly #history: HistoryRecorder;
+  readonly #invariants: Invariants;
   readonly #expirations: Counter;
   #removedVersionMax: Version = 0;
   #expiringVersionMax: Version = 0;
@@ -56,7 +60,7 @@ export class Keyspace {
     table: KeyTable,
     metrics: Metrics,
     changes: ChangeSink,
-    { intents, history }: Neighbours,
+    { intents, history, invariants }: Neighbours,
   ) {
     this.table = table;
     this.restore = new RestoreTable(place);
@@ -65,6 +69,7 @@ export class Keyspace {
     this.changes = changes;
     this.#intents = intents;
     this.#history = history;
+    this.#invariants = invariants;
     this.#expirations = metrics.counter('expirations_total', { kind: 'key' });
   }
 
@@ -248,6 +253,7 @@ export class Keyspace {
       return;
     }
 
+    if (isStrictMode() && cause !== 'dropped') this.#checkUnlocked(key, keyStart, keyEnd);
     this.#unchangedAfter.all = undefined;
     if (isHidden(key, keyStart, keyEnd)) this.#unchangedAfter.hidden = undefined;
     if (value === undefined) {
@@ -269,6 +275,11 @@ export class Keyspace {
     else if (cause === 'delete' || cause === 'expired') this.changes[cause](key, version);
   }
 
+  #checkUnlocked(key: Uint8Array, start: number, end: number): void {
+    const isLocked = this.#intents.size > 0 && this.#intents.isLocked(keyLock(key.subarray(start, end)));
+    this.#invariants.check(!isLocked, 'nothing changes a key that an intent has locked');
+  }
+
   /**
    * Records a change before it is made. Returns whether the previous value is deferred, so that the keys' table must
    * keep it.
@@ -284,6 +295,7 @@ export class Keyspace {
   ): boolean {
     const history = this.#history;
     if (!history.admit(revision, key, 0, key.length)) return false;
+    this.#invariants.check(revision >= history.latestRevision, 'the history gets changes in the order of revisions');
     const previous = history.defers ? found : this.#readPrevious(kind, key, found);
     return history.add(kind, revision, key, 0, key.length, value, 0, value.length, lifetime, previous, context);
   }

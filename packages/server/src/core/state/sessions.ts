@@ -11,6 +11,7 @@ import { bytesToMapKey, readCommandResult, writeCommandResult, Writer } from '@k
 import { mark } from '../support/marks.ts';
 import type { Flush } from '../storage/record-span.ts';
 import { isErased } from './erased-reply.ts';
+import type { Invariants } from './invariants.ts';
 import { KeptReplies } from './kept-replies.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
 import { encodeRecord, flushOf, storedRecords } from './side-records.ts';
@@ -200,6 +201,10 @@ export class Sessions implements Table {
     return execute;
   }
 
+  has(id: number): boolean {
+    return this.#byId.has(id);
+  }
+
   hasReply(id: number, sequence: number): boolean {
     return this.#find(id)?.replies.get(sequence) !== undefined;
   }
@@ -255,6 +260,20 @@ export class Sessions implements Table {
 
   dropAll(): void {
     for (const session of this.#byId.values()) this.#drop(session);
+  }
+
+  audit(invariants: Invariants, applied: LogTime & { readonly revision: number }): void {
+    let replyBytes = 0;
+    let bytes = 0;
+    for (const session of this.#byId.values()) {
+      const { id, usedRevision, usedMs, floor, replies } = session;
+      const isUsedInPast = id <= usedRevision && usedRevision <= applied.revision && usedMs <= applied.leaseMs;
+      invariants.check(isUsedInPast, 'a session was last used between its opening and now');
+      replies.audit(invariants, floor);
+      replyBytes += replies.bytes;
+      bytes += bytesOf(session);
+    }
+    invariants.check(replyBytes === this.#replyBytes && bytes === this.#bytes, 'the size of the sessions is their sum');
   }
 
   /** Encodes the sessions at once, because they change in place. */

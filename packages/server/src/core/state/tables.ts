@@ -9,6 +9,7 @@ import type { CommitRecord, DecisionTable } from './intents/decision-table.ts';
 import type { Intent } from './intents/intent-record.ts';
 import type { IntentTable } from './intents/intent-table.ts';
 import type { LargeCommitTable } from './intents/large-commit-table.ts';
+import type { Invariants } from './invariants.ts';
 import type { KeyTable } from './key-value/key-table.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { LeaseTable } from './leases/lease-table.ts';
@@ -17,6 +18,7 @@ import type { UsageTable } from './usage/usage-table.ts';
 
 export interface Tables {
   readonly group: GroupId;
+  readonly invariants: Invariants;
   readonly keys: Keyspace;
   readonly leases: LeaseTable;
   readonly results: ResultTable;

@@ -341,7 +341,7 @@ describe('writes', () => {
     expect(replies(rig.step(rig.put('d')))).toEqual([[4, 'busy']]);
     const [propose] = rig.log.steps[0]?.filter((input) => input.type === 'propose') ?? [];
     if (propose?.type === 'propose') rig.log.log.push(propose.entry);
-    rig.log.applicableIndex = 1;
+    Object.assign(rig.log, { decidedIndex: 1, applicableIndex: 1 });
     expect(replies(rig.step())).toEqual([
       [1, 'results'],
       [2, 'results'],
@@ -625,6 +625,11 @@ describe('a flush', () => {
 
   it('compacts nothing if a transfer needs entries that are already compacted', () => {
     const rig = new Rig({ retainedBytesMax: 10 }).lead();
+    for (let n = 0; n < 6; n += 1) {
+      rig.decide();
+      rig.step(rig.put(`${n}`));
+    }
+    rig.replica.applied.startFlush()?.flushed();
     Object.assign(rig.log, { compactedIndex: 5, logBytes: 1000 });
     rig.step({ type: 'flushed', retainFrom: 4 });
     expect(rig.log.steps.at(-1)).toEqual([]);

@@ -31,6 +31,7 @@ import { CONFLICT } from '../../state/commands/conflicts.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
 import type { Locks, NamedLocks } from '../../state/intents/lock-set.ts';
 import { keyLock, LockUnion } from '../../state/intents/lock-set.ts';
+import type { Invariants } from '../../state/invariants.ts';
 import { KeyHolds } from './key-holds.ts';
 import { refusePart } from './refuse-part.ts';
 import type { StageSeat } from './stage-seat.ts';
@@ -165,10 +166,25 @@ export class Reservations {
     const gaps = this.#gaps.advance(this.#reserved, nowMs);
     this.#activate(gaps.kept, nowMs);
     this.#grant(nowMs);
+    this.#state.invariants.audit(this);
     let nextMs = Math.min(gaps.nextMs, holdEndsMs);
     for (const reservation of this.#reservations.values())
       nextMs = Math.min(nextMs, reservation.endsAtMs, pollEndOf(reservation));
     return this.#writes.reduce((first, { dueMs }) => Math.min(first, dueMs), nextMs);
+  }
+
+  audit(invariants: Invariants): void {
+    const reserved = new LockUnion();
+    for (const { state, locks } of this.#reservations.values()) {
+      if (state === 'queued') continue;
+      invariants.check(!reserved.conflictsWith(locks), 'active reservations do not conflict');
+      reserved.add(locks);
+      for (const key of [...locks.shared, ...locks.exclusive])
+        invariants.check(
+          this.#isTaken({ shared: [], exclusive: [key] }, false),
+          'an active reservation holds its keys',
+        );
+    }
   }
 
   /** Ends all reservations and passes the waiting writes to the replica, which no longer leads and so refuses them. */

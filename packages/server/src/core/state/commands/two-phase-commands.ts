@@ -14,6 +14,7 @@ import type {
   ResolveCommand,
   Settled,
 } from '@kvorum/common/internal';
+import { isStrictMode } from '@kvorum/consensus/internal';
 import { commit, outcomeOf, prepare } from './transaction.ts';
 import type { ApplyContext, Execution } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
@@ -35,7 +36,7 @@ export function prepareShare(
   revision: Version,
   context: ApplyContext,
 ): Execution {
-  const { group, keys, leases, intents, history } = tables;
+  const { group, keys, leases, intents, history, invariants } = tables;
   if (intents.isFull)
     return {
       type: 'not-executed',
@@ -51,6 +52,8 @@ export function prepareShare(
   const { home, base } = command;
   const isPart = command.kind === 'part';
   if (isPart) context.workBytes += KEY_WORK_BYTES * Math.max(shared.length, exclusive.length);
+  if (isStrictMode())
+    invariants.check(intents.blockerOf({ shared, exclusive }) === Infinity, 'a new intent conflicts with no open one');
   intents.add({ revision, home, base, isPart, logMs: context.logMs, shared, exclusive, writes, overdue: [] });
   keys.announce(writes, revision, home, context);
   return {
@@ -98,13 +101,20 @@ export function finish(tables: Tables, fates: FinishCommand, context: ApplyConte
   return { type: 'settled', ...left };
 }
 
-export function resolve({ decisions }: Tables, { group, kind, intents }: ResolveCommand, revision: Version): Settled {
+export function resolve(
+  { decisions, invariants }: Tables,
+  { group, kind, intents }: ResolveCommand,
+  revision: Version,
+): Settled {
   const fates = { commit: new Array<Version>(), abort: new Array<Version>() };
   const watermark = kind === 'part' ? 'parts' : 'shares';
   for (const intent of intents) {
     const isCommitted = decisions.recordOf({ group, revision: intent.revision }) !== undefined;
     // Whatever a peer claims, the attempts that begin from now on must be able to commit.
     if (!isCommitted) decisions.raiseWatermark(Math.min(intent.base + 1, revision), watermark);
+    const lowestBase = kind === 'part' ? decisions.partsWatermark : decisions.watermark;
+    const canCommitLater = !isCommitted && lowestBase <= intent.base && intent.base < revision;
+    invariants.check(!canCommitLater, 'an aborted attempt is below the watermark');
     fates[isCommitted ? 'commit' : 'abort'].push(intent.revision);
   }
   const records = fates.commit.flatMap((revision) => decisions.recordOf({ group, revision }) ?? []);

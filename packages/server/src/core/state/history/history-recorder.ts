@@ -73,6 +73,11 @@ export class HistoryRecorder {
     return this.#previousBytes;
   }
 
+  /** The revision of the last change that the history has; 0 if it has none. */
+  get latestRevision(): Version {
+    return this.#summary.spans.at(-1)?.through ?? 0;
+  }
+
   /** The time of a change that is recorded now. Undefined before cluster version 4. */
   get timeMs(): number | undefined {
     return this.#summary.timeline?.nowMs;

@@ -11,13 +11,14 @@ import type { Fates } from '@kvorum/common/internal';
 import { INTENT_BYTES_PER_GROUP_MAX, INTENTS_PER_GROUP_MAX } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import { leasedKeyBytes } from '../key-value/leased-keys.ts';
+import type { Invariants } from '../invariants.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { numberToName, SideRecords, storedRecords } from '../side-records.ts';
 import type { Table } from '../state-machine.ts';
 import type { Intent } from './intent-record.ts';
 import { intentRecords } from './intent-record.ts';
 import type { Locks } from './lock-set.ts';
-import { LockSet } from './lock-set.ts';
+import { keyLock, LockSet } from './lock-set.ts';
 
 /** The approximate memory of a lock, besides its name. */
 const LOCK_BYTES = 128;
@@ -132,6 +133,27 @@ export class IntentTable implements Table {
     this.#records.set(numberToName(intent.revision), intent);
     this.#locks.add(intent.revision, lock);
     return true;
+  }
+
+  audit(invariants: Invariants): void {
+    let previous: Version = 0;
+    let locks = 0;
+    let reservedBytes = 0;
+    for (const { revision, shared, exclusive, overdue, writes } of this.all) {
+      invariants.check(revision > previous, 'intents are in the order of their revisions');
+      previous = revision;
+      for (const names of [shared, exclusive, overdue]) {
+        for (const name of names) invariants.check(this.isLocked(name), 'an open intent keeps its locks');
+        locks += names.length;
+      }
+      for (const { key, record } of writes) {
+        const owner = this.blockerOf({ shared: [keyLock(key)], exclusive: [] });
+        invariants.check(owner === revision, 'an intent has the exclusive lock of each key that it writes');
+        if (record?.lease !== undefined) reservedBytes += leasedKeyBytes(key.length);
+      }
+    }
+    invariants.check(locks === this.#locks.size, 'only open intents have locks');
+    invariants.check(reservedBytes === this.#reservedBytes, 'the leased keys of the open intents are reserved');
   }
 
   startFlush(): Flush {

@@ -51,6 +51,11 @@ export class LockSet {
   readonly #shared: Holders = new Map();
   readonly #exclusive: Holders = new Map();
 
+  /** The number of locks, counted once per owner. It visits them all. */
+  get size(): number {
+    return countOwners(this.#shared) + countOwners(this.#exclusive);
+  }
+
   /** Takes the locks, whether they conflict or not. */
   add(owner: number, { shared, exclusive }: NamedLocks): void {
     for (const name of shared) addHolder(this.#shared, name, owner);
@@ -116,6 +121,12 @@ function removeHolder(holders: Holders, name: string, owner: number): void {
   const owners = holders.get(name);
   if (typeof owners !== 'object' || owners.length === 1) holders.delete(name);
   else owners.splice(owners.indexOf(owner), 1);
+}
+
+function countOwners(holders: Holders): number {
+  let count = 0;
+  for (const owners of holders.values()) count += typeof owners === 'number' ? 1 : owners.length;
+  return count;
 }
 
 function firstOf(owners: number | number[] = Infinity): number {

@@ -14,6 +14,7 @@ import { CorruptRecord } from '../../storage/storage-ports.ts';
 import { DeadlineQueue } from '../expiry/deadline-queue.ts';
 import type { IntentTable } from '../intents/intent-table.ts';
 import { leaseLock } from '../intents/lock-set.ts';
+import type { Invariants } from '../invariants.ts';
 import type { Lifetime } from '../key-value/key-record.ts';
 import type { Keyspace } from '../keyspace.ts';
 import type { GroupStorage } from '../side-records.ts';
@@ -42,6 +43,7 @@ export class LeaseTable implements Table {
   readonly #records: SideRecords<Lease>;
   readonly #keys: Keyspace;
   readonly #intents: IntentTable;
+  readonly #invariants: Invariants;
   readonly #expirations: Counter;
   readonly #byId = new Map<number, Lease>();
   /** The ids of each token's parts. */
@@ -52,10 +54,11 @@ export class LeaseTable implements Table {
   #links = 0;
   #claimBytes = 0;
 
-  constructor(place: GroupStorage, keys: Keyspace, metrics: Metrics, intents: IntentTable) {
+  constructor(place: GroupStorage, keys: Keyspace, metrics: Metrics, intents: IntentTable, invariants: Invariants) {
     this.#records = new SideRecords(place, leaseRecords);
     this.#keys = keys;
     this.#intents = intents;
+    this.#invariants = invariants;
     this.#expirations = metrics.counter('expirations_total', { kind: 'lease' });
     const stored = Array.from(storedRecords(place, leaseRecords), ([, lease]) => lease);
     for (const lease of stored.sort((a, b) => (a.claim?.token ?? 0) - (b.claim?.token ?? 0))) this.#index(lease);
@@ -152,13 +155,16 @@ export class LeaseTable implements Table {
   set(lease: Lease): void {
     const before = this.#byId.get(lease.id);
     if (lease === before) return;
+    this.#checkChange(before, lease);
     if (before === undefined) this.#records.create(numberToName(lease.id), lease);
     else this.#records.set(numberToName(lease.id), lease);
     this.#index(lease);
   }
 
   /** Records and reports that the claim holds its lock from now on. */
-  grantLock({ name, lease, token, value }: Claim, revision: Version, { logMs }: LogTime): void {
+  grantLock({ name, lease, token, permits, value }: Claim, revision: Version, { logMs }: LogTime): void {
+    const lastHolder = this.#locks.queueOf(name)[permits - 1];
+    this.#invariants.check(token <= (lastHolder?.token ?? token), 'only the first claims of a lock get its permits');
     this.set({ ...(this.get(lease) as Lease), heldSinceMs: logMs });
     this.#keys.changes.granted(mapKeyToBytes(name), revision, token, value);
   }
@@ -167,6 +173,8 @@ export class LeaseTable implements Table {
    * Ends the part, and reports `event` for each of its keys, which count as work of the entry. Returns their number.
    */
   end(lease: Lease, revision: Version, event: 'delete' | 'expired', context: ApplyContext): number {
+    const isLocked = this.#intents.size > 0 && this.#intents.isLocked(leaseLock(lease.id));
+    this.#invariants.check(!isLocked, 'nothing ends a lease that an intent has locked');
     const { leased, changes } = this.#keys;
     const keys = leased.keysOf(lease.id);
     const copies = isBounded(context) ? NAME_COPIES : 0;
@@ -260,6 +268,34 @@ export class LeaseTable implements Table {
 
   startFlush(): Flush {
     return this.#records.startFlush();
+  }
+
+  audit(invariants: Invariants): void {
+    let deadlines = 0;
+    let claims = 0;
+    for (const { id, deadlineMs, claim } of this.#byId.values()) {
+      const queuedMs = this.#deadlines.get(id);
+      const willExpire = queuedMs === undefined ? this.#intents.isLocked(leaseLock(id)) : queuedMs === deadlineMs;
+      invariants.check(willExpire, 'a lease has its deadline in the queue, unless its expiry waits for an intent');
+      if (queuedMs !== undefined) deadlines += 1;
+      if (claim === undefined) continue;
+      invariants.check(this.#locks.claimOf(claim.name, claim.token) === claim, 'a claim is in the queue of its lock');
+      claims += 1;
+    }
+    const hasLeftovers = deadlines !== this.#deadlines.size || claims !== this.#locks.claims;
+    invariants.check(!hasLeftovers, 'a deadline and a claim end with their lease');
+    for (const id of this.#keys.leased.leases) invariants.check(this.#byId.has(id), 'a leased key ends with its lease');
+  }
+
+  #checkChange(before: Lease | undefined, { deadlineMs, claim }: Lease): void {
+    const invariants = this.#invariants;
+    invariants.check(deadlineMs >= (before?.deadlineMs ?? 0), "a lease's deadline never moves closer");
+    if (before?.claim !== undefined) invariants.check(claim === before.claim, "a lease's claim never changes");
+    else if (claim !== undefined) {
+      const last = this.#locks.queueOf(claim.name).at(-1);
+      const fits = last === undefined || (last.token < claim.token && last.permits === claim.permits);
+      invariants.check(fits, 'the claims of a lock have rising tokens and equal permits');
+    }
   }
 
   /** The lease's keys, and those that intents may add. */
