@@ -103,11 +103,11 @@ async function importSchedules({ scenario }) {
   };
 }
 
-async function importSimulations({ scenario: name, turnUsMax, seconds: secondsOfBug }) {
+async function importSimulations({ scenario: name, turnUsMax, seconds: secondsOfBug, isStrict = false }) {
   const files = ['run/run.js', 'scenarios/index.js'].map((file) => importSwitched(`simulations/dist/${file}`));
   const [{ runScenario }, { scenarios }] = await Promise.all(files);
   const scenario = scenarios.find((candidate) => candidate.name === name);
   if (scenario === undefined) throw new Error(`there is no scenario ${name}`);
   return (seed, seconds) =>
-    runScenario(scenario, { seed, seconds: seconds ?? secondsOfBug ?? scenario.seconds, turnUsMax });
+    runScenario(scenario, { seed, seconds: seconds ?? secondsOfBug ?? scenario.seconds, turnUsMax, isStrict });
 }

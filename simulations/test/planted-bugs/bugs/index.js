@@ -9,6 +9,7 @@
  * - `turnUsMax`: the longest turn in its runs, in microseconds, if that is not to be left to the seed.
  * - `seconds`: the simulated length of its runs, if the scenario's own is too short.
  * - `bound`: a text that the complaint must contain, if only one bound is to catch the bug.
+ * - `isStrict`: whether its runs are in strict mode. Only invariants.js sets it.
  *
  * Writing a mutant:
  * - If two declarations share the name `at`, add `module` to the edit, such as `sequence-paxos/follower`. `find`
@@ -27,6 +28,7 @@ import { coordinationBugs } from './coordination.js';
 import { deadlineBugs } from './deadlines.js';
 import { electionBugs } from './elections.js';
 import { historyBugs } from './history.js';
+import { stoppedByInvariants } from './invariants.js';
 import { labBugs } from './lab.js';
 import { leaderBugs } from './leaders.js';
 import { levelBugs } from './levels.js';
@@ -45,7 +47,7 @@ import { transactionBugs } from './transactions.js';
 import { turnBugs } from './turns.js';
 import { quotaBugs } from './quotas.js';
 
-export const bugs = [
+const written = [
   ...protocolBugs,
   ...raftBugs,
   ...registerBugs,
@@ -69,3 +71,5 @@ export const bugs = [
   ...boundBugs,
   ...labBugs,
 ];
+
+export const bugs = [...written, ...stoppedByInvariants(written)];
