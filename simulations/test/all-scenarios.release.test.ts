@@ -1,13 +1,21 @@
-/** Every scenario, with a few seeds each; `npm run simulate -- --seeds N` runs more. */
+/**
+ * One seed of each scenario that `npm run simulate:coverage` leaves out. A complete run has a few seeds of every
+ * scenario, and `npm run search` tries new ones.
+ */
 import { describe, expect, it } from 'vitest';
-import { seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
+import { COVERAGE_PLAN } from '../src/cli/coverage-plan.ts';
 import { runScenario } from '../src/run/run.ts';
 import { scenarios } from '../src/scenarios/index.ts';
 
-const scripted = { secondsMax: 10, seeds: seedsUpTo(3) };
-const chaos = { secondsMax: 20, seeds: seedsUpTo(12) };
+const scripted = { secondsMax: 10, seeds: seedsUpTo(completeOr(3, 1)) };
+const chaos = { secondsMax: 20, seeds: seedsUpTo(completeOr(12, 1)) };
 
-describe.each(scenarios.filter(({ onDemand }) => onDemand !== true))('$name', (scenario) => {
+const usual = scenarios.filter(({ onDemand }) => onDemand !== true);
+const planned = COVERAGE_PLAN.flatMap((stage) => stage.scenarios);
+const unplanned = usual.filter(({ name }) => !planned.includes(name));
+
+describe.each(completeOr(usual, unplanned))('$name', (scenario) => {
   const { seeds, secondsMax } = scenario.name.startsWith('chaos') ? chaos : scripted;
   it.each(seeds)('passes with seed %i', (seed) => {
     const result = runScenario(scenario, { seed, seconds: Math.min(scenario.seconds, secondsMax) });

@@ -1,4 +1,4 @@
-/** One short run of each kind of scenario. all-scenarios.release.test.ts runs all of them, with more seeds. */
+/** One short run of each kind of scenario. The release check runs all scenarios. */
 import { expect, it } from 'vitest';
 import { COVERAGE_PLAN } from '../src/cli/coverage-plan.ts';
 import { runScenario } from '../src/run/run.ts';

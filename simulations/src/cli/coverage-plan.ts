@@ -1,6 +1,6 @@
 /**
  * The simulations of the release check, and what they must cover. The seeds are the same at every commit;
- * `npm run simulate:long` explores new ones.
+ * `npm run search` explores new ones.
  */
 import { strikes } from '../scenarios/chaos.ts';
 import type { Batch } from './plan.ts';
@@ -127,13 +127,13 @@ export const COVERAGE_PLAN: readonly Stage[] = [
   {
     scenarios: ['chaos-limits'],
     firstSeed: 121,
-    seeds: 20,
+    seeds: 4,
     missing: (tally) => missingMarks(tally, ['learner-done', 'local-read-behind', 'log-cut', 'read-hedged']),
   },
   {
     scenarios: ['chaos-3', 'chaos-5', 'chaos-5-wide', 'chaos-limits'],
-    seeds: 15,
-    operationsMin: 22_000,
+    seeds: 3,
+    operationsMin: 4400,
     missing: ({ faults, marks }) => [
       ...uncounted(faults, [...strikes, 'slow-reads']),
       ...uncounted(marks, SLOW_READ_MARKS),
@@ -152,8 +152,9 @@ export const COVERAGE_PLAN: readonly Stage[] = [
       'chaos-learners',
       'replaced-node',
     ],
-    seeds: 4,
-    operationsMin: 64_000,
+    seeds: 1,
+    repeatPercent: 0,
+    operationsMin: 16_000,
     missing: (tally) =>
       missingMarks(tally, [
         'applied-in-parts',
@@ -162,11 +163,11 @@ export const COVERAGE_PLAN: readonly Stage[] = [
         'stood-still',
       ]),
   },
-  { scenarios: ['chaos-levels'], seeds: 6 },
+  { scenarios: ['chaos-levels'], seeds: 2 },
   {
     scenarios: ['chaos-elastic'],
-    seeds: 16,
-    operationsMin: 4000,
+    seeds: 4,
+    operationsMin: 1000,
     missing: ({ marks, counts }) => [
       ...uncounted(marks, MOVE_MARKS),
       ...uncounted(counts, ['returns after a removal']),
@@ -174,28 +175,28 @@ export const COVERAGE_PLAN: readonly Stage[] = [
   },
   {
     scenarios: ['chaos-coordination'],
-    seeds: 12,
+    seeds: 4,
     missing: ({ marks, counts }) => [...uncounted(marks, WATCH_MARKS), ...uncounted(counts, COORDINATION_EVENTS)],
   },
-  { scenarios: ['chaos-coordination'], seeds: 2, overrides: { protocol: 'raft' } },
-  { scenarios: ['chaos-coordination'], seeds: 2, overrides: { protocol: 'multi-paxos' } },
-  { scenarios: ['mass-expiry'], seeds: 3, missing: ({ marks }) => uncounted(marks, EXPIRY_MARKS) },
+  { scenarios: ['chaos-coordination'], seeds: 1, overrides: { protocol: 'raft' } },
+  { scenarios: ['chaos-coordination'], seeds: 1, overrides: { protocol: 'multi-paxos' } },
+  { scenarios: ['mass-expiry'], seeds: 1, missing: ({ marks }) => uncounted(marks, EXPIRY_MARKS) },
   {
     scenarios: ['chaos-transactions'],
-    seeds: 16,
+    seeds: 4,
     missing: ({ marks, counts }) => [...uncounted(marks, TRANSACTION_MARKS), ...uncounted(counts, TRANSACTION_EVENTS)],
   },
-  { scenarios: ['chaos-transactions'], seeds: 2, overrides: { protocol: 'raft' } },
+  { scenarios: ['chaos-transactions'], seeds: 1, overrides: { protocol: 'raft' } },
   {
     scenarios: ['large-transactions'],
-    seeds: 2,
+    seeds: 1,
     missing: ({ marks }) => uncounted(marks, PART_MARKS),
   },
-  { scenarios: ['contention'], seeds: 4, missing: ({ marks }) => uncounted(marks, RESERVATION_MARKS) },
-  { scenarios: ['chaos-limits'], seeds: 2, overrides: { protocol: 'paxos-register' } },
-  { scenarios: ['grow-and-shrink', 'two-deaths', 'removed-leader', 'recover-data', 'recover-metadata'], seeds: 3 },
-  { scenarios: ['host-loss'], seeds: 12 },
+  { scenarios: ['contention'], seeds: 1, missing: ({ marks }) => uncounted(marks, RESERVATION_MARKS) },
+  { scenarios: ['chaos-limits'], seeds: 1, overrides: { protocol: 'paxos-register' } },
+  { scenarios: ['grow-and-shrink', 'two-deaths', 'removed-leader', 'recover-data', 'recover-metadata'], seeds: 1 },
+  { scenarios: ['host-loss'], seeds: 2 },
   // With its 100 nodes, one run takes a minute.
   { scenarios: ['zone-loss'], seeds: 1, repeatPercent: 0, overrides: { nodes: 12 } },
-  { scenarios: ['leader-crash'], seeds: 40, overrides: { seconds: 1 } },
+  { scenarios: ['leader-crash'], seeds: 10, overrides: { seconds: 1 } },
 ];

@@ -13,7 +13,7 @@ import type { Surroundings } from './simulate.ts';
 import { emptyTally, totalOf } from './tally.ts';
 
 /** Further seeds run in whole rounds, so that the same seeds run whichever process is faster. */
-const SEEDS_PER_ROUND = 2;
+const RUNS_PER_ROUND_MIN = 2;
 const RUNS_MAX = 600;
 
 /** Returns whether every run passed and every requirement is met. */
@@ -42,7 +42,8 @@ export async function runStage(stage: Stage, known: readonly Scenario[], surroun
 
   await runSeeds(seeds, stage.repeatPercent ?? 1);
   const { operations } = totalOf(tally);
-  while (missing(tally).length > 0 && mayGoOn()) await runSeeds(SEEDS_PER_ROUND, 0);
+  const seedsPerRound = Math.ceil(RUNS_PER_ROUND_MIN / scenarios.length);
+  while (missing(tally).length > 0 && mayGoOn()) await runSeeds(seedsPerRound, 0);
   output.progress.end();
 
   const { runs, passed } = totalOf(tally);
