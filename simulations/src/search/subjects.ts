@@ -5,7 +5,7 @@ import { REPEAT_PERCENT } from '../cli/long-run.ts';
 import type { Outcome } from '../cli/task.ts';
 import type { Scenario } from '../run/run.ts';
 import { stories } from './stories.ts';
-import type { Trial } from './trial.ts';
+import type { ScenarioTrial, Trial } from './trial.ts';
 import { CRASHES } from './trial.ts';
 
 export interface Subject {
@@ -31,57 +31,48 @@ export interface Catalogue {
 const LAB_SCENARIOS = ['chaos-3', 'chaos-5', 'chaos-coordination', 'chaos-transactions'];
 const LAB_PROTOCOLS = ['raft', 'multi-paxos'];
 
-type TrialOfSeed = (seed: number) => Trial;
+/** A trial without its seed. */
+type Member = Omit<ScenarioTrial, 'seed' | 'repeat'> | { readonly kind: 'litmus' | 'mutant'; readonly name: string };
 
 /** `name` is one of `SUBJECTS`, or the name of a scenario. */
-export function subjectNamed(name: string, { scenarios, mutants }: Catalogue, firstSeed: number): Subject {
+export function subjectNamed(name: string, catalogue: Catalogue, firstSeed: number): Subject {
+  return name === 'crash-points' ? crashPoints(firstSeed) : inTurns(name, membersOf(name, catalogue), firstSeed);
+}
+
+function membersOf(subject: string, { scenarios, mutants }: Catalogue): Member[] {
   const usual = scenarios.filter(({ onDemand }) => onDemand !== true);
   const production = usual.filter(({ protocol }) => protocol === undefined);
-  const ofScenarios = (chosen: readonly Scenario[]): TrialOfSeed[] => chosen.map((each) => scenarioTrial(each.name));
-  switch (name) {
+  const memberOf = ({ name }: Scenario): Member => ({ kind: 'scenario', name });
+  switch (subject) {
     case 'chaos':
-      return inTurns(name, ofScenarios(production.filter(({ mixed }) => mixed === true)), firstSeed);
+      return production.filter(({ mixed }) => mixed === true).map(memberOf);
     case 'scripted':
-      return inTurns(name, ofScenarios(production.filter(({ mixed }) => mixed !== true)), firstSeed);
+      return production.filter(({ mixed }) => mixed !== true).map(memberOf);
     case 'lab': {
-      const own = ofScenarios(usual.filter(({ protocol }) => protocol !== undefined));
-      return inTurns(name, [...own, ...onLabProtocols(production), litmusTrial], firstSeed);
+      const own = usual.filter(({ protocol }) => protocol !== undefined).map(memberOf);
+      return [...own, ...onLabProtocols(production), { kind: 'litmus', name: 'litmus' }];
     }
-    case 'crash-points':
-      return crashPoints(firstSeed);
     case 'mutants':
-      return inTurns(name, mutants.map(mutantTrial), firstSeed);
+      return mutants.map((name) => ({ kind: 'mutant', name }));
     default:
-      return inTurns(name, [scenarioTrial(name)], firstSeed);
+      return [{ kind: 'scenario', name: subject }];
   }
 }
 
-function scenarioTrial(name: string, protocol?: string): TrialOfSeed {
-  return (seed) => ({ kind: 'scenario', name, protocol, seed, repeat: seed % (100 / REPEAT_PERCENT) === 0 });
-}
-
-function onLabProtocols(scenarios: readonly Scenario[]): TrialOfSeed[] {
+function onLabProtocols(scenarios: readonly Scenario[]): Member[] {
   const chosen = scenarios.filter(({ name }) => LAB_SCENARIOS.includes(name));
-  return LAB_PROTOCOLS.flatMap((protocol) => chosen.map(({ name }) => scenarioTrial(name, protocol)));
-}
-
-function litmusTrial(seed: number): Trial {
-  return { kind: 'litmus', name: 'litmus', seed, repeat: false };
-}
-
-function mutantTrial(name: string): TrialOfSeed {
-  return (seed) => ({ kind: 'mutant', name, seed, repeat: false });
+  return LAB_PROTOCOLS.flatMap((protocol) => chosen.map(({ name }): Member => ({ kind: 'scenario', name, protocol })));
 }
 
 /** Each trial takes the next seed, which also selects the member. So short searches begin at different members. */
-function inTurns(name: string, members: readonly TrialOfSeed[], firstSeed: number): Subject {
-  let nextSeed = firstSeed;
+function inTurns(name: string, members: readonly Member[], firstSeed: number): Subject {
+  let trials = 0;
   return {
     name,
     next() {
-      const seed = nextSeed;
-      nextSeed += 1;
-      return memberAt(members, seed)(seed);
+      const seed = firstSeed + trials;
+      trials += 1;
+      return { ...memberAt(members, seed), seed, repeat: trials % (100 / REPEAT_PERCENT) === 0 };
     },
   };
 }

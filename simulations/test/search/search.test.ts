@@ -75,6 +75,11 @@ describe('a search', () => {
     expect(output.text).toContain('20 trials, 20 failed');
   });
 
+  it('repeats one run in twenty to check determinism', async () => {
+    const { trials } = await searched(['chaos'], failsAt(), { trialsMax: 40 });
+    expect(trials.filter(({ repeat }) => repeat).map(idOf)).toEqual(['chaos-3.119', 'chaos-3.139']);
+  });
+
   it('gives its subjects equal shares of the time', async () => {
     let nowMs = 0;
     const perform: Perform = ({ name }) => {
