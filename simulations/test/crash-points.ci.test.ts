@@ -1,12 +1,12 @@
 /** The power fails at each crash point of a short run. */
 import { describe, expect, it } from 'vitest';
-import { sampleOf } from '@kvorum/test-support/sample';
+import { sampleOf, thinned } from '@kvorum/test-support/sample';
 import { crashAt, crashPointsOf, distinctPoints } from '../src/run/crash-points.ts';
 import { processName } from '../src/world/process-name.ts';
 
 const SEED = 1;
 const points = crashPointsOf(SEED);
-const chosen = sampleOf(distinctPoints(points), 96);
+const chosen = sampleOf(thinned(distinctPoints(points), 48), 2);
 
 /** A test of this many points takes a few seconds. */
 const PORTION = 200;

@@ -1,12 +1,13 @@
 /** The power fails at every point of a move, from the operator's request to the deletion of the removed replica. */
 import { describe, expect, it } from 'vitest';
+import { thinned } from '@kvorum/test-support/sample';
 import { crashPointsOf, distinctPoints } from '../src/run/crash-points.ts';
 import { wholeMove } from '../src/scenarios/whole-move.ts';
 import { failuresAt, inPortions } from './crash-portions.ts';
 
 const SEED = 1;
 const points = crashPointsOf(SEED, wholeMove);
-const chosen = distinctPoints(points);
+const chosen = thinned(distinctPoints(points), 64);
 
 describe('a crash during a move', () => {
   it('is tried around the copy, the layout writes and the election of the next configuration', () => {

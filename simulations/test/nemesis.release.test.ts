@@ -1,5 +1,6 @@
 /** Healing ends every fault, and omitting a fault does not change a run's other random choices. */
 import { describe, expect, it } from 'vitest';
+import { completeOr } from '@kvorum/test-support/sample';
 import { Nemesis } from '../src/faults/nemesis.ts';
 import { runScenario } from '../src/run/run.ts';
 import { scenarios } from '../src/scenarios/index.ts';
@@ -36,7 +37,8 @@ describe('a fault that is left out', () => {
         // Ignore the final partial partition, which depends on which disks are intact.
         .filter((choice) => !choice.startsWith('cut: only the links'));
     let flips = 0;
-    for (let seed = 1; seed <= 16; seed += 1) {
+    const flipsMax = completeOr(Infinity, 4);
+    for (let seed = 1; seed <= 16 && flips < flipsMax; seed += 1) {
       const all = choices(seed, []);
       for (const [number, choice] of all.entries()) {
         if (!choice.startsWith('bit-flip')) continue;

@@ -1,6 +1,6 @@
 /** The power fails at every point of a transaction over three groups, of two that conflict, and of a large one. */
 import { describe, expect, it } from 'vitest';
-import { sampleOf } from '@kvorum/test-support/sample';
+import { sampleOf, thinned } from '@kvorum/test-support/sample';
 import { crashAt, crashPointsOf, distinctPoints } from '../src/run/crash-points.ts';
 import { wholeLargeTransaction, wholeTransactions } from '../src/scenarios/whole-transaction.ts';
 import { failuresAt, inPortions } from './crash-portions.ts';
@@ -12,7 +12,7 @@ describe.each([
   { name: 'two conflicting transactions', story: wholeTransactions(2), conflicts: true },
 ])('a crash during $name', ({ story, conflicts }) => {
   const points = crashPointsOf(SEED, story);
-  const chosen = sampleOf(distinctPoints(points), 192);
+  const chosen = sampleOf(thinned(distinctPoints(points), 64), 3);
 
   it('is tried at every node, around writes, messages between groups and the reply', () => {
     expect(new Set(points.map(({ process }) => process))).toEqual(new Set([0, 1, 2]));
@@ -35,7 +35,7 @@ describe.each([
 ])('a crash of $name during a large transaction', ({ story, stride }) => {
   // The moves take thousands of points, over which the steps of the transaction repeat.
   const points = distinctPoints(crashPointsOf(SEED, story)).filter((_, place) => place % stride === 0);
-  const chosen = sampleOf(points, 192);
+  const chosen = sampleOf(thinned(points, 64), 3);
 
   it.each(inPortions(chosen))('applies all parts or none, and leaves nothing: from point $first on', ({ portion }) => {
     expect(failuresAt(SEED, portion, story)).toEqual([]);

@@ -1,6 +1,6 @@
 /** Trees in pages against a model, and the commands whose replies on a large collection Redis leaves open. */
 import { describe, expect, it } from 'vitest';
-import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { RandomStream } from '../../../simulations/src/world/random-stream.ts';
 import type { PageHost } from '../src/data/pages.ts';
 import { headKeyOf, ownerKeyOf, PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from '../src/data/pages.ts';
@@ -10,7 +10,7 @@ import { decodeLink } from '../src/data/value.ts';
 import { FINALIZED, MemoryStore } from './support/memory-store.ts';
 
 const ID = '{0123456789abcdef}';
-const seeds = sampleOf(seedsUpTo(12), 12);
+const seeds = sampleOf(seedsUpTo(completeOr(12, 3)), 12);
 
 /** One tree, which is opened anew for each use. */
 class StoredTree {

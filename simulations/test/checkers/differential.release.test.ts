@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { completeOr } from '@kvorum/test-support/sample';
 import { checkKey, describeCall, type Call } from '../../src/checkers/index.ts';
 import { isLinearizable, returnedBefore } from './brute-force.ts';
 import {
@@ -13,7 +14,7 @@ import {
 import { report } from './report.ts';
 
 /** Four fifths of the histories are recorded from a correct key. */
-const HISTORIES = Number(process.env['CHECKER_HISTORIES'] ?? 50_000);
+const HISTORIES = Number(process.env['CHECKER_HISTORIES'] ?? completeOr(50_000, 10_000));
 const RECORDED = Math.floor(HISTORIES * 0.8);
 const ARBITRARY = HISTORIES - RECORDED;
 const TIMEOUT_MS = Math.max(60_000, HISTORIES * 2);

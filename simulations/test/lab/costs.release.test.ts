@@ -4,6 +4,7 @@
  */
 import { protocols } from '@kvorum/server/core';
 import { describe, expect, it } from 'vitest';
+import { completeOr } from '@kvorum/test-support/sample';
 import type { Cost } from '../../src/lab/costs.ts';
 import { measureCollision, measureCosts } from '../../src/lab/costs.ts';
 
@@ -96,7 +97,7 @@ const expected: Readonly<Record<string, Readonly<Record<string, Expected>>>> = {
 };
 
 describe.each([...protocols.values()])('$name', (protocol) => {
-  it.each([2, 3, 4, 5, 6, 7, 8, 9])(
+  it.each(completeOr([2, 3, 4, 5, 6, 7, 8, 9], [2, 5]))(
     'takes the predicted message delays, syncs and messages with %i members',
     (nodes) => {
       const measured = measureCosts(protocol, nodes).map(shown);

@@ -3,10 +3,11 @@
  * so the tests can detect them.
  */
 import { expect, it } from 'vitest';
+import { completeOr } from '@kvorum/test-support/sample';
 import type { LitmusLevel, LitmusTest } from '../../src/levels/litmus.ts';
 import { forbids, litmusLevels, litmusTests, surprises } from '../../src/levels/litmus.ts';
 
-const SEEDS = 8;
+const SEEDS = completeOr(8, 1);
 const SEEDS_MAX = 200;
 
 const forbidden = litmusTests.flatMap((test) =>

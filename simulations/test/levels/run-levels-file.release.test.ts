@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
+import { completeOr } from '@kvorum/test-support/sample';
 import type { Delay } from '../../src/lab/lab-world.ts';
 import { labTimes } from '../../src/lab/lab-world.ts';
 import { example, exampleText } from '../../src/levels/example.ts';
@@ -46,8 +47,8 @@ it.each([
   ['t4.json', 'last-writer-wins'],
   ['iriw.json', 'broadcast-local-reads'],
   ['store-buffering.json', 'broadcast-local-reads'],
-])('%s satisfies its consistency level with %s, for five seeds', (name, protocol) => {
-  for (let seed = 1; seed <= 5; seed += 1) expect(run(name, { protocol, seed }).complaints).toEqual([]);
+])('%s satisfies its consistency level with %s', (name, protocol) => {
+  for (let seed = 1; seed <= completeOr(5, 1); seed += 1) expect(run(name, { protocol, seed }).complaints).toEqual([]);
 });
 
 it('request times repeat for the same seed and differ for another', () => {

@@ -1,7 +1,7 @@
 /** Random plans under every protocol: the view of a run, its proof, and its replay with all checkers. */
 import { expect, it } from 'vitest';
 import { randomRun } from '@kvorum/test-support/browser/random-run';
-import { seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import { checkHistory } from '../../src/checkers/index.ts';
 import { lessons } from '../../src/playground/lessons.ts';
 import { HOP_MS, plansOf } from '../../src/playground/plan.ts';
@@ -10,7 +10,9 @@ import { Timeline } from '../../src/playground/timeline.ts';
 
 const lessonPlan = (id: string) => lessons.find((lesson) => lesson.id === id).run.plan;
 
-it.each(seedsUpTo(96))('plan %i gives the same frame after seeking back and forth, and passes all checkers', (seed) => {
+const SEEDS = seedsUpTo(completeOr(96, 12));
+
+it.each(SEEDS)('plan %i gives the same frame after seeking back and forth, and passes all checkers', (seed) => {
   const { plan, atMs } = randomRun(seed);
   const { frame, verdicts } = replay(plan, atMs);
   expect(verdicts.flatMap(({ complaints }) => complaints)).toEqual([]);

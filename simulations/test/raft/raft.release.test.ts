@@ -1,6 +1,7 @@
 /** Whole nodes whose partitions run Raft, with the same faults and checks as Sequence Paxos. */
 import { protocols } from '@kvorum/server/core';
 import { describe, expect, it } from 'vitest';
+import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import type { Scenario } from '../../src/run/run.ts';
 import { runScenario } from '../../src/run/run.ts';
 import { scenarios } from '../../src/scenarios/index.ts';
@@ -11,7 +12,7 @@ function onRaft(name: string): Scenario {
   return { ...found, protocol: 'raft', protocols };
 }
 
-const SEEDS = Array.from({ length: 6 }, (_, i) => i + 1);
+const SEEDS = seedsUpTo(completeOr(6, 2));
 
 describe.each(['chaos-3', 'chaos-5'])('%s on Raft', (name) => {
   it.each(SEEDS)('passes all checks with seed %i', (seed) => {

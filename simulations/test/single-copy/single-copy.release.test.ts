@@ -5,6 +5,7 @@
 import { METADATA_PROTOCOL } from '@kvorum/common';
 import { protocols } from '@kvorum/server/core';
 import { describe, expect, it } from 'vitest';
+import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import type { Scenario } from '../../src/run/run.ts';
 import { runScenario } from '../../src/run/run.ts';
 import { SingleCopyReplica, singleCopyRegister } from './single-copy-register.ts';
@@ -36,7 +37,7 @@ const scenario: Scenario = {
   },
 };
 
-const SEEDS = Array.from({ length: 12 }, (_, i) => i + 1);
+const SEEDS = seedsUpTo(completeOr(12, 2));
 
 const HASTY_SEEDS_MAX = 100;
 

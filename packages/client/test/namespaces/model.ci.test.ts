@@ -1,5 +1,5 @@
 /** A namespace among neighbours behaves like a plain client of an empty cluster. */
-import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import { collect } from '../shared-cluster.ts';
@@ -9,7 +9,7 @@ const STEPS = 120;
 /** The prefixes of nested namespaces. */
 const PATHS = [['shop/'], ['sh', 'op/'], ['shop'], ['{shop}/'], ['läden/', '\u{10ffff}']];
 
-it.each(sampleOf(seedsUpTo(20), 20))(
+it.each(sampleOf(seedsUpTo(completeOr(20, 5)), 20))(
   'gives the results of a plain client, and spares its neighbours (seed %d)',
   async (seed) => {
     await using empty = await startTestCluster({ nodes: 1, partitions: 3 });

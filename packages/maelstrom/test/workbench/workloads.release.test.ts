@@ -1,5 +1,6 @@
 /** Each workload's own program must pass it under partitions, and every broken node must fail it. */
 import { describe, expect, it } from 'vitest';
+import { completeOr } from '@kvorum/test-support/sample';
 import { loadProgram } from '../../src/programs/index.ts';
 import { workloads } from '../../src/workbench/workloads/index.ts';
 import type { Workload } from '../../src/workbench/workload.ts';
@@ -7,7 +8,7 @@ import type { BrokenNodes } from './broken-nodes.ts';
 import * as broken from './broken-nodes.ts';
 import { simulate } from './simulate.ts';
 
-const SEEDS = [1, 2];
+const SEEDS = completeOr([1, 2], [1]);
 /** One of this many seeds must catch a broken node. */
 const SEEDS_MAX = 5;
 

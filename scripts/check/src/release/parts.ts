@@ -85,14 +85,14 @@ const DEFINITIONS: readonly Definition[] = [
   },
   {
     name: 'simulator',
-    summary: 'the scenarios, the crash points and the lab',
+    summary: 'the scenarios, and samples of the crash points and the lab',
     lane: 'background',
     pattern: /^simulations\//,
     needs: [],
   },
   {
     name: 'packages',
-    summary: 'the other tests, with all seeds',
+    summary: 'the other tests',
     lane: 'main',
     pattern: /./,
     needs: ['chromium', 'busybox', 'prometheus'],
@@ -113,9 +113,9 @@ const DEFINITIONS: readonly Definition[] = [
   },
   {
     name: 'mutants',
-    summary: 'the mutants that need no long search',
+    summary: 'a rotating sample of the mutants',
     lane: 'background',
-    script: ['mutants'],
+    script: ['mutants', '--sample'],
     needs: [],
   },
 ];

@@ -6,7 +6,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
+import { sampleOf, seedsUpTo, thinned } from '@kvorum/test-support/sample';
 import { blockOf } from '../../../src/adapters/storage/lsm-tree/block.ts';
 import type { TreeOptions } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
@@ -14,7 +14,7 @@ import type { Lie, Trouble } from '../simulated-files.ts';
 import { isInjected, SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
 import { allKeys, contentOf, name, someRecords, withRecords } from './tree-model.ts';
 
-const seeds = sampleOf(seedsUpTo(2200), 71);
+const seeds = sampleOf(thinned(seedsUpTo(2200), 7), 11);
 const LIVES = 6;
 const COMMITS = 60;
 

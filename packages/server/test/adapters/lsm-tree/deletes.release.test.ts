@@ -3,6 +3,7 @@ import type { Page, ScanQuery } from '@kvorum/common';
 import { answerQuery, ANY_PAGE } from '@kvorum/common';
 import fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { completeOr } from '@kvorum/test-support/sample';
 import { text } from '@kvorum/test-support/core/values';
 import type { LsmTree, TreeOptions } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import { KeyTable } from '../../../src/core/state/key-value/key-table.ts';
@@ -188,5 +189,5 @@ it('scans agree with a model, whatever is written into ranges that were found em
       } else await (each.type === 'flush' ? store.flush() : store.tree.compact());
     }
   });
-  await fc.assert(property, { seed: 38, numRuns: 150 });
+  await fc.assert(property, { seed: 38, numRuns: completeOr(150, 30) });
 });

@@ -4,13 +4,14 @@
  */
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { completeOr } from '@kvorum/test-support/sample';
 import type { KnownLog } from '../../../src/adapters/storage/write-ahead-log/recovery.ts';
 import { WriteAheadLog } from '../../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
 import { CorruptRecord, UnknownFormat } from '../../../src/core/index.ts';
 import { GROUPS, LogModel, showStored, someWrites } from './log-model.ts';
 import { SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
 
-const SEEDS = 2000;
+const SEEDS = completeOr(2000, 400);
 const SEGMENT_BYTES = 1024;
 /** Disks lose and mistake pieces of one size. */
 const BLOCK_BYTES = 64;
