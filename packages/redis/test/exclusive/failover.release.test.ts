@@ -14,10 +14,11 @@ import { Messages } from '../process/support/messages.ts';
 const PLACES = [0, 1, 2];
 const CONCURRENCY = 100;
 const THINK_MS = 100;
-const ADDS_AT_ONCE = 100;
+const ADDS_AT_ONCE = completeOr(100, 20);
+const JOBS_AT_ONCE = completeOr(CONCURRENCY, 20);
 const TIMEOUT_MS = 900_000;
 
-const JOBS = completeOr(10_000, 2400);
+const JOBS = completeOr(10_000, 900);
 /** More than the 1,000 that BullMQ promotes in one script. */
 const DELAYED_JOBS = completeOr(5000, 1200);
 
@@ -62,7 +63,7 @@ it(
     const processed = new Set<string>();
     // A job whose worker lost the reply that assigned it returns as a stalled one.
     const recovery = { lockDuration: 15_000, stalledInterval: 1000, maxStalledCount: 100, runRetryDelay: 100 };
-    app.worker(ports[1], async ({ id }) => void processed.add(id as string), { concurrency: CONCURRENCY, ...recovery });
+    app.worker(ports[1], async ({ id }) => void processed.add(id as string), { concurrency: JOBS_AT_ONCE, ...recovery });
 
     const [producer, spareProducer] = [app.queue(ports[0]), app.queue(ports[2])];
     const acknowledged: string[] = [];
