@@ -11,10 +11,10 @@ import { KvorumError } from '@kvorum/common';
 import { keyOfId, linkOf } from '@kvorum/common/internal';
 import { fromBytes, parseItems, SavedCollection, toBytes } from '@kvorum/redis/internal';
 import { counted } from '../text/counted.ts';
+import { finishAll } from '../transfer/bounded-writer.ts';
 import { quote } from '../transfer/entry.ts';
-import { finishAll, inBatches } from './batches.ts';
 import type { Job } from './job.ts';
-import { nameOf, storedPrefixOf } from './job.ts';
+import { IN_FLIGHT_MAX, nameOf, storedPrefixOf } from './job.ts';
 import type { Decision, Write } from './plan.ts';
 import type { SavedValue } from './saved-part.ts';
 
@@ -27,15 +27,28 @@ type Pair =
 
 /** Yields the decisions in key order. */
 export async function* compare(job: Job): AsyncGenerator<Decision[], void, undefined> {
-  const bytesOf = ({ saved, live }: Pair): number => (saved?.isLink ? COLLECTION_BYTES : 0) + (live?.value.length ?? 0);
   const decide = ({ key, saved, live }: Pair): Promise<Decision> =>
     saved === undefined ? decideExtra(job, key, live) : decideSaved(job, key, saved, live);
   let compared = 0;
-  for await (const pairs of inBatches(pairsOf(job), bytesOf)) {
+  for await (const pairs of inBatches(pairsOf(job))) {
     yield await finishAll(pairs.map(decide));
     compared += pairs.length;
     await job.progress.step(() => `compared ${counted(compared, 'key')}`);
   }
+}
+
+async function* inBatches(pairs: AsyncIterable<Pair>): AsyncGenerator<Pair[], void, undefined> {
+  let batch: Pair[] = [];
+  let bytes = 0;
+  for await (const pair of pairs) {
+    batch.push(pair);
+    bytes += (pair.saved?.isLink ? COLLECTION_BYTES : 0) + (pair.live?.value.length ?? 0);
+    if (batch.length < IN_FLIGHT_MAX.keys && bytes < IN_FLIGHT_MAX.bytes) continue;
+    yield batch;
+    batch = [];
+    bytes = 0;
+  }
+  if (batch.length > 0) yield batch;
 }
 
 async function* pairsOf({ options, part, target }: Job): AsyncGenerator<Pair, void, undefined> {

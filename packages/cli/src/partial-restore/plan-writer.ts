@@ -1,18 +1,18 @@
 /**
- * Applies a plan, a batch at a time.
+ * Applies a plan.
  *
- * Invariants: each key changes in one step, and only if it is still as the preview saw it; no batch starts after a
- * failure. So the cluster needs no record of the restore, and a rerun plans whatever is left.
+ * Invariant: each key changes in one step, and only if it is still as the preview saw it. So the cluster needs no
+ * record of the restore, and a rerun plans whatever is left.
  */
 import { setTimeout } from 'node:timers/promises';
 import { ttlAfter } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { fromBytes, SavedCollection, toBytes } from '@kvorum/redis/internal';
 import { counted } from '../text/counted.ts';
+import { BoundedWriter } from '../transfer/bounded-writer.ts';
 import { quote } from '../transfer/entry.ts';
-import { finishAll, inBatches } from './batches.ts';
 import type { Job } from './job.ts';
-import { nameOf } from './job.ts';
+import { IN_FLIGHT_MAX, nameOf } from './job.ts';
 import type { Decision, Plan, Write } from './plan.ts';
 
 /** How long a quota may go on counting a removed value, and a removed large collection. */
@@ -23,47 +23,64 @@ export class PlanWriter {
   /** Whether a key has changed, or may have. */
   mayHaveWritten = false;
   readonly #job: Job;
+  readonly #onDone: (decision: Decision) => void;
+  /** It has no signal, so that a cancelled restore still counts the writes that were in flight. */
+  readonly #writer = new BoundedWriter(IN_FLIGHT_MAX);
+  /** The writes that a quota has refused. They were in flight together, so they can be repeated together. */
+  readonly #refused: { readonly write: Write; readonly error: KvorumError }[] = [];
   /** The time by which the quotas reflect all that this restore has removed. */
   #freedByMs = 0;
-
-  constructor(job: Job) {
-    this.#job = job;
-  }
+  #done = 0;
 
   /** `onDone` gets each write that took effect, and a skip for each of the others. */
-  async apply(plan: Plan, total: number, onDone: (decision: Decision) => void): Promise<void> {
-    const bytesOf = ({ key, saved, pagedBytes }: Write): number => key.length + (pagedBytes ?? saved?.length ?? 0);
-    let done = 0;
-    for await (const batch of inBatches(plan.writes(), bytesOf)) {
-      await this.#job.progress.step(() => `wrote ${done} of ${counted(total, 'key')}`);
-      await this.#writeBatch(batch, onDone);
-      done += batch.length;
+  constructor(job: Job, onDone: (decision: Decision) => void) {
+    this.#job = job;
+    this.#onDone = onDone;
+  }
+
+  async apply(plan: Plan, total: number): Promise<void> {
+    try {
+      for await (const write of plan.writes()) {
+        await this.#writer.waitForRoom();
+        if (this.#refused.length > 0) await this.#settle();
+        await this.#job.progress.step(() => `wrote ${this.#done} of ${counted(total, 'key')}`);
+        this.#start(write);
+      }
+      await this.#settle();
+    } finally {
+      await this.#writer.finish();
     }
   }
 
-  /** Repeats the writes that a quota refuses, while it may still count what the restore has removed. */
-  async #writeBatch(batch: readonly Write[], onDone: (decision: Decision) => void): Promise<void> {
-    const refused: Write[] = [];
-    let refusal: KvorumError | undefined;
-    const attempt = async (write: Write): Promise<void> => {
-      try {
-        const isApplied = await this.#write(write);
-        if (isApplied) this.#noteApplied(write);
-        onDone(isApplied ? write : { key: write.key, action: 'skip', reason: 'changed' });
-      } catch (error) {
-        if (!(error instanceof KvorumError)) throw error;
-        this.mayHaveWritten ||= error.outcome === 'unknown';
-        if (error.reason !== 'quota' || error.outcome === 'unknown') throw error;
-        refused.push(write);
-        refusal = error;
-      }
-    };
-    await finishAll(batch.map(attempt));
+  /** Waits for the writes in flight. Repeats those that a quota refuses, while it may still count removed data. */
+  async #settle(): Promise<void> {
+    await this.#writer.finish();
+    const refusal = this.#refused.at(-1)?.error;
     if (refusal === undefined) return;
     if (performance.now() >= this.#freedByMs) throw refusal;
     this.#job.progress.show(() => 'waiting for the quota to count the removed data');
     await setTimeout(QUOTA_RETRY_MS, undefined, { signal: this.#job.target.signal });
-    await this.#writeBatch(refused, onDone);
+    for (const { write } of this.#refused.splice(0)) this.#start(write);
+    await this.#settle();
+  }
+
+  #start(write: Write): void {
+    const { key, saved, pagedBytes } = write;
+    this.#writer.start(key.length + (pagedBytes ?? saved?.length ?? 0), () => this.#attempt(write));
+  }
+
+  async #attempt(write: Write): Promise<void> {
+    try {
+      const isApplied = await this.#write(write);
+      if (isApplied) this.#noteApplied(write);
+      this.#done += 1;
+      this.#onDone(isApplied ? write : { key: write.key, action: 'skip', reason: 'changed' });
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      this.mayHaveWritten ||= error.outcome === 'unknown';
+      if (error.reason !== 'quota' || error.outcome === 'unknown') throw error;
+      this.#refused.push({ write, error });
+    }
   }
 
   #noteApplied({ action, head }: Write): void {
@@ -87,7 +104,6 @@ export class PlanWriter {
     }
     const name = toBytes(key);
     const ttlMs = ttlNow();
-    // The requests get no signal, because hundreds of listeners on one signal cost more than the writes.
     if (value !== undefined && head === undefined)
       return (await client.cas(name, { expectedVersion: version }, value, { timeoutMs, ttlMs })).applied;
     const atomic = client.atomic().check(name, { version });

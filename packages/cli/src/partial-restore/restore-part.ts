@@ -136,12 +136,12 @@ function requireFormat({ layout, part }: Job, { key, saved, pagedBytes }: Write)
 
 async function apply(job: Job, plan: Plan, planned: Counts, context: CommandContext): Promise<Counts> {
   const done = planned.withoutWrites();
-  const writer = new PlanWriter(job);
+  const writer = new PlanWriter(job, (decision) => {
+    done.add(decision);
+    if (decision.action === 'skip') context.print(keyMessage(decision, false));
+  });
   try {
-    await writer.apply(plan, planned.writes, (decision) => {
-      done.add(decision);
-      if (decision.action === 'skip') context.print(keyMessage(decision, false));
-    });
+    await writer.apply(plan, planned.writes);
     return done;
   } catch (error) {
     const { mayHaveWritten } = writer;

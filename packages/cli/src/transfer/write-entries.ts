@@ -1,10 +1,8 @@
-/**
- * Sends the entries of an import to the cluster, many at a time.
- *
- * Invariant: no request starts after one has failed or the import was cancelled.
- */
+/** Turns the entries of an import into writes, and counts their outcomes. */
 import { KvorumError } from '@kvorum/common';
 import type { CommandContext } from '../command.ts';
+import type { Bounds } from './bounded-writer.ts';
+import { BoundedWriter } from './bounded-writer.ts';
 import type { ImportCommand } from './options.ts';
 import type { Entry } from './entry.ts';
 import { quote } from './entry.ts';
@@ -41,8 +39,7 @@ export class Tally {
 }
 
 const NAMED_KEYS_MAX = 5;
-const IN_FLIGHT_MAX = 4000;
-const IN_FLIGHT_BYTES_MAX = 2 * 1024 * 1024;
+const IN_FLIGHT_MAX: Bounds = { keys: 4000, bytes: 2 * 1024 * 1024 };
 
 /** The import of one key. */
 export interface Write {
@@ -60,7 +57,6 @@ export function plainWrite(
   { client, timeoutMs }: CommandContext,
 ): Write {
   const { key, value, ttlMs } = entry;
-  // The requests get no signal, because thousands of listeners on one signal cost more than the writes.
   const send = async (): Promise<Outcome> => {
     let existing: Uint8Array | undefined;
     if (dryRun) existing = (await client.get(key, { timeoutMs }))?.value;
@@ -83,48 +79,26 @@ export async function writeEntries(
   { namespace, signal }: CommandContext,
   onProgress: () => void,
 ): Promise<void> {
-  let inFlight = 0;
-  let inFlightBytes = 0;
-  let failure: { readonly error: unknown } | undefined;
-  let wake = (): void => undefined;
-  const changed = (): Promise<void> => new Promise((resolve) => (wake = resolve));
-
-  async function start({ entry, bytes, send }: Write): Promise<void> {
-    inFlight += 1;
-    inFlightBytes += bytes;
+  async function sendAndCount({ entry, send }: Write): Promise<void> {
     try {
       const outcome = await send();
       if (outcome === 'missing') tally.missing.push(entry.key.subarray(namespace.length));
       else tally.count(outcome, () => quote(entry.key.subarray(namespace.length)), entry.ttlMs !== undefined);
     } catch (error) {
-      // One unknown outcome makes that of the import unknown.
-      if (failure === undefined || (error instanceof KvorumError && error.outcome === 'unknown'))
-        failure = { error: located(error, entry) };
+      throw located(error, entry);
+    } finally {
+      onProgress();
     }
-    inFlight -= 1;
-    inFlightBytes -= bytes;
-    onProgress();
-    wake();
   }
 
-  const onAbort = (): void => wake();
-  const isStopped = (): boolean => failure !== undefined || signal.aborted;
-  signal.addEventListener('abort', onAbort);
-  try {
-    for await (const writes of blocks) {
-      for (const write of writes) {
-        while (!isStopped() && (inFlight >= IN_FLIGHT_MAX || inFlightBytes >= IN_FLIGHT_BYTES_MAX)) await changed();
-        if (isStopped()) break;
-        void start(write);
-      }
-      if (isStopped()) break;
+  const writer = new BoundedWriter(IN_FLIGHT_MAX, signal);
+  for await (const writes of blocks) {
+    for (const write of writes) {
+      if (!writer.hasRoom) await writer.waitForRoom();
+      writer.start(write.bytes, () => sendAndCount(write));
     }
-    while (inFlight > 0 && !signal.aborted) await changed();
-    signal.throwIfAborted();
-    if (failure !== undefined) throw failure.error;
-  } finally {
-    signal.removeEventListener('abort', onAbort);
   }
+  await writer.finish();
 }
 
 /** Names the entry if the token may not access its key. */

@@ -1,10 +1,10 @@
 /** Lists and reads all keys of a Redis server, many at a time. State: what is known about the server as a whole. */
-import { KvorumError } from '@kvorum/common';
 import type { Content, Description, Entry, Sorter } from '@kvorum/redis/internal';
 import { describeKey, LeftOut, readKey, Refusal, scan, unlessRefused } from '@kvorum/redis/internal';
+import { FileSorter } from '../../scratch/file-sorter.ts';
+import { finishAll } from '../bounded-writer.ts';
 import type { Connection } from './connection.ts';
 import { RIGHTS_REMEDY } from './explain-failure.ts';
-import { FileSorter } from '../../scratch/file-sorter.ts';
 import { ServerInfo } from './server-info.ts';
 
 const KEYS_AT_ONCE = 1000;
@@ -83,7 +83,7 @@ export class Source {
               .then((found) => visit(key, found))
               .finally(() => Promise.all(sorters.map((sorter) => sorter.close())));
           });
-          yield await allEnded(visits);
+          yield await finishAll(visits);
         }
       }
   }
@@ -157,12 +157,4 @@ export class Source {
     this.warnings.add(`to read every key, ${RIGHTS_REMEDY}`);
     return new LeftOut('the source denies access');
   };
-}
-
-/** Waits for all visits. Among failures, one with an unknown outcome wins, because that write may have taken effect. */
-async function allEnded<T>(visits: readonly Promise<T>[]): Promise<T[]> {
-  for (const result of await Promise.allSettled(visits))
-    if (result.status === 'rejected' && result.reason instanceof KvorumError && result.reason.outcome === 'unknown')
-      throw result.reason;
-  return Promise.all(visits);
 }
