@@ -5,12 +5,11 @@
  * call that takes or returns keys therefore uses `#view`, and one that no prefix can confine uses `#wholeCluster`.
  */
 import type { Address, BasicCommand, GroupId, KvorumError, Layout, NodeId, Version } from '@kvorum/common';
-import type { ConnectionEvent, Operation, Seen } from '../core/index.ts';
-import { clientClosed } from '../core/steps/errors.ts';
+import type { ConnectionEvent, Seen } from '../core/index.ts';
 import type { Tokens } from './access/access.ts';
 import { tokenManagement } from './access/token-management.ts';
 import { backUp, clusterCalls, clusterContext, inspect, restore, verify } from './administration.ts';
-import { badArgument, badRequest } from './options/arguments.ts';
+import { badArgument } from './options/arguments.ts';
 import type { BackupOptions, RestoreOptions, TakeBackupOptions } from './backup/backup.ts';
 import type { BackupRecordUpdate } from './backup-record.ts';
 import { updateBackupRecord } from './backup-record.ts';
@@ -27,6 +26,7 @@ import { scrub } from './cluster/scrub.ts';
 import type { ClientsRequest, NodeClients } from './cluster/survey-clients.ts';
 import { surveyClients } from './cluster/survey-clients.ts';
 import type { ClientContext } from './context.ts';
+import { KeyCalls, NO_OPTIONS } from './key-calls.ts';
 import type {
   HistoryEntry,
   HistoryOptions,
@@ -73,10 +73,8 @@ import {
   refusedMethods,
 } from './public-methods.ts';
 import { countKeys, scanKeys, scanValues } from './reads/range-reads.ts';
-import type { Convert } from './calls/results.ts';
-import { addResult, casResult, deleteResult, getResult, putResult } from './calls/results.ts';
+import { addResult, casResult, deleteResult, putResult } from './calls/results.ts';
 import { formatToken } from './options/session-token.ts';
-import { getSnapshot, wantsSnapshot } from './reads/snapshot-reads.ts';
 import { statusEvents } from './status-events.ts';
 import { isTracing, traceCall } from './calls/tracing.ts';
 import { AtomicBuilder } from './transactions/atomic-builder.ts';
@@ -92,24 +90,13 @@ import type { Mirror, MirrorOptions, Watch, Watching, WatchOptions } from './wat
 import { scanWhole } from './reads/whole-scan.ts';
 import { deletePrefix } from './writes/delete-prefix.ts';
 import type { TouchResult, TtlResult } from './writes/key-expiry.ts';
-import {
-  addCommand,
-  casCommand,
-  checkWriteOptions,
-  isPlainWrite,
-  persist,
-  putCommand,
-  readTtl,
-  touch,
-  writeWithOptions,
-} from './writes/key-writes.ts';
+import { addCommand, casCommand, persist, putCommand, readTtl, touch } from './writes/key-writes.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from './writes/prefix-deletion.ts';
 import { du } from './usage/du.ts';
 import type { UsageOptions, UsageReport } from './usage/usage.ts';
-import { scopedBoundary, withCallersKey } from './calls/scoped-boundary.ts';
+import { scopedBoundary } from './calls/scoped-boundary.ts';
 import type { View } from './view.ts';
 
-const NO_OPTIONS = {};
 const BUCKET_OPTIONS = { codec: true, schema: true, ttlMs: true, onInvalid: true, indexes: true } as const;
 const LOCK_OPTIONS = { ttlMs: true, label: true } as const;
 
@@ -121,6 +108,7 @@ export class NetworkClient implements Client {
   readonly #view: View;
   readonly #context: ClientContext;
   readonly #boundary: Boundary;
+  readonly #keyCalls: KeyCalls;
   readonly #leaseContext: LeaseContext;
   readonly #updates: UpdateQueue;
   /** The same client without the boundary and with stored keys, for the steps of a bucket's calls. */
@@ -132,6 +120,7 @@ export class NetworkClient implements Client {
     this.#view = view;
     this.#context = context;
     this.#boundary = boundary;
+    this.#keyCalls = new KeyCalls(view, boundary);
     this.#leaseContext = new LeaseContext(view, parent && parent.#leaseContext);
     this.#updates = parent ? parent.#updates : new UpdateQueue(context);
     this.leases = publicMethods(boundary, 'leases', leasesById(this.#leaseContext));
@@ -172,24 +161,11 @@ export class NetworkClient implements Client {
   // ---- reads ----
 
   get(key: Bytes, options: GetOptions = NO_OPTIONS): Promise<GetResult | undefined> {
-    warnOfUnknownOptions('get', options, known.get);
-    return this.#call('get', key, () => ({ type: 'get', key: this.#view.scope.key(key) }), options, getResult);
+    return this.#keyCalls.get(key, options);
   }
 
   getMany(keys: readonly Bytes[], options: GetManyOptions = {}): Promise<(GetResult | undefined)[]> {
-    return this.#boundary.run('getMany', undefined, () => {
-      warnOfUnknownOptions('getMany', options, known.getMany);
-      const isList: boolean = Array.isArray(keys);
-      if (!isList) throw badRequest('getMany takes an array of keys');
-      if (wantsSnapshot(options)) return getSnapshot(this.#view, keys, options);
-      const { scope } = this.#view;
-      return Promise.all(
-        keys.map((key) => {
-          const result = this.#send('get', key, () => ({ type: 'get', key: scope.key(key) }), options, getResult);
-          return withCallersKey(scope, key, result);
-        }),
-      );
-    });
+    return this.#boundary.run('getMany', undefined, () => this.#keyCalls.getMany(keys, options));
   }
 
   scan(options: ScanOptions = {}): AsyncIterableIterator<ScanResult> {
@@ -211,7 +187,7 @@ export class NetworkClient implements Client {
   // ---- writes ----
 
   put(key: Bytes, value: Bytes, options: WriteOptions = NO_OPTIONS, extra?: unknown): Promise<PutResult> {
-    return this.#write('put', key, () => putCommand(this.#view.scope, key, value), options, extra, putResult);
+    return this.#keyCalls.write('put', key, () => putCommand(this.#view.scope, key, value), options, extra, putResult);
   }
 
   cas(
@@ -221,29 +197,17 @@ export class NetworkClient implements Client {
     options: WriteOptions = NO_OPTIONS,
     extra?: unknown,
   ): Promise<CasResult> {
-    return this.#write(
-      'cas',
-      key,
-      () => casCommand(this.#view.scope, key, expectation, next, options),
-      options,
-      extra,
-      casResult,
-    );
+    const create = (): BasicCommand => casCommand(this.#view.scope, key, expectation, next, options);
+    return this.#keyCalls.write('cas', key, create, options, extra, casResult);
   }
 
   add(key: Bytes, delta: number | bigint, options: WriteOptions = NO_OPTIONS, extra?: unknown): Promise<AddResult> {
-    return this.#write('add', key, () => addCommand(this.#view.scope, key, delta), options, extra, addResult);
+    return this.#keyCalls.write('add', key, () => addCommand(this.#view.scope, key, delta), options, extra, addResult);
   }
 
   delete(key: Bytes, options: GuardOptions = NO_OPTIONS, extra?: unknown): Promise<DeleteResult> {
-    return this.#write(
-      'delete',
-      key,
-      () => ({ type: 'delete', key: this.#view.scope.key(key) }),
-      options,
-      extra,
-      deleteResult,
-    );
+    const create = (): BasicCommand => ({ type: 'delete', key: this.#view.scope.key(key) });
+    return this.#keyCalls.write('delete', key, create, options, extra, deleteResult);
   }
 
   deletePrefix(prefix: Bytes, options: DeletePrefixOptions = {}, extra?: unknown): Promise<DeletePrefixResult> {
@@ -301,65 +265,6 @@ export class NetworkClient implements Client {
     this.#inner ??= new NetworkClient({ ...this.#view, scope: this.#view.scope.withStoredKeys() }, this, withinCall);
     const bucket = new ClientBucket<Output, Input>(this.#inner, this.#inner.#view, this.#updates, name, options);
     return publicBucket(this.#boundary, bucket);
-  }
-
-  #call<Result>(
-    method: string,
-    key: Bytes,
-    create: () => Operation,
-    options: GetOptions,
-    convert: Convert<Result>,
-  ): Promise<Result> {
-    if (this.#boundary === withinCall) return this.#send(method, key, create, options, convert);
-    // The context counts a call only for the whole client, and names the stored key in its error.
-    if (this.#boundary !== this.#context.calls) return this.#runInNamespace(method, key, create, options, convert);
-    if (!isTracing()) return this.#send(method, key, create, options, convert);
-    // A closure would cost untraced calls an allocation too.
-    // oxlint-disable-next-line typescript/unbound-method -- The type argument hides the bind() from the rule.
-    return traceCall(method, (this.#send<Result>).bind(this, method, key, create, options, convert));
-  }
-
-  /** Separate from `#call`, so that the calls of a plain client allocate no closure context. */
-  #runInNamespace<Result>(
-    method: string,
-    key: Bytes,
-    create: () => Operation,
-    options: GetOptions,
-    convert: Convert<Result>,
-  ): Promise<Result> {
-    return this.#boundary.run(method, key, () => this.#context.call(create, options, convert, method));
-  }
-
-  /** Sends a single operation. The context counts it and names its error, without a second promise. */
-  #send<Result>(
-    method: string,
-    key: Bytes,
-    create: () => Operation,
-    options: GetOptions,
-    convert: Convert<Result>,
-  ): Promise<Result> {
-    if (this.#boundary.isRefusing) return rejectInCaller(clientClosed(), method, key);
-    return this.#context.call(create, options, convert, method, key);
-  }
-
-  #write<Result>(
-    method: 'put' | 'cas' | 'add' | 'delete',
-    key: Bytes,
-    create: () => BasicCommand,
-    given: WriteOptions,
-    extra: unknown,
-    convert: Convert<Result>,
-  ): Promise<Result> {
-    let options = given;
-    try {
-      if (given !== NO_OPTIONS || extra !== undefined) options = checkWriteOptions(method, given, extra);
-    } catch (error) {
-      return this.#boundary.run(method, key, () => {
-        throw error;
-      });
-    }
-    if (isPlainWrite(options)) return this.#call(method, key, create, options, convert);
-    return this.#boundary.run(method, key, () => writeWithOptions(this.#view, create, options, convert));
   }
 
   // ---- history ----

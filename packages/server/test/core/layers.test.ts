@@ -81,6 +81,7 @@ const LAYERS = {
     'usage',
     'client.ts',
     'client-bucket.ts',
+    'key-calls.ts',
     'network-client.ts',
     'connect.ts',
   ],

@@ -1,0 +1,111 @@
+/**
+ * The calls that send one operation for each key: `get`, `put` and their like. For a plain client they bypass
+ * `Boundary.run`: the context counts the call and names its error, without a second promise.
+ */
+import type { BasicCommand } from '@kvorum/common';
+import type { Operation } from '../core/index.ts';
+import { clientClosed } from '../core/steps/errors.ts';
+import { rejectInCaller } from './calls/call-error.ts';
+import type { Boundary } from './calls/calls.ts';
+import { withinCall } from './calls/calls.ts';
+import type { Convert } from './calls/results.ts';
+import { getResult } from './calls/results.ts';
+import { withCallersKey } from './calls/scoped-boundary.ts';
+import { isTracing, traceCall } from './calls/tracing.ts';
+import type { ClientContext } from './context.ts';
+import type { Bytes, GetManyOptions, GetOptions, GetResult, WriteOptions } from './key-value.ts';
+import { badRequest } from './options/arguments.ts';
+import { known, warnOfUnknownOptions } from './options/unknown-options.ts';
+import { getSnapshot, wantsSnapshot } from './reads/snapshot-reads.ts';
+import type { View } from './view.ts';
+import { checkWriteOptions, isPlainWrite, writeWithOptions } from './writes/key-writes.ts';
+
+/** The default of a call's options, which needs no check. */
+export const NO_OPTIONS = {};
+
+type Send = <Result>(
+  method: string,
+  key: Bytes,
+  create: () => Operation,
+  options: GetOptions,
+  convert: Convert<Result>,
+) => Promise<Result>;
+
+export class KeyCalls {
+  readonly #view: View;
+  readonly #boundary: Boundary;
+  /** Sends an operation as a call of the application. */
+  readonly #call: Send;
+  /** Sends an operation as a step of a call that has passed the boundary. */
+  readonly #step: Send;
+
+  constructor(view: View, boundary: Boundary) {
+    const { context } = view;
+    this.#view = view;
+    this.#boundary = boundary;
+    this.#step = direct(context, boundary);
+    if (boundary === withinCall) this.#call = this.#step;
+    else if (boundary === context.calls) this.#call = traced(this.#step);
+    else this.#call = inNamespace(context, boundary);
+  }
+
+  get(key: Bytes, options: GetOptions): Promise<GetResult | undefined> {
+    warnOfUnknownOptions('get', options, known.get);
+    return this.#call('get', key, () => ({ type: 'get', key: this.#view.scope.key(key) }), options, getResult);
+  }
+
+  /** The caller has passed the boundary. */
+  getMany(keys: readonly Bytes[], options: GetManyOptions): Promise<(GetResult | undefined)[]> {
+    warnOfUnknownOptions('getMany', options, known.getMany);
+    const isList: boolean = Array.isArray(keys);
+    if (!isList) throw badRequest('getMany takes an array of keys');
+    if (wantsSnapshot(options)) return getSnapshot(this.#view, keys, options);
+    const { scope } = this.#view;
+    return Promise.all(
+      keys.map((key) => {
+        const result = this.#step('get', key, () => ({ type: 'get', key: scope.key(key) }), options, getResult);
+        return withCallersKey(scope, key, result);
+      }),
+    );
+  }
+
+  write<Result>(
+    method: 'put' | 'cas' | 'add' | 'delete',
+    key: Bytes,
+    create: () => BasicCommand,
+    given: WriteOptions,
+    extra: unknown,
+    convert: Convert<Result>,
+  ): Promise<Result> {
+    let options = given;
+    try {
+      if (given !== NO_OPTIONS || extra !== undefined) options = checkWriteOptions(method, given, extra);
+    } catch (error) {
+      return this.#boundary.run(method, key, () => {
+        throw error;
+      });
+    }
+    if (isPlainWrite(options)) return this.#call(method, key, create, options, convert);
+    return this.#boundary.run(method, key, () => writeWithOptions(this.#view, create, options, convert));
+  }
+}
+
+function direct(context: ClientContext, boundary: Boundary): Send {
+  return (method, key, create, options, convert) => {
+    if (boundary.isRefusing) return rejectInCaller(clientClosed(), method, key);
+    return context.call(create, options, convert, method, key);
+  };
+}
+
+function traced(send: Send): Send {
+  // Separate, so that an untraced call allocates no closure context.
+  const trace: Send = (method, key, create, options, convert) =>
+    traceCall(method, () => send(method, key, create, options, convert));
+  return (method, key, create, options, convert) => (isTracing() ? trace : send)(method, key, create, options, convert);
+}
+
+/** The context counts a call only for the whole client, and would name the stored key in its error. */
+function inNamespace(context: ClientContext, boundary: Boundary): Send {
+  return (method, key, create, options, convert) =>
+    boundary.run(method, key, () => context.call(create, options, convert, method));
+}
