@@ -270,7 +270,10 @@ export class Connection implements Holder, Outlet {
 
   #watchForStall(waitsForClient: boolean): void {
     if (waitsForClient) this.#stallTimer ??= setTimeout(() => this.evict('stalled'), STALL_MS_MAX);
-    else if (this.#stallTimer !== undefined) this.#stallTimer = void clearTimeout(this.#stallTimer);
+    else if (this.#stallTimer !== undefined) {
+      clearTimeout(this.#stallTimer);
+      this.#stallTimer = undefined;
+    }
   }
 
   #work(): void {
@@ -309,7 +312,8 @@ export class Connection implements Holder, Outlet {
     let taken = 0;
     for (const received of this.#inbox) {
       if (this.#task !== undefined || this.#steps.length >= STEPS_MAX || this.#stepBytes >= BATCH_BYTES_MAX) break;
-      if ((this.#task = this.#session.prepare(received)) !== undefined) break;
+      this.#task = this.#session.prepare(received);
+      if (this.#task !== undefined) break;
       taken += 1;
       this.#inboxBytes -= bytesOf(received);
       const next = this.#session.accept(received);

@@ -28,7 +28,8 @@ export class RedisGateway {
   /** The socket must allow half-open connections. If `peer` throws at once, the client gets that error. */
   serve(socket: Socket, peer: Peer): void {
     try {
-      new Connection(socket, new Session((this.#lastId += 1), this.#shared, peer));
+      this.#lastId += 1;
+      new Connection(socket, new Session(this.#lastId, this.#shared, peer));
       this.#shared.metrics.connectionsTotal += 1;
     } catch (cause) {
       socket.on('error', () => undefined).resume();

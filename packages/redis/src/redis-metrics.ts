@@ -26,8 +26,10 @@ export class RedisMetrics {
   /** `command` is one of a fixed set of names. */
   onCommand(command: string): void {
     let counter = this.#commands.get(command);
-    if (counter === undefined)
-      this.#commands.set(command, (counter = this.#metrics.counter('redis_commands_total', { command })));
+    if (counter === undefined) {
+      counter = this.#metrics.counter('redis_commands_total', { command });
+      this.#commands.set(command, counter);
+    }
     counter.add(1);
     this.commandsTotal += 1;
   }

@@ -84,10 +84,14 @@ async function restoreBackup(command: RestoreCommand, context: CommandContext): 
   const name = file === '-' ? 'standard input' : file;
   const onProgress = (restored: number): void => context.onProgress(`restore: ${counted(restored, 'key')}`);
   let report: TokenReport | undefined;
-  const onTokens = (each: TokenReport): void => void (report = each);
+  const onTokens = (each: TokenReport): void => {
+    report = each;
+  };
   let kind: BackupKind | undefined;
   let warning: string | undefined;
-  const onKind = (...reported: [BackupKind, string?]): void => void ([kind, warning] = reported);
+  const onKind = (...reported: [BackupKind, string?]): void => {
+    [kind, warning] = reported;
+  };
   let summary: Summary | undefined;
   const onSummary = (reported: Summary): void => {
     summary = reported;

@@ -55,7 +55,10 @@ export class ProcessTree {
 
 /** Windows has no signals: there, each one terminates the process and its descendants. */
 export function sendSignal(pid: number, name: NodeJS.Signals): void {
-  if (process.platform === 'win32') return void spawnSync('taskkill', ['/pid', String(pid), '/t', '/f']);
+  if (process.platform === 'win32') {
+    spawnSync('taskkill', ['/pid', String(pid), '/t', '/f']);
+    return;
+  }
   try {
     process.kill(pid, name);
   } catch {

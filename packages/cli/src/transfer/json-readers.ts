@@ -18,7 +18,9 @@ export function objectReader(onRecord: OnRecord): RecordReader {
         throw new BadInput(line, 'a second JSON object follows; in JSON Lines each needs "key" and "value"');
       onRecord({ key: key ?? null, value: memberOf(source) }, line);
     },
-    closed: () => void (isComplete = true),
+    closed: () => {
+      isComplete = true;
+    },
   });
 }
 

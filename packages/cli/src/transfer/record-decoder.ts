@@ -76,7 +76,10 @@ export class RecordDecoder {
       VALUE_NAMES.find((name) => typeof members[name] === 'string') ?? VALUE_NAMES.find((name) => name in members);
     checkIsRecord(members, line);
     if (keyName === undefined) throw new BadInput(line, 'the record has no "key"');
-    if (valueName === undefined && isAbsentKey(members)) return void (this.#counts.absent += 1);
+    if (valueName === undefined && isAbsentKey(members)) {
+      this.#counts.absent += 1;
+      return;
+    }
     const [key, given] = [members[keyName] as string, valueName && members[valueName]];
     const tool = toolOf(members);
     const decodedAs = this.#decodingOf(tool, key, given ?? '', line);

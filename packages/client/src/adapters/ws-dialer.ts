@@ -120,7 +120,10 @@ export class WsDialer implements Dialer {
     return this.#open(address, {}, handlers, (trouble) => {
       if (isPortTaken && trouble?.refused === true) return;
       const isFirstOutcome = this.#connecting.delete(name);
-      if (trouble === undefined) return void this.#troubles.delete(name);
+      if (trouble === undefined) {
+        this.#troubles.delete(name);
+        return;
+      }
       // A dial that is closed because an earlier one has opened says nothing about the address.
       if (!isFirstOutcome && !this.#troubles.has(name)) return;
       this.#troubles.set(name, trouble);

@@ -153,7 +153,10 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
         async (tx) => {
           const found = await tx.in(this).get(key);
           const next = await supervise(() => change(found?.value));
-          if (next === undefined) return void tx.in(this).delete(key);
+          if (next === undefined) {
+            tx.in(this).delete(key);
+            return undefined;
+          }
           const value = format.encode(key, next);
           // Validates the value as a reader will see it, which also yields the schema's output.
           const output = await format.decode(key, value);

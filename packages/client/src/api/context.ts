@@ -152,7 +152,10 @@ export class ClientContext {
     const { core, connections } = this;
     const submit: Action<Submitted> = (timeoutMs, done) => {
       let seedFailure: KvorumError | undefined;
-      const unwatch = this.watchSeeds((error) => stop((seedFailure = error)));
+      const unwatch = this.watchSeeds((error) => {
+        seedFailure = error;
+        stop(error);
+      });
       const hasOwnTimeout = options.timeoutMs !== undefined;
       const stop = submitting(core, operation, { group, freshness, hasOwnTimeout })(timeoutMs, (outcome) => {
         unwatch();

@@ -79,10 +79,14 @@ export class Gate {
 
   /** Frees the slot, or stops waiting for it. */
   leave(slot: Slot): void {
-    if (slot.startMs === undefined) return void this.#waiting.delete(slot);
+    if (slot.startMs === undefined) {
+      this.#waiting.delete(slot);
+      return;
+    }
     this.#running.delete(slot);
     if (this.#waiting.size === 0) return;
-    this.#usedMs.set((this.#releases += 1), slot.holder, 1 + Math.floor(performance.now() - slot.startMs));
+    this.#releases += 1;
+    this.#usedMs.set(this.#releases, slot.holder, 1 + Math.floor(performance.now() - slot.startMs));
     this.#usedMs.delete(this.#releases - REMEMBERED_SLOTS);
     this.#startNext();
   }

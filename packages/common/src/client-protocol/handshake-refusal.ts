@@ -28,7 +28,10 @@ export function readHandshakeRefusal(
 ): void {
   let body = '';
   response.setEncoding('utf8');
-  response.on('data', (chunk) => (body += chunk).length > BODY_LENGTH_MAX && response.destroy());
+  response.on('data', (chunk) => {
+    body += chunk;
+    if (body.length > BODY_LENGTH_MAX) response.destroy();
+  });
   response.on('error', () => undefined);
   response.on('close', () => {
     // Releases before 0.4 send only the text.

@@ -123,7 +123,10 @@ export class MetricsRegistry implements Metrics {
   #bind(name: MetricName, labels: LabelSet = {}): Bound {
     const family: MetricFamily = metricFamilies[name];
     let ofFamily = this.#families.get(name);
-    if (ofFamily === undefined) this.#families.set(name, (ofFamily = new Map<string, Series>()));
+    if (ofFamily === undefined) {
+      ofFamily = new Map<string, Series>();
+      this.#families.set(name, ofFamily);
+    }
     const text = labelText(name, labels);
     const known = ofFamily.get(text);
     if (known !== undefined) return { series: known, folded: false };

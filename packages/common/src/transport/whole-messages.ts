@@ -43,7 +43,9 @@ export function shortcutWholeMessages(
   const push = stream.push.bind(stream);
   // If a chunk was invalid, ws closes only after the current callback.
   let isUnchecked = false;
-  const onChecked = (): void => void (isUnchecked = false);
+  const onChecked = (): void => {
+    isUnchecked = false;
+  };
   stream.on('data', (chunk) => {
     meter.feed(chunk);
     isUnchecked = true;

@@ -64,7 +64,8 @@ function parseOperations(words: readonly string[]): Operation[] {
   for (let at = 0; at < words.length;) {
     const action = (words[at] as string).toLowerCase();
     const count = OPERAND_COUNTS.get(action) ?? syntaxError();
-    const [type = '', offset = '', operand = '0'] = words.slice(at + 1, (at += 1 + count));
+    const [type = '', offset = '', operand = '0'] = words.slice(at + 1, at + 1 + count);
+    at += 1 + count;
     if (at > words.length) syntaxError();
     if (action !== 'overflow')
       operations.push({ ...parseField(type, offset), action, operand: parseInt64(operand), overflow });

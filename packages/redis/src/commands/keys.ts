@@ -64,7 +64,10 @@ function copy(draft: Draft, [from, to, ...words]: Arguments): Reply {
   for (let at = 0; at < words.length; at += 1) {
     const option = words[at]?.toLowerCase();
     if (option === 'replace') replaces = true;
-    else target = option === 'db' ? parseDatabase(words[(at += 1)] ?? syntaxError()) : syntaxError();
+    else if (option === 'db') {
+      at += 1;
+      target = parseDatabase(words[at] ?? syntaxError());
+    } else syntaxError();
   }
   if (from === to && target === selected) fail('ERR source and destination objects are the same');
   const value = draft.value(from);

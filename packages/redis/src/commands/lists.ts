@@ -177,7 +177,8 @@ function position(draft: Draft, [key, item, ...words]: Arguments): Reply {
     if (name === 'rank') options.rank = parseInteger(value) || fail(RANK_IS_ZERO);
     else if (name === 'count' || name === 'maxlen') {
       const problem = `ERR ${name.toUpperCase()} can't be negative`;
-      if ((options[name] = parseInteger(value, problem)) < 0) fail(problem);
+      options[name] = parseInteger(value, problem);
+      if (options[name] < 0) fail(problem);
     } else syntaxError();
   }
   const { rank, count, maxlen } = options;

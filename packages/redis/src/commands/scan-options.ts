@@ -31,7 +31,10 @@ export function parseScanOptions(words: readonly string[], takesType: boolean, c
     const [name, value] = [words[at]?.toLowerCase(), words[at + 1] ?? syntaxError()];
     if (name === 'match') options.glob = new Glob(value);
     else if (name === 'type' && takesType) options.type = value.toLowerCase();
-    else if (name !== 'count' || (options.count = parseInteger(value)) < 1) syntaxError();
+    else if (name === 'count') {
+      options.count = parseInteger(value);
+      if (options.count < 1) syntaxError();
+    } else syntaxError();
   }
   return options;
 }

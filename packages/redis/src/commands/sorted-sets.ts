@@ -172,8 +172,9 @@ function parseSelection(
     else if (word === 'rev' && implied === undefined && !selection.isReversed) selection.isReversed = true;
     else if ((word === 'byscore' || word === 'bylex') && selection.by === undefined) selection.by = word;
     else if (word === 'limit' && at + 2 < words.length) {
-      selection.offset = parseInteger(words[(at += 1)] as string);
-      selection.count = parseInteger(words[(at += 1)] as string);
+      selection.offset = parseInteger(words[at + 1] as string);
+      selection.count = parseInteger(words[at + 2] as string);
+      at += 2;
     } else syntaxError();
   }
   if (selection.count !== -1 && (selection.by ?? 'byrank') === 'byrank')

@@ -69,11 +69,16 @@ function parseTrimming(words: readonly string[], isAdd: boolean): Trimming {
     const [word, hasMore] = [words[at]?.toLowerCase(), at + 1 < words.length];
     if ((word === 'maxlen' || word === 'minid') && hasMore) {
       if (trimming.excess) fail('ERR syntax error, MAXLEN and MINID options at the same time are not compatible');
-      if (at + 2 < words.length && /^[~=]$/.test(words[at + 1] as string))
-        trimming.isApproximate = words[(at += 1)] === '~';
-      trimming.excess = parseThreshold(word, words[(at += 1)] as string);
+      if (at + 2 < words.length && /^[~=]$/.test(words[at + 1] as string)) {
+        at += 1;
+        trimming.isApproximate = words[at] === '~';
+      }
+      at += 1;
+      trimming.excess = parseThreshold(word, words[at] as string);
     } else if (word === 'limit' && hasMore) {
-      if ((trimming.limit = parseInteger(words[(at += 1)] as string)) < 0) fail('ERR The LIMIT argument must be >= 0.');
+      at += 1;
+      trimming.limit = parseInteger(words[at] as string);
+      if (trimming.limit < 0) fail('ERR The LIMIT argument must be >= 0.');
     } else if (!isAdd) syntaxError();
     else if (word === 'nomkstream') trimming.mayCreate = false;
     else trimming.rest = words.slice(at);
@@ -139,7 +144,8 @@ function add(draft: Draft, [key, ...words]: Arguments): Reply {
   if (lastId === ID_MAX) fail('ERR The stream has exhausted the last possible ID, unable to add more items');
   const id = parseNewId(given)(lastId, draft.host.nowMs);
   if (id <= lastId) fail('ERR The ID specified in XADD is equal or smaller than the target stream top item');
-  stream.entries.put((stream.lastId = encodeId(id)), encodeItems(fields));
+  stream.lastId = encodeId(id);
+  stream.entries.put(stream.lastId, encodeItems(fields));
   trim(draft, stream, trimming);
   draft.save(key, stream);
   return formatId(id);

@@ -103,10 +103,16 @@ function parseOptions(words: readonly string[], flags: readonly string[]): Optio
   const options: Options = {};
   for (let at = 0; at < words.length; at += 1) {
     const word = (words[at] as string).toLowerCase();
-    if (isTimeUnit(word)) options.time = words[(at += 1)] ?? syntaxError();
-    else if (!flags.includes(word)) syntaxError();
+    if (isTimeUnit(word)) {
+      at += 1;
+      options.time = words[at] ?? syntaxError();
+    } else if (!flags.includes(word)) syntaxError();
     if (word === 'get') options.get = true;
-    else if ((options[word === 'nx' || word === 'xx' ? 'condition' : 'lifetime'] ??= word) !== word) syntaxError();
+    else {
+      const kind = word === 'nx' || word === 'xx' ? 'condition' : 'lifetime';
+      options[kind] ??= word;
+      if (options[kind] !== word) syntaxError();
+    }
   }
   return options;
 }

@@ -48,15 +48,19 @@ export class Glob {
     let [next, afterStar, starEnd] = [0, -1, 0];
     this.#steps += STEPS_PER_BYTE * text.length;
     for (let at = 0; at < text.length;) {
-      if ((this.#steps -= 1) < 0) fail(`ERR ${TOO_SLOW}`);
+      this.#steps -= 1;
+      if (this.#steps < 0) fail(`ERR ${TOO_SLOW}`);
       const [part, character] = [parts[next], text[at] as string];
       // What follows the last star can only match the end of the text.
       if (next + 1 === this.#tail)
         [next, afterStar, at] = [next + 1, -1, Math.max(at, text.length - parts.length + next + 1)];
-      else if (next < parts.length && part === undefined) [afterStar, starEnd] = [(next += 1), at];
+      else if (next < parts.length && part === undefined) [next, afterStar, starEnd] = [next + 1, next + 1, at];
       else if (typeof part === 'function' ? part(character) : part === character) [next, at] = [next + 1, at + 1];
       else if (afterStar < 0) return false;
-      else [next, at] = [afterStar, (starEnd += 1)];
+      else {
+        starEnd += 1;
+        [next, at] = [afterStar, starEnd];
+      }
     }
     return parts.slice(next).every((part) => part === undefined);
   }

@@ -19,7 +19,8 @@ export function parseItems(text: string, start = 0): string[] | undefined {
       if (digit < 0 || digit > 9) return undefined;
       length = 10 * length + digit;
     }
-    items.push(text.slice(colon + 1, (at = colon + 1 + length)));
+    at = colon + 1 + length;
+    items.push(text.slice(colon + 1, at));
   }
   return at === text.length ? items : undefined;
 }

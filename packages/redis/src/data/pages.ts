@@ -200,7 +200,8 @@ export class Pages implements NodeSource {
   load(nodes: readonly Node[]): void {
     const all = this.#read(nodes);
     nodes.forEach((node, at) => {
-      const items = (node.items = all[at] as Entry[] | Node[]);
+      const items = all[at] as Entry[] | Node[];
+      node.items = items;
       const long = node.height === 0 ? (items as Entry[])[0]?.long : undefined;
       if (long !== undefined) this.#longValues.set(long, node);
       this.#host.loadedBytes += DECODED_ENTRY_BYTES * items.length;
@@ -275,7 +276,8 @@ export class Pages implements NodeSource {
 
   readonly #write = (node: Node): Node => {
     const { stamp } = this.#host;
-    const page = node.page || (this.#lastPage += 1);
+    if (!node.page) this.#lastPage += 1;
+    const page = node.page || this.#lastPage;
     this.#writePage(page, stamp + this.#encode(node));
     return { ...node, page, stamp };
   };
@@ -309,7 +311,10 @@ function split(node: Node, isDense = false): Node[] {
   if (bytes <= PAGE_BYTES || items.length < 2 * least) return [node];
   const parts = isDense ? Math.ceil(bytes / DENSE_PAGE_BYTES) : 2;
   let half = (bytes * Math.floor(parts / 2)) / parts;
-  const middle = sizes.findIndex((size) => (half -= size) < 0);
+  const middle = sizes.findIndex((size) => {
+    half -= size;
+    return half < 0;
+  });
   const cut = Math.min(Math.max(middle, least), items.length - least);
   const [last, first] = [items[cut - 1], items[cut]] as [Entry, Entry | Node];
   const between = 'count' in first ? first.separator : shortestBetween(last[0], first[0]);

@@ -218,7 +218,10 @@ export class Tree {
   /** The end of a slice from `start` with up to `count` entries. It stops after the leaf that reaches `bytesMax`. */
   endWithin(start: number, count: number, bytesMax: number): number {
     let bytes = 0;
-    const last = this.leavesIn(start, start + count).find(({ node }) => (bytes += node.bytes) >= bytesMax);
+    const last = this.leavesIn(start, start + count).find(({ node }) => {
+      bytes += node.bytes;
+      return bytes >= bytesMax;
+    });
     return Math.min(start + count, last === undefined ? this.size : last.rank + last.node.count);
   }
 
@@ -254,7 +257,8 @@ export class Tree {
     for (let node = this.top; node.height > 0;) {
       const [children, chosen] = [childrenOf(node), childIndex(node, key)];
       for (let at = 0; at < chosen; at += 1) rank += (children[at] as Node).count;
-      path.push((node = children[chosen] as Node));
+      node = children[chosen] as Node;
+      path.push(node);
       this.#load([node]);
     }
     const entries = entriesOf(path.at(-1) as Node);

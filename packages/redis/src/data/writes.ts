@@ -121,7 +121,10 @@ export class Writes implements PageHost {
   }
 
   writePage(key: string, text: string | undefined): void {
-    if (text === undefined) return void this.changes.push({ type: 'delete', key });
+    if (text === undefined) {
+      this.changes.push({ type: 'delete', key });
+      return;
+    }
     this.#put(key, text, 'none', 'an element of the collection');
     if (text.startsWith(this.stamp)) this.#host.pageCache.set(key, text);
   }
@@ -134,7 +137,10 @@ export class Writes implements PageHost {
   }
 
   add(key: string, value: Value | LongText | undefined, ttl: Ttl): void {
-    if (value === undefined) return void this.changes.push({ type: 'delete', key });
+    if (value === undefined) {
+      this.changes.push({ type: 'delete', key });
+      return;
+    }
     if (value instanceof LongText || (typeof value === 'string' && needsChunks(value)))
       return this.#addLongString(key, value, ttl);
     const stored = this.#asOneValue(key, value) ?? this.#withoutTrimmedPages(value as Collection);

@@ -44,8 +44,9 @@ export async function* buildPages(id: string, owner: string, content: Parts, byS
 
   function add(height: number, item: Entry | Node): void {
     const level = levelAt(height);
+    level.bytes += bytesOfItem(item);
     // An inner node takes two children, so that long separators cannot stop the tree.
-    if ((level.bytes += bytesOfItem(item)) > PAGE_BYTES && level.items.length > Math.min(height, 1)) {
+    if (level.bytes > PAGE_BYTES && level.items.length > Math.min(height, 1)) {
       const separator = 'count' in item ? item.separator : shortestBetween((level.items.at(-1) as Entry)[0], item[0]);
       finish(height);
       [level.bytes, level.separator] = [bytesOfItem(item), separator];

@@ -105,7 +105,8 @@ export async function readKey(call: Call, key: Description, options: ReadOptions
         checkLongEntry(type, entry, takesFormat3);
         hasChunks = true;
       }
-      if ((bytes += bytesOfEntry(entry)) <= VALUE_BYTES_MAX) unsorted.push(entry);
+      bytes += bytesOfEntry(entry);
+      if (bytes <= VALUE_BYTES_MAX) unsorted.push(entry);
     }
     const ranked = ([, item]: Entry, at: number): Entry => [(count + at).toString(36).padStart(RANK_DIGITS), item];
     await sorter.add(type === 'list' ? piece.map(ranked) : piece);

@@ -67,7 +67,10 @@ function line(marker: string, text: string): string {
 
 function aggregate(head: string, items: readonly Reply[], protocol: Protocol): string {
   let text = `${head}\r\n`;
-  for (const item of items) checkResultBytes((text += encodeReply(item, protocol)).length);
+  for (const item of items) {
+    text += encodeReply(item, protocol);
+    checkResultBytes(text.length);
+  }
   return text;
 }
 

@@ -165,7 +165,8 @@ export class BlockedClients {
   }
 
   #follow(line: Line): void {
-    const watch = (line.watch = this.#cluster.client.watch({ key: toBytes(line.key) }));
+    const watch = this.#cluster.client.watch({ key: toBytes(line.key) });
+    line.watch = watch;
     const read = async (): Promise<never> => {
       line.staleSinceMs = performance.now();
       await watch.ready;

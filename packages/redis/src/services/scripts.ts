@@ -200,7 +200,8 @@ export class Scripts {
   async #store(kind: Kind, { sha, source }: Script, callerId: string): Promise<void> {
     if (!this.#cluster.hasHiddenKeys) return;
     await this.#cluster.client.put(toBytes(keyOf(kind, sha, callerId)), toBytes(source), WRITE_OPTIONS[kind]);
-    if ((this.#untrimmedBytes[kind] += sizeOf(source)) < STORED_BYTES_MAX / 8) return;
+    this.#untrimmedBytes[kind] += sizeOf(source);
+    if (this.#untrimmedBytes[kind] < STORED_BYTES_MAX / 8) return;
     this.#untrimmedBytes[kind] = 0;
     await this.#trim(kind).catch(ignoreOutage);
   }
@@ -214,7 +215,11 @@ export class Scripts {
       (heldBytes > SHARE_BYTES ? surplus : withinShare).push(each);
     }
     let bytes = 0;
-    await this.#delete([...withinShare, ...surplus].filter((each) => (bytes += each.bytes) > STORED_BYTES_MAX));
+    const excess = [...withinShare, ...surplus].filter((each) => {
+      bytes += each.bytes;
+      return bytes > STORED_BYTES_MAX;
+    });
+    await this.#delete(excess);
   }
 
   async #list(prefix: string): Promise<Stored[]> {

@@ -49,7 +49,8 @@ export class Blocking {
     const deadlineMs = performance.now() + timeoutMs;
     const { database, protocol } = context;
     const keys = [...new Set(names)].flatMap((name) => (isValidName(database, name) ? keyOf(database, name) : []));
-    const place = (this.#place = this.#blocked.enter(type, keys, account, group));
+    const place = this.#blocked.enter(type, keys, account, group);
+    this.#place = place;
     this.heldBytes = bytesOf(given) + KEY_BYTES * keys.length;
     try {
       const isXread = type === 'stream' && group === undefined;

@@ -84,9 +84,13 @@ function hello(session: SessionContext, [version = String(session.protocol), ...
   let name: string | undefined;
   for (let at = 0; at < words.length; at += 1) {
     const option = words[at] as string;
-    if (option.toLowerCase() === 'auth' && at + 2 < words.length) password = words[(at += 2)];
-    else if (option.toLowerCase() === 'setname' && at + 1 < words.length) name = words[(at += 1)];
-    else fail(`ERR Syntax error in HELLO option '${echoed(option.slice(0, 128))}'`);
+    if (option.toLowerCase() === 'auth' && at + 2 < words.length) {
+      at += 2;
+      password = words[at];
+    } else if (option.toLowerCase() === 'setname' && at + 1 < words.length) {
+      at += 1;
+      name = words[at];
+    } else fail(`ERR Syntax error in HELLO option '${echoed(option.slice(0, 128))}'`);
   }
   if (password !== undefined) session.logIn(password);
   if (!session.isAuthenticated) fail(HELLO_NEEDS_AUTH);

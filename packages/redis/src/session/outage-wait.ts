@@ -87,6 +87,9 @@ export class OutageWait {
   }
 
   #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => setTimeout((this.#endPause = resolve), ms).unref());
+    return new Promise((resolve) => {
+      this.#endPause = resolve;
+      setTimeout(resolve, ms).unref();
+    });
   }
 }

@@ -124,7 +124,8 @@ async function list(session: CallerContext, kind: SubscriptionKind, pattern: str
   let bytes = 0;
   for await (const name of services.subscribers.namesOf(kind)) {
     if (!glob.matches(name)) continue;
-    checkResultBytes((bytes += ARGUMENT_BYTES + name.length), limits.redisResultBytesMax);
+    bytes += ARGUMENT_BYTES + name.length;
+    checkResultBytes(bytes, limits.redisResultBytesMax);
     names.push(name);
   }
   return names;

@@ -182,7 +182,10 @@ export class Subscriptions implements Subscriber, Claimant {
   ): Promise<void> {
     return new Promise((resolve) => {
       let isOver = false;
-      this.#onDone = () => resolve(void (isOver = true));
+      this.#onDone = () => {
+        isOver = true;
+        resolve();
+      };
       const onReached = (): void => {
         // A push can evict the connection.
         for (const name of names) {

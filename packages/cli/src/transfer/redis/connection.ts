@@ -88,7 +88,8 @@ export class Connection {
         setImmediate(() => stream.uncork());
       }
       if (database !== this.#database) {
-        const selected = this.#redis.select((this.#database = database));
+        this.#database = database;
+        const selected = this.#redis.select(database);
         // A server that refuses this has never left database 0.
         this.#selected = database === 0 ? selected.catch(unlessSelectIsMissing) : selected;
       }

@@ -64,7 +64,8 @@ export async function importRedis(command: ImportCommand, context: CommandContex
 
   function note(key: Listed, text: string, kind?: keyof typeof counts): void {
     const finding = findings.get(text) ?? { count: 0, names: [] };
-    if ((finding.count += 1) <= NAMED_KEYS_MAX) finding.names.push(nameOf(key));
+    finding.count += 1;
+    if (finding.count <= NAMED_KEYS_MAX) finding.names.push(nameOf(key));
     findings.set(text, finding);
     if (kind !== undefined) counts[kind] += 1;
   }

@@ -59,7 +59,8 @@ export class Source {
     for (const database of onlyDatabase === undefined ? databases : [onlyDatabase])
       for await (const names of scan(this.#connection.in(database), KEYS_AT_ONCE, 'scan')) {
         await keys.add(names.map((name) => [`${database} ${name}`, '']));
-        this.#onProgress(`${(count += names.length)} listed`);
+        count += names.length;
+        this.#onProgress(`${count} listed`);
       }
     return count;
   }
@@ -71,7 +72,10 @@ export class Source {
         const described = await Promise.all(block.splice(0, KEYS_AT_ONCE).map((entry) => this.#describe(entry)));
         while (described.length > 0) {
           let total = 0;
-          const end = described.findIndex(({ bytes }, at) => (total += bytes) > BYTES_AT_ONCE && at > 0);
+          const end = described.findIndex(({ bytes }, at) => {
+            total += bytes;
+            return total > BYTES_AT_ONCE && at > 0;
+          });
           const visits = described.splice(0, end < 0 ? Infinity : end).map(async ({ key, read }) => {
             const sorters: Sorter[] = [];
             const newSorter = (): Sorter => {

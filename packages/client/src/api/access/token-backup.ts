@@ -79,7 +79,9 @@ export async function prepareTokenRestore(
   }
   let merged: Extract<ReplyBody, { type: 'token-merge' }> | undefined;
   return {
-    merge: async () => void (merged = await submit(false)),
+    merge: async () => {
+      merged = await submit(false);
+    },
     finish: async () => {
       if (merged === undefined) throw new Error('the tokens have not been merged');
       const { version, revoked, skipped, senderName } = merged;

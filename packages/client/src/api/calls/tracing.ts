@@ -121,7 +121,8 @@ export class TracedCore extends ClientCore {
       if (pending === 0) done(outcome, asked);
       else current.run(trace, done, outcome, asked);
     };
-    return (call = super.submit(operation, timeoutMs, onDone, wanted, group));
+    call = super.submit(operation, timeoutMs, onDone, wanted, group);
+    return call;
   }
 }
 

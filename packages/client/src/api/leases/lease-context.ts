@@ -105,7 +105,10 @@ export class LeaseContext {
     const removeHook = this.calls.onDrain(() => stop?.(clientClosed()));
     try {
       return await this.request<Result>(options, (timeoutMs, done) => {
-        if (!this.calls.isDraining) return (stop = action(timeoutMs, done));
+        if (!this.calls.isDraining) {
+          stop = action(timeoutMs, done);
+          return stop;
+        }
         done(clientClosed());
         return () => undefined;
       });

@@ -120,7 +120,11 @@ export async function runTransaction<Result>(
     attemptsMax,
     leftMs,
     reservation,
-    hasOwnRival: (keys) => keys.some(isQueuedFor) && (context.reservingTransactions -= 1) < 0,
+    hasOwnRival: (keys) => {
+      if (!keys.some(isQueuedFor)) return false;
+      context.reservingTransactions -= 1;
+      return context.reservingTransactions < 0;
+    },
     queue: (keys) => awaiting(() => toPromise(waitInQueue(keys), signal, 'the transaction')),
     reserve: () => awaiting(() => reserve(context, reservation, leftMs(), onAnswer, signal)),
     hasSnapshots: hasDistributed(layout),

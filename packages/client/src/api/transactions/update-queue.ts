@@ -64,7 +64,9 @@ export class UpdateQueue {
       // An update that a callback starts would wait for that callback.
       else if (!line.isInCallback) await this.#wait(update);
       const timeoutMs = deadlineMs === undefined ? undefined : Math.max(1, deadlineMs - clock.monotonicMs());
-      const onProgress = (): void => void (line.progressMs = clock.monotonicMs());
+      const onProgress = (): void => {
+        line.progressMs = clock.monotonicMs();
+      };
       const onServed: CallOptions['onServed'] = (served) => {
         onProgress();
         options.onServed?.(served);

@@ -71,7 +71,9 @@ export async function prepareQuotaRestore(
     submitChange(cluster, await survey(cluster), { type: 'quotas', quotas }, dryRun);
   try {
     await submit(true);
-    return async () => void (await awaitCounts(context, await submit(false), quotas, options));
+    return async () => {
+      await awaitCounts(context, await submit(false), quotas, options);
+    };
   } catch (error) {
     if (!(error instanceof KvorumError) || error.code !== 'forbidden') throw error;
     const warning =

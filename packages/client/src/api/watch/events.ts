@@ -33,7 +33,10 @@ export function batchEventOf(item: WatchItem, keys: KeySelection): WatchEvent {
   const list = item.type === 'change' ? item.commonList : undefined;
   if (item.type !== 'change' || list === undefined) return eventOf(item, keys);
   let events = commonEvents.get(list);
-  if (events === undefined) commonEvents.set(list, (events = []));
+  if (events === undefined) {
+    events = [];
+    commonEvents.set(list, events);
+  }
   return (events[item.index] ??= eventOf(item, keys, true));
 }
 
@@ -68,7 +71,8 @@ class KeyEvent<Type extends string> implements WatchKeyEvent {
 
   get key(): Uint8Array {
     const key = this.#key ?? new Uint8Array(this.#localKey);
-    return this.#isShared ? key : (this.#key = key);
+    if (!this.#isShared) this.#key = key;
+    return key;
   }
 
   get keyText(): string {
@@ -104,7 +108,8 @@ class PutEvent extends KeyEvent<'put'> implements WatchPutEvent {
 
   get value(): Uint8Array {
     const value = this.#value ?? new Uint8Array(this.#view);
-    return this.#isShared ? value : (this.#value = value);
+    if (!this.#isShared) this.#value = value;
+    return value;
   }
 
   get text(): string {

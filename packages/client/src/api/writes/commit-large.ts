@@ -30,7 +30,9 @@ export async function commitLarge(
   const transaction = new LargeTransaction(context, context.core, {
     requestMs: context.timeoutOf(options),
     skipsChanged,
-    onReply: (submitted) => void (options.onServed && replies.push(submitted)),
+    onReply: (submitted) => {
+      if (options.onServed) replies.push(submitted);
+    },
   });
   await forEachInSlices(steps, (step) => transaction.add(step));
   const commit: Action<LargeOutcome> = (leftMs, done) =>

@@ -41,6 +41,7 @@ export class BlockRequest implements ExecuteRequest {
     if (this.#commands !== undefined) return this.#commands;
     this.calls = openOf(this.calls);
     const numbered = this.calls.map(({ sequence, operation }) => ({ sequence, command: operation as Command }));
-    return (this.#commands = encodeCommands(numbered, arena));
+    this.#commands = encodeCommands(numbered, arena);
+    return this.#commands;
   }
 }

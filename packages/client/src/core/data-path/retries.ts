@@ -65,7 +65,10 @@ export class Retries {
   }
 
   onRefused(task: Task, channel: GroupChannel, node: NodeId, refused: Refused): void {
-    if (this.#isLastRefusal(task, refused)) return void (task.lastError = refused.message);
+    if (this.#isLastRefusal(task, refused)) {
+      task.lastError = refused.message;
+      return;
+    }
     switch (refused.code) {
       case 'not-leader':
         if (task.freshness !== undefined) {

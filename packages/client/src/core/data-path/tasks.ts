@@ -63,8 +63,9 @@ export class Tasks {
   ): Task {
     const now = block?.leftMs ?? this.#ports.clock.monotonicMs();
     const freshness: Freshness | undefined = wanted?.level === 'eventual' ? { level: 'eventual' } : wanted;
+    this.#lastTask += 1;
     const task: Task = {
-      id: (this.#lastTask += 1),
+      id: this.#lastTask,
       calls,
       open: calls.length,
       block,
@@ -133,7 +134,8 @@ export class Tasks {
     const open = openOf(task.calls);
     const parts = Array.from({ length: Math.ceil(open.length / size) }, (_, at) => {
       const calls = open.slice(at * size, (at + 1) * size);
-      return { ...task, ...fresh, id: (this.#lastTask += 1), calls, open: calls.length };
+      this.#lastTask += 1;
+      return { ...task, ...fresh, id: this.#lastTask, calls, open: calls.length };
     });
     // The old task is not reused, because its back-off timer or its hedge may still call back.
     task.open = 0;

@@ -85,7 +85,10 @@ export class WritePath {
   #bindSession(task: Task, channel: GroupChannel): number | undefined {
     if (task.place === undefined && this.#mayHaveExpired(channel)) {
       // Commands in flight need the session for their retries.
-      if (!channel.isSettled) return void this.#retries.retry(task, channel, 'earlier writes are still in flight');
+      if (!channel.isSettled) {
+        this.#retries.retry(task, channel, 'earlier writes are still in flight');
+        return undefined;
+      }
       channel.sessionLost();
     }
     if (channel.session.type !== 'open') {

@@ -177,7 +177,10 @@ function whileHeld<Result>(lease: KeptLease, action: Action<Result | undefined>)
       stopListening();
       done(outcome === endReason ? undefined : outcome);
     });
-    const stopListening = lease.onEnd((reason) => stop((endReason = reason)));
+    const stopListening = lease.onEnd((reason) => {
+      endReason = reason;
+      stop(reason);
+    });
     return stop;
   };
 }

@@ -79,8 +79,10 @@ export class LargeTransaction {
     const group = groupOfKey(this.#core.layout as Layout, step.key);
     const bytes = 2 * step.key.length + (step.operation?.type === 'put' ? step.operation.value.length : 0);
     let part = this.#open.get(group);
-    if (part === undefined || part.steps.length === partKeysMax || part.bytes + bytes > PART_BYTES_MAX)
-      this.#open.set(group, (part = { steps: [], bytes: 0 }));
+    if (part === undefined || part.steps.length === partKeysMax || part.bytes + bytes > PART_BYTES_MAX) {
+      part = { steps: [], bytes: 0 };
+      this.#open.set(group, part);
+    }
     const { partitionsMax } = widthLimitsOf(this.#core.layout);
     if (this.#open.size > partitionsMax)
       throw new KvorumError('too-large', `the transaction exceeds ${partitionsMax} partitions; give its keys a tag`);

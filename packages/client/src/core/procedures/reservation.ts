@@ -85,7 +85,8 @@ export class Reservation {
     this.#skips -= 1;
     if (this.#skips >= 0 || layout === undefined || !supports(layout, 'reservations')) return;
     this.#id = (random.nextUint32() >>> 16) * 2 ** 32 + random.nextUint32();
-    const bookings = (this.#bookings = divide(layout, this.#wanted.values()));
+    const bookings = divide(layout, this.#wanted.values());
+    this.#bookings = bookings;
     const isWide = bookings.length > NARROW.partitionsMax && supports(layout, 'wideTransactions');
     for (let next = 0, end = 1; ;) {
       const staleMs = clock.monotonicMs() - FRESH_MS;
@@ -168,8 +169,10 @@ export class Reservation {
           RESERVATION_MS,
           () => undefined,
         );
-    if (this.#ports.clock.monotonicMs() - this.#acquiredMs > RESERVATION_MS - FRESH_MS)
-      this.#skips = 2 ** (this.#overruns += 1) - 1;
+    if (this.#ports.clock.monotonicMs() - this.#acquiredMs > RESERVATION_MS - FRESH_MS) {
+      this.#overruns += 1;
+      this.#skips = 2 ** this.#overruns - 1;
+    }
     [this.#id, this.#acquiredMs] = [undefined, Infinity];
   }
 

@@ -75,7 +75,10 @@ export class SessionOpener {
     const { link } = target;
     const onTimeout = (): void => {
       const leftMs = link.advancedMs(pending) + link.patienceMs - clock.monotonicMs();
-      if (leftMs > 0) return void (cancelTimer = clock.setTimer(Math.ceil(leftMs), onTimeout));
+      if (leftMs > 0) {
+        cancelTimer = clock.setTimer(Math.ceil(leftMs), onTimeout);
+        return;
+      }
       pending.cancel();
       settle({ type: 'lost', sent: true, reason: `${formatAddress(link.address)}: timed out` });
     };

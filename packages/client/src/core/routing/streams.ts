@@ -89,7 +89,10 @@ export class Streams {
     done: (answer: Answer) => void,
   ): SnapshotStream | undefined {
     const refused = this.#refusal();
-    if (refused !== undefined) return void done(refused);
+    if (refused !== undefined) {
+      done(refused);
+      return undefined;
+    }
     const { leader } = this.#channels.of(COORDINATING_GROUP);
     const preferred = request.resumable?.resumes?.coordinator ?? (leader === this.#failedLeader ? 0 : leader);
     const target = this.#routes.target({
@@ -97,7 +100,10 @@ export class Streams {
       leader: preferred,
       rotation: this.#failedCoordinators,
     });
-    if (target instanceof KvorumError) return void done({ type: 'lost', sent: false, reason: target.message });
+    if (target instanceof KvorumError) {
+      done({ type: 'lost', sent: false, reason: target.message });
+      return undefined;
+    }
     const { link, node } = target;
     const onPushed: OnPushed = (body) => body.type === 'snapshot' && onOpen(body.id);
     const stream = link.openStream(request, SNAPSHOT_CREDIT_BYTES, onPushed, (answer) => {

@@ -26,7 +26,12 @@ export function* perform<Result>(action: Action<Result>): Steps<Result> {
 
 /** The time until the deadline of the run. */
 export function timeLeft(): Steps<number> {
-  return perform(waiting<number>((finish, timeoutMs) => [void finish(timeoutMs)]));
+  return perform(
+    waiting<number>((finish, timeoutMs) => {
+      finish(timeoutMs);
+      return [];
+    }),
+  );
 }
 
 /** Performs the actions concurrently. If any of them fails, throws the first error once all have completed. */
@@ -60,7 +65,8 @@ export function run<Result>(
   let stopAction: Stop | undefined;
   let actions = 0;
   const resume = (outcome: unknown): void => {
-    const action = (actions += 1);
+    actions += 1;
+    const action = actions;
     stopAction = undefined;
     let next: IteratorResult<Action<unknown>, Result>;
     try {

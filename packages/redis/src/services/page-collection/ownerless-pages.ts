@@ -90,7 +90,8 @@ async function* storedIds(client: Client, group: GroupId): AsyncGenerator<string
       const id = attachmentIdOf(key);
       if (id === undefined) continue;
       pages = id === last ? pages + 1 : 1;
-      if (pages === 1) yield (last = id);
+      last = id;
+      if (pages === 1) yield id;
       if (pages < PAGES_BEFORE_SKIP) continue;
       from = keysWith(toBytes(headKeyOf(id))).end;
       break;

@@ -105,7 +105,8 @@ export class MessageHub {
   /** Calls back between two messages, once the counts are stored. Evicts the subscriber if that takes too long. */
   atBarrier(subscriber: Subscriber, onReached: () => void): void {
     const deadlineMs = performance.now() + Math.max(RETRY_MS_MAX, this.#waitMs);
-    this.#barriers.push({ number: (this.#lastBarrier += 1), subscriber, deadlineMs, onReached });
+    this.#lastBarrier += 1;
+    this.#barriers.push({ number: this.#lastBarrier, subscriber, deadlineMs, onReached });
     this.#write();
   }
 

@@ -114,7 +114,8 @@ export class SubscriberCounts {
         const [key, table] = [toBytes(ownKeys.subscribers + name + '/' + this.id), this.#own.get(name)];
         if (table === undefined) atomic.delete(key);
         else atomic.put(key, toBytes(encodeItems([...table.counts].flat().map(String))), { lease: this.#lease });
-        if ((bytes += table?.bytes ?? 0) < TABLE_BYTES_MAX) continue;
+        bytes += table?.bytes ?? 0;
+        if (bytes < TABLE_BYTES_MAX) continue;
         await atomic.commit();
         [atomic, bytes] = [client.atomic(), 0];
       }
