@@ -156,10 +156,10 @@ it('two nodes that name each other with -s say that neither forms the cluster', 
   const first = bench.start('-p', `${a}`, '-s', `127.0.0.1:${b}`, '--data-dir', bench.directory('a'));
   const second = bench.start('-p', `${b}`, '-s', `127.0.0.1:${a}`, '--data-dir', bench.directory('b'));
   await Promise.all([first.address(), second.address()]);
-  // Expect the warning that the other node is waiting too. Skip the warning that it is not listening yet.
+  // Expect the warning that the other node is waiting too. Skip those about a start that is still under way.
   const line = await until('warning', WAIT_MS_MAX, () =>
     [...first.lines, ...second.lines].find(
-      ({ level, message }) => level !== 'info' && !message.includes('nothing listens there'),
+      ({ level, message }) => level !== 'info' && !/nothing listens there|^the start has taken/.test(message),
     ),
   );
   expect(line.message).toMatch(/without -s|bootstrap/);
