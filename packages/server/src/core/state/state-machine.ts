@@ -57,8 +57,8 @@ export interface ApplyContext extends LogTime {
   /** The name of the sender's token, or empty. @internal */
   readonly author: string;
   /**
-   * Whether the entry's latest command nearly fills a segment of the history. The machine sets it. It outlasts the
-   * command, because every release treats the expiries before the next command alike. @internal
+   * Whether the entry's latest command nearly fills a segment of the history. The machine sets it. It stays set for
+   * the expiries before the next command, as in earlier releases: the bytes of the history depend on it. @internal
    */
   isLarge: boolean;
   /** @internal */

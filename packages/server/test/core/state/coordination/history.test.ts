@@ -11,6 +11,7 @@ import {
   GROUP,
   leased,
   names,
+  putAll,
   putWith,
   revoke,
   Rig,
@@ -176,6 +177,20 @@ describe('from cluster version 4', () => {
       '1',
       '2 700',
       '1 900',
+    ]);
+  });
+
+  // Replicas of different releases must store the same bytes: see `ApplyContext.isLarge`.
+  it('omits the previous value of an expiry that follows a large command, until the next command has run', () => {
+    const rig = undoing();
+    rig.runAll([putWith('a', ttl(1), 'old'), putWith('b', ttl(1), 'old')]);
+    const large = putAll(['x', 'y'], NO_EXPIRY, 'v'.repeat(800_000));
+    const expiredKeysMax = 0;
+    rig.apply([execute([large, remove('a'), remove('b')])], 1, 0, expiredKeysMax);
+    const expiries = changesOf(rig).filter(({ type }) => type === 'expired');
+    expect(expiries.map(({ key, previous }) => [text(key), previous && text(previous.value)])).toEqual([
+      ['b', 'old'],
+      ['a', undefined],
     ]);
   });
 
