@@ -122,7 +122,8 @@ function writeChainMessage(writer: Writer, message: ChainMessage): void {
     case 'configured':
       return writeMessage(writer.u8(kinds.indexOf(message.type)).uint(message.configuration), message.message);
     case 'catch-up':
-      return void writer.u8(kinds.indexOf(message.type)).uint(message.from);
+      writer.u8(kinds.indexOf(message.type)).uint(message.from);
+      return;
     case 'decided':
       return writeEntries(
         writer
@@ -133,7 +134,8 @@ function writeChainMessage(writer: Writer, message: ChainMessage): void {
         message.entries,
       );
     case 'compacted':
-      return void writer.u8(kinds.indexOf(message.type)).uint(message.configuration).uint(message.index);
+      writer.u8(kinds.indexOf(message.type)).uint(message.configuration).uint(message.index);
+      return;
     default:
       return writeMessage(writer, message);
   }

@@ -73,7 +73,10 @@ export class ClientRegistry {
     if (accepted.destroyed) return undefined;
     const { budget, clock, onTraffic } = this.#ports;
     const origin = originOf(claim, stream.remoteAddress ?? '?', this.#ports.tokens());
-    if (connection === undefined && !this.#makeRoom(origin)) return void this.#log.onRefused(origin, 'connections');
+    if (connection === undefined && !this.#makeRoom(origin)) {
+      this.#log.onRefused(origin, 'connections');
+      return undefined;
+    }
     const descriptors = claim.protocol === 'relay' ? 2 : 1;
     if (connection?.claim.protocol !== claim.protocol) {
       if (claim.protocol === 'http') budget.onApiClient(accepted);

@@ -41,13 +41,19 @@ export class ParseErrors {
   /** The listener of the server's `clientError` event. */
   onError(error: ParseError, socket: Duplex): void {
     const isMalformed = error.code?.startsWith('HPE_') === true;
-    if (this.#failed.has(socket)) return void ((!isMalformed || socket.readableEnded) && socket.destroy());
+    if (this.#failed.has(socket)) {
+      if (!isMalformed || socket.readableEnded) socket.destroy();
+      return;
+    }
     this.#failed.add(socket);
     const response = this.#latest.get(socket);
     const isNext =
       response === undefined || (!response.req.complete && !response.headersSent && response.socket !== null);
     if (isMalformed && isNext) return answerAndLinger(socket, error);
-    if (isMalformed && response?.req.complete) return void response.on('finish', () => answerAndLinger(socket, error));
+    if (isMalformed && response?.req.complete) {
+      response.on('finish', () => answerAndLinger(socket, error));
+      return;
+    }
     // The parser still works, so the connection must close before the rest of a late request arrives.
     if (error.code === TIMEOUT && isNext && socket.writable) socket.write(answerTo(error));
     socket.destroy();

@@ -42,7 +42,8 @@ export function createLogger({ level, format, color, droppedLines }: LoggerOptio
     if (hasEnded || !logger.isLevelEnabled(name)) return;
     if (dropped > 0 || stream.writableLength > BACKLOG_BYTES_MAX) {
       droppedLines?.add(1);
-      if ((dropped += 1) === 1) stream.write('', reportDropped);
+      dropped += 1;
+      if (dropped === 1) stream.write('', reportDropped);
       return;
     }
     // One object: with separate arguments, winston takes the fields for printf values if the message contains a token

@@ -125,7 +125,10 @@ export class ReaderThreads implements Readers {
 
   read({ descriptor }: StorageView, position: number, length: number, done: (outcome: ReadOutcome) => void): void {
     const thread = this.#leastBusy ?? this.#start();
-    if (thread === undefined) return void setImmediate(done, FAILED);
+    if (thread === undefined) {
+      setImmediate(done, FAILED);
+      return;
+    }
     if (thread.waiting.push(done) === 1) thread.sinceMs = performance.now();
     if (thread.unsent.push({ descriptor: descriptor as number, position, length }) > 1) return;
     queueMicrotask(() => thread.worker.postMessage(thread.unsent.splice(0)));

@@ -91,7 +91,10 @@ export class WsClientTransport {
     const meter = new FrameMeter();
     const silent = setTimeout(() => {
       // The first request may be arriving slowly, under the timeout of unfinished frames.
-      if (meter.unfinishedBytes > 0) return void silent.refresh();
+      if (meter.unfinishedBytes > 0) {
+        silent.refresh();
+        return;
+      }
       this.#silent.add(1);
       this.#close(socket, POLICY_VIOLATION, `no request was received within ${firstFrameTimeoutMs / 1000} s`);
     }, firstFrameTimeoutMs);

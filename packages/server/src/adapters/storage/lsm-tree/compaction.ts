@@ -124,7 +124,10 @@ function compareSources(one: OpenSource, other: OpenSource): number {
  */
 function reorder(queue: OpenSource[], place: number): void {
   const source = queue[place] as Source;
-  if (!hasRecord(source)) return void queue.splice(place, 1);
+  if (!hasRecord(source)) {
+    queue.splice(place, 1);
+    return;
+  }
   for (; place + 1 < queue.length && compareSources(queue[place + 1] as OpenSource, source) < 0; place += 1)
     queue[place] = queue[place + 1] as OpenSource;
   queue[place] = source;

@@ -421,9 +421,10 @@ export class LsmTree {
   /** Returns as many of the first tables as there is space to merge, stopping at the fence. */
   #mergeable(tables: readonly DiskTable[]): readonly DiskTable[] {
     let spaceBytes = this.#scratchBytes;
-    const end = tables.findIndex(
-      ({ summary }) => (spaceBytes -= fileBytesOf(summary)) < 0 || summary.number === this.#fence,
-    );
+    const end = tables.findIndex(({ summary }) => {
+      spaceBytes -= fileBytesOf(summary);
+      return spaceBytes < 0 || summary.number === this.#fence;
+    });
     return end < 0 ? tables : tables.slice(0, end);
   }
 

@@ -110,8 +110,10 @@ export class ValueCollection {
     let memory = new Uint8Array();
     const table = await tree.write(async (writer) => {
       await this.#eachLive((reference, record, values) => {
-        if (reference.end <= (cuts.get(reference.file) ?? Infinity))
-          return void rests.get(reference.file)?.count(reference);
+        if (reference.end <= (cuts.get(reference.file) ?? Infinity)) {
+          rests.get(reference.file)?.count(reference);
+          return undefined;
+        }
         tree.checkSpace(output.summary.bytes - outputBytes);
         if (reference.length > memory.length) memory = new Uint8Array(reference.length);
         const value = values.read(reference, memory.subarray(0, reference.length));
