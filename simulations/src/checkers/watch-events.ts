@@ -83,7 +83,7 @@ export function hasMoreComplaints(
   const [required, allowed] = [spansOf(received, partBases), spansOf(changes, partBases)];
   for (const [at, step] of steps.entries()) {
     const next = steps[at + 1];
-    // A watch that is reopened within a transaction may be reset.
+    // A reset may interrupt the changes of a transaction, so `hasMore` is not checked next to one.
     if (step.type === 'state' || next?.type === 'state') continue;
     const [from, to] = [step.revision, next?.revision ?? Infinity];
     const isJoinedBy = (spans: Span[]): boolean =>

@@ -77,7 +77,7 @@ function failedLines(tally: Tally): string[] {
     .map(({ name, seeds }) => `${name}: ${formatRanges(seeds)}`);
 }
 
-/** Names in order, each with its number and its description, if it has one. */
+/** Formats a table that is sorted by name. A row has the name, its value, and its description if there is one. */
 function pairs(
   values: Readonly<Record<string, number>>,
   descriptions: Readonly<Record<string, string>> = {},

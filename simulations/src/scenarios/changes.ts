@@ -20,8 +20,8 @@ export const COMPLETE_MS_MAX = 30_000;
 /** Within this time, removed replicas are deleted and leadership returns to the preferred leaders. */
 const TIDY_MS_MAX = 10_000;
 /**
- * How long a node may remember a slow disk. It collects sync times per second. It closes each second, and later drops
- * it, in heartbeat rounds that may each come a second late.
+ * How long a node may remember a slow disk. The node keeps one figure of its sync times per second. Heartbeat rounds
+ * add each figure and later drop it, and each round may come a second late.
  */
 const SLOW_DISK_MEMORY_MS_MAX = SYNC_WINDOW_MS + 4000;
 const LOOK_MS = 10;

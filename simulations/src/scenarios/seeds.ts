@@ -109,7 +109,7 @@ export const seeds: Scenario = {
   },
 };
 
-/** A seed checks in and crashes. The remaining seeds start only when it must no longer count as present. */
+/** A seed checks in and crashes. The remaining seeds start once its silence is too long for it to count as present. */
 function loseSeedAfterCheckIn({ world, nemesis }: Run): void {
   const [first = 0, lost = 0, ...others] = world.processes;
   world.start(first);

@@ -17,8 +17,8 @@ export type AskedLevel = LevelRead['level'] | 'linearizable:any';
 export interface LevelLoadOptions {
   readonly clients: number;
   /**
-   * The number of clients that write; the others only read. Default: all. A client that writes a key leaves a member
-   * that has not applied the write yet.
+   * The number of clients that write; the others only read. Default: all. A reader may stay with a lagging
+   * member, while a writer moves on from a member that has not applied its write.
    */
   readonly writers?: number;
   readonly keys: number;

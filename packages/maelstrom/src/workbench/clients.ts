@@ -39,7 +39,7 @@ export class WorkbenchClient {
     this.#network.unregister(this.id);
   }
 
-  /** Rejects with an RpcError; `timeout` when there is no reply in time. */
+  /** Sends a request. Rejects with an RpcError if the reply is an error, or does not arrive in time. */
   ask(dest: string, body: Body, timeoutMs: number): Promise<Body> {
     this.#lastMessageId += 1;
     const id = this.#lastMessageId;
