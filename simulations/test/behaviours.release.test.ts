@@ -4,7 +4,6 @@
 import type { ReplicationProtocol } from '@kvorum/server/core';
 import { protocols } from '@kvorum/server/core';
 import { expect, it } from 'vitest';
-import { thinned } from '@kvorum/test-support/sample';
 import type { Scenario } from '../src/run/run.ts';
 import { runScenario } from '../src/run/run.ts';
 import { scenarios } from '../src/scenarios/index.ts';
@@ -40,7 +39,7 @@ function complaintsOf(run: Run): readonly string[] {
   return runScenario(scenario, { seed: 1, seconds: Math.min(scenario.seconds, 10), protocol: run.protocol }).complaints;
 }
 
-it.each(thinned(runs.filter(isSuited), 5))('$protocol: $behaviour', (run) => {
+it.each(runs.filter(isSuited))('$protocol: $behaviour', (run) => {
   expect(complaintsOf(run)).toEqual([]);
 });
 
@@ -51,9 +50,7 @@ const SHORTCOMINGS: Record<string, RegExp> = {
   'followers-die': /^a (read without a majority ended with ok|write was acknowledged without a majority)/,
 };
 
-const unsuited = runs.filter((run) => !isSuited(run));
-
-it.each(thinned(unsuited, 2))('$protocol fails $scenario, and only in the expected way', (run) => {
+it.each(runs.filter((run) => !isSuited(run)))('$protocol fails $scenario, and only in the expected way', (run) => {
   const complaints = complaintsOf(run);
   expect(complaints).not.toEqual([]);
   expect(complaints.filter((complaint) => !SHORTCOMINGS[run.scenario]?.test(complaint))).toEqual([]);

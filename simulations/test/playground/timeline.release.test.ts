@@ -1,4 +1,5 @@
 /** Random plans under every protocol: the view of a run, its proof, and its replay with all checkers. */
+import { protocolNames } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { randomRun } from '@kvorum/test-support/browser/random-run';
 import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
@@ -10,7 +11,8 @@ import { Timeline } from '../../src/playground/timeline.ts';
 
 const lessonPlan = (id: string) => lessons.find((lesson) => lesson.id === id).run.plan;
 
-const SEEDS = seedsUpTo(completeOr(96, 12));
+/** The odd seeds take the protocols in turn. */
+const SEEDS = seedsUpTo(completeOr(96, 2 * protocolNames.length));
 
 it.each(SEEDS)('plan %i gives the same frame after seeking back and forth, and passes all checkers', (seed) => {
   const { plan, atMs } = randomRun(seed);

@@ -6,7 +6,6 @@ import { expect, it, vi } from 'vitest';
 import { editFormat3, expectFormat3, writeFormat3 } from '@kvorum/test-support/redis/format-3';
 import { ioredisAt } from '@kvorum/test-support/redis/library';
 import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
-import { completeOr } from '@kvorum/test-support/sample';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { outputOf, Release } from '@kvorum/test-support/servers/release';
@@ -40,7 +39,7 @@ async function startFilled() {
   return node;
 }
 
-it.each(completeOr(['0.4', '0.5'], ['0.4']))(
+it.each(['0.4', '0.5'] as const)(
   'a client of %s backs up and exports all Redis values of format 3, and its files restore whole',
   async (name) => {
     const release = await Release.of(name);
@@ -58,7 +57,7 @@ it.each(completeOr(['0.4', '0.5'], ['0.4']))(
   },
 );
 
-it.each(completeOr(['0.4', '0.5'], ['0.5']))(
+it.each(['0.4', '0.5'] as const)(
   'a client of %s copies many pages of long keys that differ only in their last bytes, with their TTLs',
   async (name) => {
     const release = await Release.of(name);

@@ -6,7 +6,6 @@ import type { Client } from '@kvorum/client';
 import { Queue, Worker } from 'bullmq';
 import { expect, it } from 'vitest';
 import { planRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
-import { completeOr } from '@kvorum/test-support/sample';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { Load, loadClient, sharedKeys } from '@kvorum/test-support/servers/load';
@@ -33,7 +32,7 @@ async function setQuotas(client: Client) {
   };
 }
 
-it.each(completeOr(['0.4', '0.5'], ['0.5']))(
+it.each(['0.4', '0.5'] as const)(
   'an upgrade from %s keeps a queue running, and loses no job or quota',
   async (name) => {
     const bench = testBench();

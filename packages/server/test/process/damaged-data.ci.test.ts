@@ -5,7 +5,6 @@ import { spawnSync } from 'node:child_process';
 import { chownSync, cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { thinned } from '@kvorum/test-support/sample';
 import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 import {
@@ -244,7 +243,6 @@ describe('durable state that is lost', () => {
 
   // More than a repair makes: the test ends with the first one that is not killed.
   const changes = Array.from({ length: 64 }, (_, index) => index + 1);
-  const chosen = thinned(changes, 3);
 
   it(
     'to a repair that is killed midway: the node does not vote on the remains, and the repair can be repeated',
@@ -263,7 +261,7 @@ describe('durable state that is lost', () => {
         return groups.every(({ learner }) => learner === true) ? 'learns' : 'votes';
       };
       let change = 0;
-      for (change of chosen) {
+      for (change of changes) {
         rmSync(directory, { recursive: true });
         cpSync(damaged, directory, { recursive: true });
         const { signal } = spawnSync(process.execPath, [
@@ -279,7 +277,7 @@ describe('durable state that is lost', () => {
         expect(await stateAfterStart(), `killed at change ${change}`).toBe('learns');
       }
       expect(change).toBeGreaterThan(10);
-      expect(change, 'the last repair ran to its end').toBeLessThan(Math.max(...chosen));
+      expect(change, 'the last repair ran to its end').toBeLessThan(changes.length);
       cluster.startAll();
       await expectVote(cluster, client);
     },
