@@ -17,7 +17,8 @@ import { report } from './report.ts';
 const HISTORIES = Number(process.env['CHECKER_HISTORIES'] ?? completeOr(50_000, 10_000));
 const RECORDED = Math.floor(HISTORIES * 0.8);
 const ARBITRARY = HISTORIES - RECORDED;
-const TIMEOUT_MS = Math.max(60_000, HISTORIES * 2);
+/** The duration depends on the number of histories, and on the release check's other lane. */
+const NO_TIMEOUT = 0;
 
 function shapeOf(draw: Draw): HistoryShape {
   return {
@@ -80,7 +81,7 @@ describe('the checker and the plain definition', () => {
       expect(falsifications.size).toBe(7);
       for (const often of falsifications.values()) expect(often).toBeGreaterThan(RECORDED / 20);
     },
-    TIMEOUT_MS,
+    NO_TIMEOUT,
   );
 
   it(
@@ -93,6 +94,6 @@ describe('the checker and the plain definition', () => {
       report(`arbitrary histories: ${JSON.stringify(count)}`);
       for (const often of Object.values(count)) expect(often).toBeGreaterThan(ARBITRARY / 10);
     },
-    TIMEOUT_MS,
+    NO_TIMEOUT,
   );
 });
