@@ -1,4 +1,4 @@
-/** The power fails at each crash point of a short run. */
+/** The power fails at a sample of the crash points of a short run, or at each with COMPLETE=1. */
 import { describe, expect, it } from 'vitest';
 import { sampleOf, thinned } from '@kvorum/test-support/sample';
 import { crashAt, crashPointsOf, distinctPoints } from '../src/run/crash-points.ts';

@@ -1,4 +1,7 @@
-/** The power fails at every point of a move, from the operator's request to the deletion of the removed replica. */
+/**
+ * The power fails during a move, from the operator's request to the deletion of the removed replica. The test takes a
+ * sample of the crash points, or all with COMPLETE=1.
+ */
 import { describe, expect, it } from 'vitest';
 import { thinned } from '@kvorum/test-support/sample';
 import { crashPointsOf, distinctPoints } from '../src/run/crash-points.ts';

@@ -1,4 +1,7 @@
-/** The power fails at every point of a transaction over three groups, of two that conflict, and of a large one. */
+/**
+ * The power fails during a transaction over three groups, during two that conflict, and during a large one. The tests
+ * take a sample of the crash points, or all with COMPLETE=1.
+ */
 import { describe, expect, it } from 'vitest';
 import { sampleOf, thinned } from '@kvorum/test-support/sample';
 import { crashAt, crashPointsOf, distinctPoints } from '../src/run/crash-points.ts';
