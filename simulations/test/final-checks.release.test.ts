@@ -5,6 +5,7 @@ import { hasOpenTransactions, settle } from '../src/run/judge-coordination.ts';
 import type { Run } from '../src/run/run.ts';
 import { runScenario } from '../src/run/run.ts';
 import { complete, elastic, expectBalanced } from '../src/scenarios/changes.ts';
+import { chaosTransactions } from '../src/scenarios/chaos-coordination.ts';
 import { awaitFollowerRead, everyLevel, judgeLevels } from '../src/scenarios/levels.ts';
 import { LevelLoad } from '../src/workload/level-load.ts';
 import { KEYS } from './slow-disk-rig.ts';
@@ -70,4 +71,8 @@ it('reads go on until a follower serves one, if the groups have only just got fo
     judgeLevels(run, load);
   });
   expect(complaints).toEqual([]);
+});
+
+it('reads go on until a follower serves one, however short the load of chaos-transactions is', () => {
+  expect(runScenario(chaosTransactions, { seed: 1, seconds: 0 }).complaints).toEqual([]);
 });

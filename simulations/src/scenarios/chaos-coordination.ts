@@ -23,7 +23,7 @@ import { elastic } from './changes.ts';
 import type { Strike } from './chaos.ts';
 import { BURST_OPERATIONS, driftClocks, endSomeFaults, inflict, passingStrikes, shrunkLimits } from './chaos.ts';
 import { loseData, randomChange } from './chaos-elastic.ts';
-import { everyLevel, judgeLevels } from './levels.ts';
+import { awaitFollowerRead, everyLevel, judgeLevels } from './levels.ts';
 import { setHistory } from './set-history.ts';
 
 const RECOVERY_MS_MAX = 5000;
@@ -97,6 +97,8 @@ function coordinate(run: Run, spansGroups: boolean): void {
 
   run.heal();
   const fromMs = world.nowMs;
+  // A run has only a few dozen reads at levels, and the leaders may have served them all.
+  if (levels !== undefined) awaitFollowerRead(run, levels);
   load.resumeStoredCursor();
   run.load.burst(BURST_OPERATIONS);
   run.load.stop();

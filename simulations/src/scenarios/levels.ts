@@ -105,8 +105,8 @@ function cutFollowerAndResetClients(run: Run): void {
 }
 
 /**
- * Waits until a follower has served a read, for groups that may have had no followers until now. A client learns of the
- * new members with the next layout, and tries each member again once it has forgotten that member's latency.
+ * Waits until a follower has served a read, for runs that are short or whose groups may have had no followers. A client
+ * learns of new members with the next layout, and tries each member again once it has forgotten that member's latency.
  */
 export function awaitFollowerRead({ world }: Run, load: LevelLoad): void {
   const { layoutAgeMsMax, latencyAgeMsMax, readerMsMax } = defaultClientTimings;
