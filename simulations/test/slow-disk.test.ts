@@ -1,4 +1,4 @@
-import { encodeUtf8 } from '@kvorum/common';
+import { encodeUtf8, groupOfKey } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { KEYS, SlowDiskRig } from './slow-disk-rig.ts';
 
@@ -51,4 +51,26 @@ it('transactions, watches and session reads do not wait for a slow disk', () => 
     expect(rig.world.runUntil(() => changes === 1, 50)).toBe(true);
   }
   expect(rig.transact()).toBeLessThan(50);
+});
+
+it('a node whose slow disk keeps it behind refuses an export until it has every acknowledged write', () => {
+  const rig = new SlowDiskRig();
+  const { world, core } = rig;
+  const key = encodeUtf8('acknowledged');
+  const exportFromFirstNode = () => {
+    const keys: Uint8Array[] = [];
+    let last;
+    const onPage = ({ entries }) => keys.push(...entries.map((entry) => entry.key));
+    core.export(groupOfKey(core.layout, key), 1e6, onPage, ({ body }) => (last = body), 1);
+    world.runUntil(() => last !== undefined, 10_000);
+    return last.code ?? keys;
+  };
+  rig.setSyncMs([600]);
+  rig.writeFor(7000);
+  expect(rig.slow).toEqual([0]);
+  rig.put(key);
+  expect(exportFromFirstNode()).toBe('behind');
+  world.runFor(2000);
+  expect(exportFromFirstNode()).toContainEqual(key);
+  expect(rig.slow).toEqual([0]);
 });

@@ -498,6 +498,17 @@ export const storageBugs = [
     edits: [{ at: 'Exports.start', find: 'ageMsMax: 0', replace: 'ageMsMax: undefined' }],
   },
   {
+    name: 'export-after-a-forwarded-read',
+    breaks: 'safety',
+    area: 'storage',
+    wrong: "A member with a slow disk takes the leader's answer to a read for proof that it has caught up itself.",
+    test: {
+      file: 'simulations/test/slow-disk.test.ts',
+      title: 'a node whose slow disk keeps it behind refuses an export until it has every acknowledged write',
+    },
+    edits: [{ at: 'Router.readOwnReplica', find: '!replica.isVoter', replace: 'true' }],
+  },
+  {
     name: 'export-of-what-was-flushed',
     breaks: 'safety',
     area: 'storage',

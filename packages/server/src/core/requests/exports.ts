@@ -8,7 +8,7 @@
  * State: the exports in flight. Invariant: a view is closed once its client has finished, disconnected or stopped
  * reading, because an open view keeps its disk space in use.
  */
-import type { Clock, GroupId, GroupReply, GroupRequest, PageEntry, Served, Settings } from '@kvorum/common';
+import type { Clock, GroupId, GroupReply, LocalRead, PageEntry, Served, Settings } from '@kvorum/common';
 import { ANY_PAGE, keysWith, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { isSaved, Holdings, unlistedAccount, withoutRetainedPages } from '@kvorum/common/internal';
@@ -31,7 +31,8 @@ import type { Responder } from './client-endpoint.ts';
 export interface ExportHost {
   /** @internal */
   readonly readScheduler: ReadScheduler;
-  read(request: GroupRequest, waiter: Waiter): void;
+  /** Reads this node's own replica, and never forwards the read. */
+  read(request: LocalRead, waiter: Waiter): void;
   /** Calls back once everything applied so far is in the storage. */
   flush(done: () => void): void;
   /** Whether a flush would wait for disk space. */

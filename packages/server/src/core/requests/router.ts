@@ -5,7 +5,7 @@
  * State: none of its own; see `Forwarder` and `FollowerReads`. Invariant: each request is answered once, and never
  * dropped silently.
  */
-import type { GroupReply, GroupRequest, NodeId, OperationType } from '@kvorum/common';
+import type { GroupReply, GroupRequest, LocalRead, NodeId, OperationType } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
 import { isLayoutRead } from '../layout/replicated-layout.ts';
 import type { PeerMessage } from '../messages/peer-protocol.ts';
@@ -43,6 +43,18 @@ export class Router {
   /** Serves a request of the node itself, without validation. */
   submitInternal(request: GroupRequest, waiter: Waiter): void {
     this.#route(request, request.type === 'execute' ? soleCommand(request)?.type : undefined, 0, waiter);
+  }
+
+  /**
+   * Serves a read from this node's replica, even if that replica trails its leader. The reply therefore shows what this
+   * node has applied. A node without a voting replica answers with a redirect. @internal
+   */
+  readOwnReplica(request: LocalRead, waiter: Waiter): void {
+    const invalid = this.check(request);
+    const replica = this.#host.replica(request.group);
+    if (invalid !== undefined) waiter.reply(invalid);
+    else if (replica?.applied === undefined || !replica.isVoter) this.submit(request, false, waiter);
+    else this.#followerReads.serve(request, replica.applied.revision, waiter);
   }
 
   /** Returns the refusal of an invalid request. @internal */

@@ -1,5 +1,5 @@
 /** Layer 4 of a member's parts: exports, cluster snapshots and watches, and the eraser, which waits for their pins. */
-import type { GroupRequest } from '@kvorum/common';
+import type { LocalRead } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import { ClusterSnapshots } from '../../../features/snapshots/cluster-snapshots.ts';
 import type { SnapshotHost } from '../../../features/snapshots/snapshot-host.ts';
@@ -25,7 +25,7 @@ export function wireStreams(wiring: Wiring, shared: SharedHost, earlier: Request
   const exportHost = {
     ...shared,
     readScheduler,
-    read: (request: GroupRequest, waiter: Waiter) => router.submit(request, false, waiter),
+    read: (request: LocalRead, waiter: Waiter) => router.readOwnReplica(request, waiter),
     flush: (done: () => void) => flusher.flushAll(done),
   };
   const exports = new Exports(stateStorage, clock, exportHost, settings);
