@@ -1,5 +1,5 @@
 /** The checks at the end of a scenario wait for as long as the product's timings allow, whatever faults came before. */
-import { NO_EXPIRY } from '@kvorum/common';
+import { defaultTimings, NO_EXPIRY } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { hasOpenTransactions, settle } from '../src/run/judge-coordination.ts';
 import type { Run } from '../src/run/run.ts';
@@ -10,14 +10,14 @@ import { awaitFollowerRead, everyLevel, judgeLevels } from '../src/scenarios/lev
 import { LevelLoad } from '../src/workload/level-load.ts';
 import { KEYS } from './slow-disk-rig.ts';
 
-function complaintsOf(script: (run: Run) => void): readonly string[] {
+function complaintsOf(script: (run: Run) => void, timings: object = elastic.timings): readonly string[] {
   const run = (formed: Run): void => {
     formed.form();
     formed.awaitLeadersAtHome();
     script(formed);
   };
   const scenario = { ...elastic, name: 'scripted', summary: '', nodes: 3, partitions: 3, seconds: 1, run };
-  return runScenario({ ...scenario, commitUs: [1000, 1000] }, { seed: 1, seconds: 1 }).complaints;
+  return runScenario({ ...scenario, timings, commitUs: [1000, 1000] }, { seed: 1, seconds: 1 }).complaints;
 }
 
 function slowDownDisk(run: Run): void {
@@ -43,6 +43,24 @@ it('a disk that stays slow fails the check of the placement', () => {
   });
   expect(complaints).toContain('placement: n1 still reports a slow disk');
   expect(complaints.join()).toContain('n1 is the preferred leader');
+});
+
+it('a preferred leader that has failed four times has time to end its probation', () => {
+  const waitsMs: number[] = [];
+  const complaints = complaintsOf((run) => {
+    const { world, nemesis } = run;
+    const preferred = run.leaderOf(1);
+    for (let failure = 0; failure < 4; failure += 1) {
+      nemesis.crash(preferred);
+      run.requireProgress(5000, 'without the preferred leader');
+      run.heal();
+      const healedMs = world.nowMs;
+      run.awaitLeadersAtHome();
+      waitsMs.push(world.nowMs - healedMs);
+    }
+  }, defaultTimings);
+  expect(complaints).toEqual([]);
+  expect(waitsMs.at(-1)).toBeGreaterThan(60 * defaultTimings.leaderWarmUpMs);
 });
 
 it('commit records have more time to go after a slow link has lengthened the heartbeat rounds', () => {

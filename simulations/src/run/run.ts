@@ -169,6 +169,8 @@ export const ELECTION_TIMEOUT_MS = defaultTimings.electionTimeoutMs;
 
 const FORMATION_MS_MAX = 2000;
 const LEADER_MS_MAX = 3000;
+/** A node that has failed repeatedly as a leader may wait this long before it gets its groups back. */
+const PROBATION_MS_MAX = 64 * defaultTimings.leaderWarmUpMs;
 /** After the last fault: every group serves again within this time. */
 const RECOVERY_MS_MAX = 5000;
 /** After the last write, replicas must become equal within this time plus the time of a snapshot transfer. */
@@ -351,8 +353,9 @@ export class Run {
       const node = this.world.node(this.leaderOf(group));
       return node?.group(group)?.leader === node?.layout?.groups[group]?.members[0];
     };
+    const probationMs = this.nemesis.deeds.length > 0 ? PROBATION_MS_MAX : 0;
     this.requireWithin(
-      2 * defaultTimings.leaderTransferPauseMs,
+      probationMs + 2 * defaultTimings.leaderTransferPauseMs,
       () => groups.every(isAtHome),
       'groups are not led by whom they prefer',
     );
