@@ -6,7 +6,8 @@ import { scenes } from '../src/gallery/scenes.ts';
 const PAGE_BYTES_MAX = 1_500_000;
 
 describe('the gallery', () => {
-  it.each(sampleOf(scenes, scenes.length))(
+  // The last scene is much shorter than the first.
+  it.each(sampleOf(scenes.toReversed(), scenes.length))(
     '$name produces its three narrated events on a page under 1.5 MB',
     (scene) => {
       const { sentences, page } = scene.perform();

@@ -84,7 +84,7 @@ function onNotice(world, act) {
   };
 }
 
-it.each([1, 2])('a decision does not wait for the slow disk of follower %i', (place) => {
+it.each(sampleOf([1, 2], 2))('a decision does not wait for the slow disk of follower %i', (place) => {
   const { world, put } = start(1, 3, { commitUs: [1000, 1000], turnUsMax: 0 });
   let coordinator;
   let noticeMs;
@@ -99,13 +99,16 @@ it.each([1, 2])('a decision does not wait for the slow disk of follower %i', (pl
   expect(world.nowMs - noticeMs).toBeLessThan(10);
 });
 
-it.each([1, 2])('a decision is committed after one hold if the disk of follower %i hangs at the notice', (place) => {
-  const { world, put } = start(1);
-  let noticeMs;
-  onNotice(world, (coordinator) => {
-    noticeMs = world.nowMs;
-    world.disk((coordinator + place) % 3).slowness = 100_000;
-  });
-  put(KEYS);
-  expect(world.nowMs - noticeMs).toBeLessThan(40);
-});
+it.each(sampleOf([1, 2], 2))(
+  'a decision is committed after one hold if the disk of follower %i hangs at the notice',
+  (place) => {
+    const { world, put } = start(1);
+    let noticeMs;
+    onNotice(world, (coordinator) => {
+      noticeMs = world.nowMs;
+      world.disk((coordinator + place) % 3).slowness = 100_000;
+    });
+    put(KEYS);
+    expect(world.nowMs - noticeMs).toBeLessThan(40);
+  },
+);

@@ -1,12 +1,14 @@
-/** One short run of each kind of scenario. The release check runs all scenarios. */
+/** Short runs of a few scenarios. The release check runs all scenarios. */
 import { expect, it } from 'vitest';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { COVERAGE_PLAN } from '../src/cli/coverage-plan.ts';
 import { runScenario } from '../src/run/run.ts';
 import { scenarios } from '../src/scenarios/index.ts';
 
 const names = scenarios.map(({ name }) => name);
 
-it.each(['chaos-3', 'power-3', 'chaos-elastic', 'chaos-transactions'])('%s passes', (name) => {
+// CI runs power-3 and chaos-transactions with the commit's seed.
+it.each(sampleOf(['chaos-3', 'power-3', 'chaos-elastic', 'chaos-transactions'], 2))('%s passes', (name) => {
   const result = runScenario(scenarios[names.indexOf(name)], { seed: 1, seconds: 2 });
   expect(result.complaints).toEqual([]);
   expect(result.figures?.ok ?? 0).toBeGreaterThan(0);

@@ -145,17 +145,20 @@ it("states no role in a replica's reply to the ready check of ioredis, and `mast
   expect(await rolesAt(first)).toEqual(['master', 'master']);
 });
 
-it.each([7000, undefined])('lists the new port (%s) of a restarted primary, and does not fail back', async (port) => {
-  const { cluster, world, pass, ask, namedBy, first, others } = await start();
-  world.kill(first);
-  expect((await ask(others[1], 'master', 'kvorum')).join()).toMatch(new RegExp(`s_down|db${others[0]}`));
-  await pass(1);
-  await cluster.restart(first, port);
-  await pass(8);
-  expect(await namedBy(...(port ? cluster.ports : others))).toBe(`db${others[0]}:6379`);
-  const listed = await ask(others[0], 'sentinels', 'kvorum');
-  expect(listed.map((entry) => entry[5]).sort()).toEqual(port ? ['6379', '7000'] : ['6379']);
-});
+it.each(sampleOf([7000, undefined], 2))(
+  'lists the new port (%s) of a restarted primary, and does not fail back',
+  async (port) => {
+    const { cluster, world, pass, ask, namedBy, first, others } = await start();
+    world.kill(first);
+    expect((await ask(others[1], 'master', 'kvorum')).join()).toMatch(new RegExp(`s_down|db${others[0]}`));
+    await pass(1);
+    await cluster.restart(first, port);
+    await pass(8);
+    expect(await namedBy(...(port ? cluster.ports : others))).toBe(`db${others[0]}:6379`);
+    const listed = await ask(others[0], 'sentinels', 'kvorum');
+    expect(listed.map((entry) => entry[5]).sort()).toEqual(port ? ['6379', '7000'] : ['6379']);
+  },
+);
 
 it('reports no primary without a quorum, and publishes +sdown and then -sdown', async () => {
   const { world, pass, ask, namedBy, listen, first, others } = await start();

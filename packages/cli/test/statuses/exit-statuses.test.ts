@@ -80,7 +80,6 @@ const sample: typeof cases = [
   ['txn', 'a lost reply and a revoked token'],
   ['delete --prefix', 'one refusal'],
   ['import', 'a full quota'],
-  ['cluster set quota', 'one refusal'],
 ];
 
 test.each(tierOfRun() === 'release' ? cases : sample)(

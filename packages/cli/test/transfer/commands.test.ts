@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import { KvorumError } from '@kvorum/common';
 import { objectsOf, useCluster } from '@kvorum/test-support/cli/cluster-session';
-import { runsOf } from '@kvorum/test-support/sample';
+import { runsOf, sampleOf } from '@kvorum/test-support/sample';
 import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import type { CommandContext } from '../../src/command.ts';
 import { importKeys } from '../../src/transfer/import-keys.ts';
@@ -192,26 +192,31 @@ test.each([
   expect(err).toContain(message);
 });
 
-test.each([
+const interruptions = [
   ['fails', 4],
   ['is cancelled', 4],
-])('an import that %s says how far it came, and a rerun completes it', async (how, status) => {
-  const { client } = cluster();
-  const cas = client.cas.bind(client);
-  let calls = 0;
-  const spy = vi.spyOn(client, 'cas').mockImplementation((...args) => {
-    if (++calls !== 5000) return cas(...args);
-    if (how !== 'fails') void running.stop();
-    return Promise.reject(new KvorumError('unavailable', 'down'));
-  });
-  const running = begin(['import', '-'], { input: Readable.from([Buffer.from(rows(10_000))]) });
-  const ran = await running.done;
-  expect(ran.status).toBe(status);
-  expect(ran.err).toMatch(/\d+ of 10000 keys were processed: run the import again/);
-  spy.mockRestore();
-  expect((await pipe(rows(10_000))).status).toBe(0);
-  expect(await client.count()).toBe(10_000);
-});
+];
+
+test.each(sampleOf(interruptions, 2))(
+  'an import that %s says how far it came, and a rerun completes it',
+  async (how, status) => {
+    const { client } = cluster();
+    const cas = client.cas.bind(client);
+    let calls = 0;
+    const spy = vi.spyOn(client, 'cas').mockImplementation((...args) => {
+      if (++calls !== 5000) return cas(...args);
+      if (how !== 'fails') void running.stop();
+      return Promise.reject(new KvorumError('unavailable', 'down'));
+    });
+    const running = begin(['import', '-'], { input: Readable.from([Buffer.from(rows(10_000))]) });
+    const ran = await running.done;
+    expect(ran.status).toBe(status);
+    expect(ran.err).toMatch(/\d+ of 10000 keys were processed: run the import again/);
+    spy.mockRestore();
+    expect((await pipe(rows(10_000))).status).toBe(0);
+    expect(await client.count()).toBe(10_000);
+  },
+);
 
 test('import reports the progress of checking and of writing', async () => {
   const told: string[] = [];

@@ -1,5 +1,6 @@
 import { encodeUtf8 } from '@kvorum/common';
 import { expect, it } from 'vitest';
+import { sampleOf } from '@kvorum/test-support/sample';
 import type { Watch, WatchKeyEvent } from '../../src/index.ts';
 import { transactionPartsOf } from '../../src/internal.ts';
 import { sharedCluster } from '../shared-cluster.ts';
@@ -35,17 +36,20 @@ it('a mirror shows a large transaction at once', async () => {
   expect(await size).toBe(KEYS);
 });
 
-it.each([1, 300])('a large transaction of %i-byte values arrives as one, also after a restart', async (bytes) => {
-  const prefix = `{${bytes}}`;
-  await using watch = client.watch({ prefix });
-  await watch.ready;
-  await putAll(prefix, bytes);
-  await putAll(prefix, bytes);
-  const events = await nextTransaction(watch);
-  expect([events.length, (await nextTransaction(watch)).length]).toEqual([KEYS, KEYS]);
-  cluster.restart(1);
-  for (const taken of [1, 400, 401]) {
-    await using resumed = client.watch({ prefix, from: events[taken - 1]?.cursor });
-    expect((await nextTransaction(resumed)).length).toBe(KEYS - taken);
-  }
-});
+it.each(sampleOf([1, 300], 2))(
+  'a large transaction of %i-byte values arrives as one, also after a restart',
+  async (bytes) => {
+    const prefix = `{${bytes}}`;
+    await using watch = client.watch({ prefix });
+    await watch.ready;
+    await putAll(prefix, bytes);
+    await putAll(prefix, bytes);
+    const events = await nextTransaction(watch);
+    expect([events.length, (await nextTransaction(watch)).length]).toEqual([KEYS, KEYS]);
+    cluster.restart(1);
+    for (const taken of [1, 400, 401]) {
+      await using resumed = client.watch({ prefix, from: events[taken - 1]?.cursor });
+      expect((await nextTransaction(resumed)).length).toBe(KEYS - taken);
+    }
+  },
+);

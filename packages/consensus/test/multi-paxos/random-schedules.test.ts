@@ -3,13 +3,14 @@
  * partitions, compaction, snapshots, duelling leaders.
  */
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import { runSchedule } from './multi-paxos-schedule.ts';
 
 const batches = [
-  { ids: [7, 2, 40], schedules: 80, steps: 400 },
-  { ids: [3, 9, 1, 12, 5], schedules: 40, steps: 600 },
-  { ids: [4, 8], schedules: 15, steps: 250 },
-  { ids: [6], schedules: 10, steps: 120 },
+  { ids: [7, 2, 40], schedules: runsOf(80), steps: 400 },
+  { ids: [3, 9, 1, 12, 5], schedules: runsOf(40), steps: 600 },
+  { ids: [4, 8], schedules: runsOf(15), steps: 250 },
+  { ids: [6], schedules: runsOf(10), steps: 120 },
 ];
 
 /** What a run of this size must have had, or it proves nothing about it. */
@@ -36,9 +37,9 @@ describe('random schedules of Multi-Paxos keep all invariants and recover', () =
   });
 
   it('reached the rare branches', () => {
-    for (const what of rare) expect(counts.get(what) ?? 0, what).toBeGreaterThan(20);
-    expect(counts.get('acknowledged')).toBeGreaterThan(800);
-    expect(counts.get('reads')).toBeGreaterThan(200);
+    for (const what of rare) expect(counts.get(what) ?? 0, what).toBeGreaterThan(runsOf(20));
+    expect(counts.get('acknowledged')).toBeGreaterThan(runsOf(800));
+    expect(counts.get('reads')).toBeGreaterThan(runsOf(200));
     expect(counts.get('sent to itself')).toBeUndefined();
   });
 });

@@ -4,6 +4,7 @@ import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import { deleteRange, names, putAll, Replica } from '@kvorum/test-support/core/rig';
 import { b, put } from '@kvorum/test-support/core/values';
+import { sampleOf } from '@kvorum/test-support/sample';
 import type { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import type { AppliedStateStorage, Flush } from '../../../src/core/index.ts';
 import { QUEUED_TIMERS_MAX, TimerIndex } from '../../../src/core/state/expiry/timer-index.ts';
@@ -27,7 +28,7 @@ async function write(tree: LsmTree, flush: Flush | undefined): Promise<void> {
   flush?.flushed();
 }
 
-it.each([1, 2, 3])('timers fire in order, with few of them in memory (seed %i)', async (seed) => {
+it.each(sampleOf([1, 2, 3], 3))('timers fire in order, with few of them in memory (seed %i)', async (seed) => {
   const noise = new Noise(seed);
   const tree = await openTree(new CountedFiles());
   const place = { group: 1, storage: storageOf(tree) };

@@ -2,6 +2,7 @@ import { DecodeError, encodeCommands } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import { add, cas, put } from '@kvorum/test-support/core/values';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { Batch, LoggedCommand } from '../../../src/core/index.ts';
 import { decodeBatch, encodeBatch, loggedBytes } from '../../../src/core/index.ts';
 
@@ -71,7 +72,7 @@ describe('a batch', () => {
   it('of random bytes either decodes or throws a DecodeError', () => {
     const noise = new Noise(17);
     let decoded: Batch[] = [];
-    for (let round = 0; round < 20_000; round += 1) {
+    for (let round = 0; round < runsOf(20_000); round += 1) {
       try {
         decoded = [...decoded, decodeBatch(noise.bytes(noise.below(12)))].slice(-3);
       } catch (error) {

@@ -3,6 +3,7 @@ import { decodeAll, DecodeError, Writer } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import { b, entries, text } from '@kvorum/test-support/core/values';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { LogRecord } from '../../../src/core/index.ts';
 import { CorruptRecord, GroupLog, viewLogRecord, writeLogRecord } from '../../../src/core/index.ts';
 
@@ -84,7 +85,7 @@ it('log records round-trip, and mutated ones throw nothing but DecodeError', () 
     writeLogRecord(writer, each);
     const bytes = writer.finish();
     expect(decodeAll(bytes, viewLogRecord)).toEqual(each);
-    for (let round = 0; round < 5000; round += 1) {
+    for (let round = 0; round < runsOf(5000); round += 1) {
       try {
         decodeAll(noise.mutate(bytes), viewLogRecord);
       } catch (error) {

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { ANONYMOUS, Caller, execute } from '@kvorum/test-support/core/secured-cluster';
 import { put } from '@kvorum/test-support/core/values';
+import { sampleOf } from '@kvorum/test-support/sample';
 
 const AMPLE_BYTES = 1000;
 const SEVERAL_REQUESTS_MS = 8000;
@@ -44,14 +45,17 @@ it.for([
   expect(erased()).toEqual(rebuilt);
 });
 
-it.for([3, 5])('no node of %i rebuilds while a member is down, because a learner needs them all', (size) => {
-  const { cluster, erased } = withFullDisks(size, [3]);
-  cluster.kill(2);
-  cluster.run(SEVERAL_REQUESTS_MS);
-  expect(erased()).toEqual([]);
-  cluster.start(2);
-  cluster.until(() => erased().length > 0);
-});
+it.for(sampleOf([3, 5], 2))(
+  'no node of %i rebuilds while a member is down, because a learner needs them all',
+  (size) => {
+    const { cluster, erased } = withFullDisks(size, [3]);
+    cluster.kill(2);
+    cluster.run(SEVERAL_REQUESTS_MS);
+    expect(erased()).toEqual([]);
+    cluster.start(2);
+    cluster.until(() => erased().length > 0);
+  },
+);
 
 function writeKey(cluster: MemoryCluster): void {
   const writer = new Caller(cluster, 1, ANONYMOUS);

@@ -2,6 +2,7 @@
 import { defaultTimings } from '@kvorum/common';
 import { afterEach, expect, it, vi } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { QuietRounds } from '../../../../src/core/cluster/peers/quiet-rounds.ts';
 import { GroupReplica } from '../../../../src/core/replication/group-replica.ts';
 
@@ -31,22 +32,27 @@ it('an idle node delivers one round in nine to its groups, and repeats its heart
   expect(collected.mock.calls.length / REPLICAS).toBeLessThan(15);
 });
 
-it.each([
+const faults = [
   { fault: 'a peer is cut off', isolated: 2, afterRounds: 0 },
   { fault: 'the node itself is cut off', isolated: 1, afterRounds: 4 },
-])('when $fault, leaders and probes change in the same rounds as without quiet ones', ({ isolated, afterRounds }) => {
-  const observe = (): string[] => {
-    const cluster = idleCluster();
-    return Array.from({ length: 150 }, (_, round) => {
-      if (round === afterRounds) cluster.isolate(isolated);
-      if (round === 40) cluster.isolate(isolated, false);
-      cluster.run(ROUND_MS);
-      const { groups } = cluster.server(1).node.report();
-      return JSON.stringify(groups.map(({ leader, caughtUp }) => ({ leader, caughtUp })));
-    });
-  };
-  const withQuietRounds = observe();
-  vi.spyOn(QuietRounds.prototype, 'isQuiet', 'get').mockReturnValue(false);
-  expect(withQuietRounds).toEqual(observe());
-  expect(new Set(withQuietRounds).size).toBeGreaterThan(1);
-});
+];
+
+it.each(sampleOf(faults, 2))(
+  'when $fault, leaders and probes change in the same rounds as without quiet ones',
+  ({ isolated, afterRounds }) => {
+    const observe = (): string[] => {
+      const cluster = idleCluster();
+      return Array.from({ length: 150 }, (_, round) => {
+        if (round === afterRounds) cluster.isolate(isolated);
+        if (round === 40) cluster.isolate(isolated, false);
+        cluster.run(ROUND_MS);
+        const { groups } = cluster.server(1).node.report();
+        return JSON.stringify(groups.map(({ leader, caughtUp }) => ({ leader, caughtUp })));
+      });
+    };
+    const withQuietRounds = observe();
+    vi.spyOn(QuietRounds.prototype, 'isQuiet', 'get').mockReturnValue(false);
+    expect(withQuietRounds).toEqual(observe());
+    expect(new Set(withQuietRounds).size).toBeGreaterThan(1);
+  },
+);

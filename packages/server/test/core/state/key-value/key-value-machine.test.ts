@@ -11,6 +11,7 @@ import {
 import { MemoryStateStorage, Noise } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
 import { add, b, cas, casVersion, createMachine, put, remove, text } from '@kvorum/test-support/core/values';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { LoggedCommand } from '../../../../src/core/index.ts';
 import { decodeBatch, encodeBatch } from '../../../../src/core/index.ts';
 import type { AppliedReply } from '../../../../src/core/state/group-state.ts';
@@ -160,7 +161,7 @@ describe('commands', () => {
     const machine = new Machine();
     const noise = new Noise(11);
     const model = new Map<string, string>();
-    for (let step = 0; step < 2000; step += 1) {
+    for (let step = 0; step < runsOf(2000); step += 1) {
       const name = `k${noise.below(30)}`;
       if (noise.below(3) === 0) {
         model.delete(name);
