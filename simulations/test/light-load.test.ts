@@ -48,7 +48,7 @@ describe.each(sampleOf([1, 2, 3], 3))('seed %i', (seed) => {
     },
   );
 
-  it('idle partitions with TTLs share their ticks, and seldom flush', () => {
+  it('idle partitions with TTLs share their ticks, and seldom flush', { tags: 'release' }, () => {
     const { world, put, countDuring } = start(seed);
     for (const key of KEYS) {
       put([key], { type: 'ttl', ttlMs: 50_000 });
@@ -63,7 +63,7 @@ describe.each(sampleOf([1, 2, 3], 3))('seed %i', (seed) => {
   });
 });
 
-it('a transaction starts no sync wave if the network delay exceeds the hold time', () => {
+it('a transaction starts no sync wave if the network delay exceeds the hold time', { tags: 'release' }, () => {
   const { world, put } = start(1);
   world.network.faults = { ...world.network.faults, delayUs: [15_000, 16_000] };
   world.runFor(6000);

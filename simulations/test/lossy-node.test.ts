@@ -57,13 +57,13 @@ it('a watch leaves a node that loses packets, and misses no change', () => {
   expect(changes).toBe(KEYS.length);
 });
 
-it('both ends of a single lossy link stay in the load balancer', () => {
+it('both ends of a single lossy link stay in the load balancer', { tags: 'release' }, () => {
   const world = started();
   losePackets(world, 0, [1]);
   expect(world.runUntil(() => shunned(world).length > 0, 30_000, 100)).toBe(false);
 });
 
-it('a node that is late only because it is far away stays in the load balancer', () => {
+it('a node that is late only because it is far away stays in the load balancer', { tags: 'release' }, () => {
   const world = new World({ seed: 1, nodes: 3, partitions: 3, replication: 3 });
   for (const other of [1, 2]) {
     world.network.slowDown(0, other, 150_000);

@@ -31,7 +31,7 @@ it('after a stalled read, a node is slow by status and metric, and leads nothing
   expect([rig.slow, rig.slowByMetric]).toEqual([[], []]);
 });
 
-it('transactions, watches and session reads do not wait for a slow disk', () => {
+it('transactions, watches and session reads do not wait for a slow disk', { tags: 'release' }, () => {
   const rig = new SlowDiskRig();
   let changes = 0;
   const onItems = (): void => {

@@ -41,7 +41,7 @@ it('exits with 0 if the node can stop, and otherwise with 3 and the blockers', a
   expect(JSON.parse((await run([no], { json: true })).out)).toEqual({ command: 'can-stop', ...no });
 });
 
-it('--wait retries after refusals and outages, and prints each new reason once', async () => {
+it('--wait retries after refusals and outages, and prints each new reason once', { tags: 'release' }, async () => {
   const { status, err } = await run([new KvorumError('unavailable', 'no server answers'), no, no, yes], { wait: true });
   expect([status, err]).toEqual([0, 'waiting: no server answers\nwaiting: groups 0 1: n2 does not answer\n']);
 });

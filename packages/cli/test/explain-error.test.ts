@@ -36,7 +36,7 @@ it('suggests another address where another program answers', async () => {
   expect(await hintOfConnect(server)).toBe('Name a server with -s HOST:PORT.');
 });
 
-it('suggests a higher limit when a server has too many connections', async () => {
+it('suggests a higher limit when a server has too many connections', { tags: 'release' }, async () => {
   const server = await startServer({ httpStatus: '503 Busy', refusal: 'this server has its limit of 2 connections' });
   expect(await hintOfConnect(server, { timeoutMs: 1000 })).toMatch('--connections-max');
 });

@@ -87,23 +87,27 @@ it('gives each call of a failed batch its own error', async () => {
   expect((await failures).map(({ key }) => key)).toEqual(['{a}1', '{a}2']);
 });
 
-it('names every call of a mass failure, and captures the stacks of the first ones only', async () => {
-  const controller = new AbortController();
-  const { signal } = controller;
-  const bucket = client.bucket('b');
-  const keys = Array.from({ length: 3000 }, (_, index) => String(index));
-  const failures = Promise.all(keys.map((key) => failureOf(() => bucket.get(key, { signal }))));
-  expect(getEventListeners(signal, 'abort')).toHaveLength(1);
-  controller.abort();
-  const errors = await failures;
-  expect(getEventListeners(signal, 'abort')).toHaveLength(0);
-  expect(errors.map(({ key }) => key)).toEqual(keys.map((key) => `b/${key}`));
-  const withStack = errors.filter(({ stack }) => stack?.includes('applicationCode'));
-  expect(withStack.length).toBeGreaterThan(1000);
-  expect(withStack.length).toBeLessThanOrEqual(1024);
-  await setImmediate();
-  expect((await failureOf(() => client.get('k', aborted))).stack).toContain('applicationCode');
-});
+it(
+  'names every call of a mass failure, and captures the stacks of the first ones only',
+  { tags: 'release' },
+  async () => {
+    const controller = new AbortController();
+    const { signal } = controller;
+    const bucket = client.bucket('b');
+    const keys = Array.from({ length: 3000 }, (_, index) => String(index));
+    const failures = Promise.all(keys.map((key) => failureOf(() => bucket.get(key, { signal }))));
+    expect(getEventListeners(signal, 'abort')).toHaveLength(1);
+    controller.abort();
+    const errors = await failures;
+    expect(getEventListeners(signal, 'abort')).toHaveLength(0);
+    expect(errors.map(({ key }) => key)).toEqual(keys.map((key) => `b/${key}`));
+    const withStack = errors.filter(({ stack }) => stack?.includes('applicationCode'));
+    expect(withStack.length).toBeGreaterThan(1000);
+    expect(withStack.length).toBeLessThanOrEqual(1024);
+    await setImmediate();
+    expect((await failureOf(() => client.get('k', aborted))).stack).toContain('applicationCode');
+  },
+);
 
 it.each<[string | Uint8Array, string]>([
   ['größe/$&', '"größe/$&"'],

@@ -29,7 +29,7 @@ test('range, order, cursor and limit select the same keys with and without a sna
   expect(await client.count({ ...range, snapshot: true })).toBe(15);
 });
 
-test('a scan that is left early releases its snapshot', async () => {
+test('a scan that is left early releases its snapshot', { tags: 'release' }, async () => {
   await Promise.all([client.put('left/1', ''), client.put('left/2', '')]);
   // More than a node holds at a time.
   for (let scans = 0; scans < 40; scans += 1) {

@@ -99,7 +99,7 @@ it("counts a transaction's attempts, and runs its function in a bound store", as
   expect(parents).toEqual(['transaction', 'transaction']);
 });
 
-it('finds the node of calls that have waited in a queue', async () => {
+it('finds the node of calls that have waited in a queue', { tags: 'release' }, async () => {
   await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
   const { traces } = await record(() =>
     Promise.all(Array.from({ length: 1100 }, () => cluster.client.lease({ ttlMs: 60_000 }))),

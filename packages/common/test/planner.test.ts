@@ -185,7 +185,7 @@ it('mixes the groups when a cluster doubles, so that a later drain moves only th
   expect(sum(movesPerGroup(doubled, plan({ nodes, groups: doubled, goal: REBALANCE })).slice(1))).toBe(32);
 });
 
-it('places 1,024 groups on 100 nodes in three zones, and rebuilds a lost zone', () => {
+it('places 1,024 groups on 100 nodes in three zones, and rebuilds a lost zone', { tags: 'release' }, () => {
   const nodes = range(100).map((id) => ({ id, zone: `zone-${id % 3}` }));
   const groups = plan({ nodes, groups: range(1024).map(() => [1, 2, 3]), goal: REBALANCE });
   expect(groups.filter((members) => tally(members.map((id) => id % 3)).length < 3)).toEqual([]);

@@ -51,7 +51,7 @@ it('takes any bytes as the separator', async () => {
   expect((await pages('separator=%ff&limit=1000&values=false'))[0]?.[0]).toBe('[/w==]');
 });
 
-it('skips the keys of a folder, and bounds the folders of a page', async () => {
+it('skips the keys of a folder, and bounds the folders of a page', { tags: 'release' }, async () => {
   const scan = vi.spyOn(api.client, 'scan');
   expect(await pages('prefix=big/&separator=/&limit=2')).toEqual([['[big/one/]']]);
   expect(scan).toHaveBeenCalledTimes(2);

@@ -22,8 +22,12 @@ it('lists every key with its current value in the library', async () => {
   expect(keys.map(({ current }) => current?.length)).toEqual(KEYS.map(() => BYTES));
 });
 
-it('lists every key over HTTP, and marks the current values that it omits after 4 MiB', async () => {
-  const { keys } = (await api.send('POST', `/v1/revert?prefix=page/&to=${to.toISOString()}&dryRun=true`)).json;
-  expect(keys.pop()).toEqual({ action: 'restore', key: expect.any(String), value: '1', currentOmitted: true });
-  expect(keys.map(({ current }) => current.length)).toEqual(KEYS.slice(1).map(() => BYTES));
-});
+it(
+  'lists every key over HTTP, and marks the current values that it omits after 4 MiB',
+  { tags: 'release' },
+  async () => {
+    const { keys } = (await api.send('POST', `/v1/revert?prefix=page/&to=${to.toISOString()}&dryRun=true`)).json;
+    expect(keys.pop()).toEqual({ action: 'restore', key: expect.any(String), value: '1', currentOmitted: true });
+    expect(keys.map(({ current }) => current.length)).toEqual(KEYS.slice(1).map(() => BYTES));
+  },
+);

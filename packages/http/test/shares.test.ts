@@ -62,7 +62,7 @@ it("reclaims memory from one token's unfinished uploads for another token's writ
   expect(answer.status).toBe(200);
 });
 
-it("reclaims memory from one token's unread reply for another token's read", async () => {
+it("reclaims memory from one token's unread reply for another token's read", { tags: 'release' }, async () => {
   const { api, start } = await serve(32 * MIB);
   await once(start('GET', '/large/32').end(), 'response');
   expect((await api.send('GET', '/large/1', { headers: MODEST })).status).toBe(200);

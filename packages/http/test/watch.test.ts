@@ -198,22 +198,26 @@ it('answers 503 beyond the stream limit, and accepts a new stream after a reader
   await expect.poll(() => statusOf(api), POLL).toBe(200);
 });
 
-it('lets one token use all streams, and closes its oldest for tokens that are below their share', async () => {
-  const credentials = ['Bearer a', 'Bearer b', 'Bearer c'];
-  const api = await serve({ credentials, limits: { httpEventStreamsMax: 4 } });
-  const streams: Response[] = [];
-  const open = async (token: string): Promise<number> => {
-    const response = await fetch(`${api.url}/v1/watch?key=k`, { headers: { authorization: `Bearer ${token}` } });
-    streams.push(response);
-    return response.status;
-  };
-  const statuses: number[] = [];
-  for (const token of 'aaaaabbbca') statuses.push(await open(token));
-  expect(statuses).toEqual([200, 200, 200, 200, 503, 200, 200, 503, 200, 503]);
-  for (const oldest of streams.splice(0, 3)) await expect(oldest.text()).rejects.toThrow('terminated');
-  for (const { body } of streams) await body?.cancel();
-  for (const token of 'aaaa') await expect.poll(() => open(token), POLL).toBe(200);
-});
+it(
+  'lets one token use all streams, and closes its oldest for tokens that are below their share',
+  { tags: 'release' },
+  async () => {
+    const credentials = ['Bearer a', 'Bearer b', 'Bearer c'];
+    const api = await serve({ credentials, limits: { httpEventStreamsMax: 4 } });
+    const streams: Response[] = [];
+    const open = async (token: string): Promise<number> => {
+      const response = await fetch(`${api.url}/v1/watch?key=k`, { headers: { authorization: `Bearer ${token}` } });
+      streams.push(response);
+      return response.status;
+    };
+    const statuses: number[] = [];
+    for (const token of 'aaaaabbbca') statuses.push(await open(token));
+    expect(statuses).toEqual([200, 200, 200, 200, 503, 200, 200, 503, 200, 503]);
+    for (const oldest of streams.splice(0, 3)) await expect(oldest.text()).rejects.toThrow('terminated');
+    for (const { body } of streams) await body?.cancel();
+    for (const token of 'aaaa') await expect.poll(() => open(token), POLL).toBe(200);
+  },
+);
 
 it('lets callers without a token open streams up to the full limit', async () => {
   const api = await serve({ limits: { httpEventStreamsMax: 2 } });

@@ -44,37 +44,41 @@ it('client.verify checks a backup argument, and points to verifyBackup for an un
     await expect(client.verify(other)).rejects.toThrow('call verifyBackup()');
 });
 
-it("client.verify and client.backup ignore an application's settings, unless one of them names a backup", async () => {
-  const client = await startClient();
-  const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-  onTestFinished(() => emitWarning.mockRestore());
-  const [file, url, , , , open] = formsOf(FIXTURE);
-  const read = vi.fn();
-  const harmless = [
-    null,
-    false,
-    true,
-    0,
-    'daily',
-    '/healthz',
-    '\0',
-    tmpdir(),
-    import.meta.filename,
-    process.stdout,
-    read,
-  ];
-  for (const name of ['backup', 'file', 'path', 'read', 'stream'])
-    for (const value of [...harmless, { enabled: true }, Buffer.from('key'), new URL('https://example.test/a')])
-      expect(await client.verify({ [name]: value })).toMatchObject({ differing: 0 });
-  expect(await client.verify(new Map([['path', 'x']]))).toMatchObject({ differing: 0 });
-  expect(read).not.toHaveBeenCalled();
-  const stream = open();
-  onTestFinished(() => void stream.destroy());
-  for (const value of [file, url, FIXTURE, stream, 'missing/friday.kvorum'])
-    await expect(client.verify({ backup: value })).rejects.toThrow('call verifyBackup()');
-  for (const onWait of [true, false, 'log', {}])
-    expect(await verifyBackup(client.backup({ onWait }))).toMatchObject({ keys: 0 });
-});
+it(
+  "client.verify and client.backup ignore an application's settings, unless one of them names a backup",
+  { tags: 'release' },
+  async () => {
+    const client = await startClient();
+    const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+    onTestFinished(() => emitWarning.mockRestore());
+    const [file, url, , , , open] = formsOf(FIXTURE);
+    const read = vi.fn();
+    const harmless = [
+      null,
+      false,
+      true,
+      0,
+      'daily',
+      '/healthz',
+      '\0',
+      tmpdir(),
+      import.meta.filename,
+      process.stdout,
+      read,
+    ];
+    for (const name of ['backup', 'file', 'path', 'read', 'stream'])
+      for (const value of [...harmless, { enabled: true }, Buffer.from('key'), new URL('https://example.test/a')])
+        expect(await client.verify({ [name]: value })).toMatchObject({ differing: 0 });
+    expect(await client.verify(new Map([['path', 'x']]))).toMatchObject({ differing: 0 });
+    expect(read).not.toHaveBeenCalled();
+    const stream = open();
+    onTestFinished(() => void stream.destroy());
+    for (const value of [file, url, FIXTURE, stream, 'missing/friday.kvorum'])
+      await expect(client.verify({ backup: value })).rejects.toThrow('call verifyBackup()');
+    for (const onWait of [true, false, 'log', {}])
+      expect(await verifyBackup(client.backup({ onWait }))).toMatchObject({ keys: 0 });
+  },
+);
 
 it('client.verify applies the options after a backup to its check and to the comparison of replicas', async () => {
   const client = await startClient();

@@ -190,7 +190,7 @@ it('a backup from a clock that is ahead lengthens no TTL', async () => {
   expect((await target.client.ttl('timed')).expiresInMs).toBeLessThanOrEqual(HOUR_MS);
 });
 
-it('the summaries count keys as du does, and the field keys still counts pages', async () => {
+it('the summaries count keys as du does, and the field keys still counts pages', { tags: 'release' }, async () => {
   const [source, target] = await Promise.all([startRig(), startRig()]);
   await source.client.put('text', '1');
   await source.redis.call('rpush', 'list', ...items(101));

@@ -64,14 +64,18 @@ it('start says that it is building, on standard error', () => {
 it.each([
   ['a checkout', 'checkout', {}, 3, /^Building Kvorum.*\n$/],
   ['a global install from git', 'git-cloneAbC123', { npm_config_global: 'true' }, 1, /with --install-links/],
-])('a failed prepare in %s exits with its status and message', (_, name, env, expected, message) => {
-  const cwd = path.join(temporaryDirectory(), name);
-  mkdirSync(cwd);
-  writeFileSync(path.join(cwd, 'package.json'), JSON.stringify({ scripts: { build: 'exit 3' } }));
-  const script = fileURLToPath(new URL('scripts/prepare.js', root));
-  const { status, stderr } = spawnSync(process.execPath, [script], { cwd, env: { ...process.env, ...env } });
-  expect([status, `${stderr}`]).toEqual([expected, expect.stringMatching(message)]);
-});
+])(
+  'a failed prepare in %s exits with its status and message',
+  { tags: 'release' },
+  (_, name, env, expected, message) => {
+    const cwd = path.join(temporaryDirectory(), name);
+    mkdirSync(cwd);
+    writeFileSync(path.join(cwd, 'package.json'), JSON.stringify({ scripts: { build: 'exit 3' } }));
+    const script = fileURLToPath(new URL('scripts/prepare.js', root));
+    const { status, stderr } = spawnSync(process.execPath, [script], { cwd, env: { ...process.env, ...env } });
+    expect([status, `${stderr}`]).toEqual([expected, expect.stringMatching(message)]);
+  },
+);
 
 it.each([
   ['', 'default'],
@@ -85,10 +89,14 @@ it.each([
   expect(status).toBe(1);
 });
 
-it('bundling the threads for a test run does not rewrite bundles that are up to date', async () => {
-  const files = [TREE_THREAD, REDIS_THREAD, path.join(REDIS_THREAD, '../LICENSES')];
-  const times = () => files.map((file) => statSync(file).mtimeMs);
-  const before = times();
-  await bundleThreads();
-  expect(times()).toEqual(before);
-});
+it(
+  'bundling the threads for a test run does not rewrite bundles that are up to date',
+  { tags: 'release' },
+  async () => {
+    const files = [TREE_THREAD, REDIS_THREAD, path.join(REDIS_THREAD, '../LICENSES')];
+    const times = () => files.map((file) => statSync(file).mtimeMs);
+    const before = times();
+    await bundleThreads();
+    expect(times()).toEqual(before);
+  },
+);

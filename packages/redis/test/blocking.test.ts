@@ -221,7 +221,7 @@ it('serves two blocked BRPOPLPUSH clients that move an element to another list a
   expect(await producer.call('llen', 'here')).toBe(':1\r\n');
 });
 
-it('serves many clients in order, and with few commits', async () => {
+it('serves many clients in order, and with few commits', { tags: 'release' }, async () => {
   const elements = Array.from({ length: 30 }, (_, at) => `e${at}`);
   const replies: Promise<string>[] = [];
   while (replies.length < elements.length) replies.push((await block(other, 'blpop', 'crowd', 0)).reply);

@@ -104,7 +104,7 @@ it.each([1, 3000])('gives an older stream with fields of %i bytes a group only a
   });
 });
 
-it('serves a burst to 60 blocked consumers in order, with shared commits', async () => {
+it('serves a burst to 60 blocked consumers in order, with shared commits', { tags: 'release' }, async () => {
   await run('xgroup create burst g $ mkstream');
   const line = [];
   while (line.length < 60) line.push(await block('burst', 'g'));

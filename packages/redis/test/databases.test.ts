@@ -117,7 +117,7 @@ describe('before cluster version 4', () => {
     expect([await client.count(), await client.count({ prefix: HIDDEN })]).toEqual([0, 0]);
   });
 
-  it('a collection stays one value, and scripts and cursors stay at their node', async () => {
+  it('a collection stays one value, and scripts and cursors stay at their node', { tags: 'release' }, async () => {
     await using early = await serveRedis(cluster, {}, 3);
     using redis = await early.open();
     const half = 'x'.repeat(600_000);

@@ -62,7 +62,7 @@ it.each(['set KEY 1 px', 'pexpire KEY'])('a key expires although "%s" keeps writ
   expect(leftMs).toBe(-2);
 });
 
-it('a key expires although a script keeps writing its PTTL back', async () => {
+it('a key expires although a script keeps writing its PTTL back', { tags: 'release' }, async () => {
   using redis = await gateway.open();
   const script = "local ms = redis.call('pttl', KEYS[1]) redis.call('pexpire', KEYS[1], ms) return ms";
   await redis.call('set', 'scripted', 1, 'px', 150);

@@ -37,7 +37,7 @@ it('finds every pending entry after a delivery into a gap that spans pages', () 
   }
 });
 
-it('fills the pages of a long delivery to more than 85 %', () => {
+it('fills the pages of a long delivery to more than 85 %', { tags: 'release' }, () => {
   const store = storeWithGroups('g');
   for (let id = 151; id <= 800; id += 1) store.call('xadd', 'log', String(id), 'a', 'b');
   const before = new Set(store.keys.keys());

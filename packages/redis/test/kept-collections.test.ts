@@ -36,14 +36,18 @@ it.each([
   expect(await redis.call('llen', key)).toBe(':8\r\n');
 });
 
-it('stores a list in pages if it is outside the kept prefix, already paged, or too large for one value', async () => {
-  await redis.call('rpush', 'other', ...itemsOf(8));
-  await redis.call('rpush', 'kept/earlier', 'more');
-  await redis.call('rpush', 'kept/large', ...itemsOf(1000));
-  expect(await isPaged('kept/large')).toBe(false);
-  expect(await redis.call('rpush', 'kept/large', ...itemsOf(100))).toBe(':1100\r\n');
-  expect(await Promise.all(['other', 'kept/earlier', 'kept/large'].map(isPaged))).toEqual([true, true, true]);
-});
+it(
+  'stores a list in pages if it is outside the kept prefix, already paged, or too large for one value',
+  { tags: 'release' },
+  async () => {
+    await redis.call('rpush', 'other', ...itemsOf(8));
+    await redis.call('rpush', 'kept/earlier', 'more');
+    await redis.call('rpush', 'kept/large', ...itemsOf(1000));
+    expect(await isPaged('kept/large')).toBe(false);
+    expect(await redis.call('rpush', 'kept/large', ...itemsOf(100))).toBe(':1100\r\n');
+    expect(await Promise.all(['other', 'kept/earlier', 'kept/large'].map(isPaged))).toEqual([true, true, true]);
+  },
+);
 
 it('commits a MULTI on kept lists whose combined size exceeds the transaction limit', { tags: 'release' }, async () => {
   const keys = [1, 2, 3, 4, 5].map((each) => `kept/{many}${each}`);

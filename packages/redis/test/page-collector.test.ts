@@ -76,16 +76,20 @@ async function setUp({ hostsReplicas = true, hasQuota = false } = {}) {
   return { client, alive, gateways, run, callsOf, stored: () => client.count(PAGES_AND_OWNERS) };
 }
 
-it('sends no request to an idle partition, also with a quota, a large collection and INFO', async () => {
-  const { gateways, run, callsOf } = await setUp({ hasQuota: true });
-  await run(35);
-  expect(callsOf('submit')).not.toContain(0);
-  vi.clearAllMocks();
-  for (const { services } of gateways) expect(services.keyCounts.read()[0]).toBe(1);
-  await run(60);
-  expect([...callsOf('submit'), ...callsOf('get')]).toEqual([0, 0, 0, 0, 0, 0]);
-  expect(callsOf('inspect')).toEqual([2, 4, 4]);
-});
+it(
+  'sends no request to an idle partition, also with a quota, a large collection and INFO',
+  { tags: 'release' },
+  async () => {
+    const { gateways, run, callsOf } = await setUp({ hasQuota: true });
+    await run(35);
+    expect(callsOf('submit')).not.toContain(0);
+    vi.clearAllMocks();
+    for (const { services } of gateways) expect(services.keyCounts.read()[0]).toBe(1);
+    await run(60);
+    expect([...callsOf('submit'), ...callsOf('get')]).toEqual([0, 0, 0, 0, 0, 0]);
+    expect(callsOf('inspect')).toEqual([2, 4, 4]);
+  },
+);
 
 it('collects at the first gateway only, and at the next when that one dies', async () => {
   const { client, alive, run, callsOf, stored } = await setUp();

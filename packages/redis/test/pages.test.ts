@@ -117,20 +117,23 @@ describe.each([
   });
 });
 
-it.each([100, 100_000])('a change of one of %i entries writes at most two pages for each level', (size) => {
-  const [stored, random] = [new StoredTree(), new RandomStream(size, 'changes')];
-  const keyOf = (at: number): string => `${at}`.padStart(8, '0');
-  stored.change((tree) => seedsUpTo(size).forEach((at) => tree.put(keyOf(2 * at), 'sixteen bytes...')));
-  const written = seedsUpTo(400).map((step) =>
-    stored.change((tree) => {
-      if (step % 4 === 0) tree.deleteRanks(0, 1);
-      else tree.put(keyOf(step % 4 === 1 ? random.int(0, 2 * size) : 2 * size + step), 'sixteen bytes...');
-    }),
-  );
-  const levels = stored.tree.top.height + 1;
-  expect(levels).toBeLessThanOrEqual(4);
-  expect(Math.max(...written)).toBeLessThan(2 * levels * PAGE_BYTES);
-});
+it.each(sampleOf([100, 100_000], 2))(
+  'a change of one of %i entries writes at most two pages for each level',
+  (size) => {
+    const [stored, random] = [new StoredTree(), new RandomStream(size, 'changes')];
+    const keyOf = (at: number): string => `${at}`.padStart(8, '0');
+    stored.change((tree) => seedsUpTo(size).forEach((at) => tree.put(keyOf(2 * at), 'sixteen bytes...')));
+    const written = seedsUpTo(400).map((step) =>
+      stored.change((tree) => {
+        if (step % 4 === 0) tree.deleteRanks(0, 1);
+        else tree.put(keyOf(step % 4 === 1 ? random.int(0, 2 * size) : 2 * size + step), 'sixteen bytes...');
+      }),
+    );
+    const levels = stored.tree.top.height + 1;
+    expect(levels).toBeLessThanOrEqual(4);
+    expect(Math.max(...written)).toBeLessThan(2 * levels * PAGE_BYTES);
+  },
+);
 
 describe.each([
   { scan: 'hscan', add: 'hset', remove: 'hdel', rowOf: (member: string) => [member, '1'] },

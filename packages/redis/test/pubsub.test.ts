@@ -125,26 +125,30 @@ it('closes a subscriber that never reads, and serves the others', { tags: 'relea
   await stalled.closed;
 });
 
-it('evicts a subscriber of the token with the most patterns when another token finds the table full', async () => {
-  await using gateway = await serveRedis(cluster);
-  const pattern = (name: string | number): string => `*${name}`.padEnd(1008, '.');
-  const subscribe = async (token: string, names: (string | number)[]) => {
-    const redis = await gateway.openAs(token);
-    onTestFinished(() => void redis.socket.destroy());
-    const replies = await redis.pipeline(names.map((name) => ['psubscribe', pattern(name)]));
-    return { redis, taken: replies.filter((reply) => reply.startsWith('*3')).length };
-  };
-  // The table takes 64 of these. The pool has more subscriptions than that, but only one pattern.
-  const pool = await Promise.all(Array.from({ length: 70 }, () => subscribe('pool', ['common'])));
-  const small = await subscribe('greedy', ['small']);
-  const large = await subscribe('greedy', [...Array(63).keys()]);
-  expect([large.taken, gateway.refused]).toEqual([62, ['greedy watches']]);
+it(
+  'evicts a subscriber of the token with the most patterns when another token finds the table full',
+  { tags: 'release' },
+  async () => {
+    await using gateway = await serveRedis(cluster);
+    const pattern = (name: string | number): string => `*${name}`.padEnd(1008, '.');
+    const subscribe = async (token: string, names: (string | number)[]) => {
+      const redis = await gateway.openAs(token);
+      onTestFinished(() => void redis.socket.destroy());
+      const replies = await redis.pipeline(names.map((name) => ['psubscribe', pattern(name)]));
+      return { redis, taken: replies.filter((reply) => reply.startsWith('*3')).length };
+    };
+    // The table takes 64 of these. The pool has more subscriptions than that, but only one pattern.
+    const pool = await Promise.all(Array.from({ length: 70 }, () => subscribe('pool', ['common'])));
+    const small = await subscribe('greedy', ['small']);
+    const large = await subscribe('greedy', [...Array(63).keys()]);
+    expect([large.taken, gateway.refused]).toEqual([62, ['greedy watches']]);
 
-  expect((await subscribe('modest', ['modest'])).taken).toBe(1);
-  expect(await large.redis.next()).toBe('closed');
-  expect(gateway.refused).toEqual(['greedy watches', 'greedy watches']);
-  for (const { redis } of [small, ...pool]) expect(await redis.call('ping')).toBe(frame(['pong', '']));
-});
+    expect((await subscribe('modest', ['modest'])).taken).toBe(1);
+    expect(await large.redis.next()).toBe('closed');
+    expect(gateway.refused).toEqual(['greedy watches', 'greedy watches']);
+    for (const { redis } of [small, ...pool]) expect(await redis.call('ping')).toBe(frame(['pong', '']));
+  },
+);
 
 it('disconnects its subscribers when it shuts down, and withdraws their counts', async () => {
   await using gateway = await serveRedis(cluster);

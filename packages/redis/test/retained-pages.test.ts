@@ -180,21 +180,25 @@ it('retains a list that was renamed into another partition, unless an older clie
   expect(await count('attachment')).toBe(pages / 2);
 });
 
-it('frees the oldest list beyond the size of the history, and the rest after an hour', async () => {
-  await client.cluster.setHistory({ bytes: '1MiB' });
-  const pasts = [];
-  for (const length of [270, 280]) {
-    pasts.push(await fill('list', length));
+it(
+  'frees the oldest list beyond the size of the history, and the rest after an hour',
+  { tags: 'release' },
+  async () => {
+    await client.cluster.setHistory({ bytes: '1MiB' });
+    const pasts = [];
+    for (const length of [270, 280]) {
+      pasts.push(await fill('list', length));
+      await run('del list');
+      await collect();
+    }
+    expect([await revertKey(pasts[0]), await revertKey(pasts[1])]).toEqual([false, true]);
     await run('del list');
     await collect();
-  }
-  expect([await revertKey(pasts[0]), await revertKey(pasts[1])]).toEqual([false, true]);
-  await run('del list');
-  await collect();
-  const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 3_601_000);
-  await collect().finally(() => now.mockRestore());
-  expect(await count('attachment')).toBe(0);
-});
+    const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 3_601_000);
+    await collect().finally(() => now.mockRestore());
+    expect(await count('attachment')).toBe(0);
+  },
+);
 
 it.each([moment, collect])('a purge frees the deleted pages of its keys only (%#)', async (afterDelete) => {
   const past = await fill('list');

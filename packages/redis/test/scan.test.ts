@@ -36,7 +36,7 @@ async function follow(next: (cursor: string) => ReturnType<typeof page>, from = 
   return cursor === '0' ? names : [...names, ...(await follow(next, cursor))];
 }
 
-it('SCAN lists keys and stores its cursor once per 128 pages', async () => {
+it('SCAN lists keys and stores its cursor once per 128 pages', { tags: 'release' }, async () => {
   vi.spyOn(performance, 'now').mockReturnValue(performance.now());
   const [reads, writes] = [vi.spyOn(gateways[0].client, 'keys'), vi.spyOn(gateways[0].own, 'put')];
   expect(await follow((cursor) => page(one, cursor, 'count', 1))).toEqual(NAMES);

@@ -74,7 +74,7 @@ it.each([
 it.each([
   ['its own load', 'keeps its role and its clients', true],
   ['its machine', 'loses its role and dismisses its clients', false],
-])('a primary that stalls because of %s %s', async (_cause, _result, isSaturated) => {
+])('a primary that stalls because of %s %s', { tags: 'release' }, async (_cause, _result, isSaturated) => {
   const { cluster, world, pass, namedBy, first, others } = await start();
   if (isSaturated) cluster.saturated.add(first);
   for (let stall = 0; stall < 10; stall += 1) {
@@ -89,49 +89,57 @@ it.each([
   expect(cluster.dismissals).toEqual(isSaturated ? [] : [first]);
 });
 
-it('does not fail over when the primary pauses for a second, or when another node dies', async () => {
-  const { world, pass, listen, first, others } = await start();
-  const { messages } = await listen(others[0], 'subscribe', '+switch-master', '+sdown');
-  world.pause(first);
-  await pass(1);
-  world.resume(first);
-  await pass(5);
-  expect(messages).toEqual([]);
-  world.kill(others[1]);
-  await pass(8);
-  expect(messages).toEqual([`+sdown slave db${others[1]}:6379 db${others[1]} 6379 @ kvorum db${first} 6379`]);
-});
+it(
+  'does not fail over when the primary pauses for a second, or when another node dies',
+  { tags: 'release' },
+  async () => {
+    const { world, pass, listen, first, others } = await start();
+    const { messages } = await listen(others[0], 'subscribe', '+switch-master', '+sdown');
+    world.pause(first);
+    await pass(1);
+    world.resume(first);
+    await pass(5);
+    expect(messages).toEqual([]);
+    world.kill(others[1]);
+    await pass(8);
+    expect(messages).toEqual([`+sdown slave db${others[1]}:6379 db${others[1]} 6379 @ kvorum db${first} 6379`]);
+  },
+);
 
-it('lists the other serving nodes as replicas, and announces those that leave and return', async () => {
-  const { world, pass, ask, listen, first, others } = await start();
-  const [staying, leaving] = others;
-  const { messages } = await listen(staying, 'subscribe', '+sdown', '+slave', '+reboot');
-  const replicasAt = async (process: number, subcommand = 'replicas') =>
-    (await ask(process, subcommand, 'kvorum')).map((entry) => `${entry[3]} ${entry[7]}`).sort();
-  const listed = (...processes: number[]) => processes.map((each) => `db${each} slave`).sort();
-  for (const process of [first, staying])
-    for (const subcommand of ['replicas', 'slaves'])
-      expect(await replicasAt(process, subcommand)).toEqual(listed(...others));
-  expect((await ask(first, 'master', 'kvorum')).join()).toContain('num-slaves,2');
-  // Predis takes this item for the flags.
-  expect((await ask(first, 'slaves', 'kvorum'))[0][9]).toBe('disconnected');
+it(
+  'lists the other serving nodes as replicas, and announces those that leave and return',
+  { tags: 'release' },
+  async () => {
+    const { world, pass, ask, listen, first, others } = await start();
+    const [staying, leaving] = others;
+    const { messages } = await listen(staying, 'subscribe', '+sdown', '+slave', '+reboot');
+    const replicasAt = async (process: number, subcommand = 'replicas') =>
+      (await ask(process, subcommand, 'kvorum')).map((entry) => `${entry[3]} ${entry[7]}`).sort();
+    const listed = (...processes: number[]) => processes.map((each) => `db${each} slave`).sort();
+    for (const process of [first, staying])
+      for (const subcommand of ['replicas', 'slaves'])
+        expect(await replicasAt(process, subcommand)).toEqual(listed(...others));
+    expect((await ask(first, 'master', 'kvorum')).join()).toContain('num-slaves,2');
+    // Predis takes this item for the flags.
+    expect((await ask(first, 'slaves', 'kvorum'))[0][9]).toBe('disconnected');
 
-  world.pause(leaving);
-  expect(await replicasAt(staying)).toEqual(listed(staying));
-  world.resume(leaving);
-  await pass(5);
-  expect(await replicasAt(staying)).toEqual(listed(...others));
-  world.kill(first);
-  await pass(3);
-  expect(await replicasAt(staying)).toEqual(listed(leaving));
-  const replica = `slave db${leaving}:6379 db${leaving} 6379 @ kvorum db${first} 6379`;
-  // A node that resumes can lack a quorum for a moment, and so leave once more.
-  expect([...new Set(messages)]).toEqual([
-    `+sdown ${replica}`,
-    `+slave ${replica}`,
-    `+sdown master kvorum db${first} 6379`,
-  ]);
-});
+    world.pause(leaving);
+    expect(await replicasAt(staying)).toEqual(listed(staying));
+    world.resume(leaving);
+    await pass(5);
+    expect(await replicasAt(staying)).toEqual(listed(...others));
+    world.kill(first);
+    await pass(3);
+    expect(await replicasAt(staying)).toEqual(listed(leaving));
+    const replica = `slave db${leaving}:6379 db${leaving} 6379 @ kvorum db${first} 6379`;
+    // A node that resumes can lack a quorum for a moment, and so leave once more.
+    expect([...new Set(messages)]).toEqual([
+      `+sdown ${replica}`,
+      `+slave ${replica}`,
+      `+sdown master kvorum db${first} 6379`,
+    ]);
+  },
+);
 
 it("states no role in a replica's reply to the ready check of ioredis, and `master` in every other", async () => {
   const { cluster, time, first, others } = await start();

@@ -37,7 +37,7 @@ it('gives a blocking XREAD an oversized backlog in parts', async () => {
   expect(await drain((id) => ['xread', 'block', 1, 'streams', 'log', id])).toEqual(IDS);
 });
 
-it('answers a blocking XREAD whole if it just fits the limit', async () => {
+it('answers a blocking XREAD whole if it just fits the limit', { tags: 'release' }, async () => {
   const read = ['xread', 'block', 1, 'count', 9, 'streams', 'log', 0];
   expect(await idsOf(...read)).toEqual(IDS.slice(0, 9));
   await redis.call('multi');
@@ -56,7 +56,7 @@ it('delivers an oversized backlog to a group in parts, as new and as pending ent
   expect(await drain((id) => [...read, id])).toEqual(IDS);
 });
 
-it('delivers each entry once when several streams together exceed the limit', async () => {
+it('delivers each entry once when several streams together exceed the limit', { tags: 'release' }, async () => {
   const keys = ['a', 'b', 'c', 'd'];
   for (const [at, key] of keys.entries()) {
     await redis.call('xgroup', 'create', key, 'all', 0, 'mkstream');
@@ -84,15 +84,19 @@ it(
   },
 );
 
-it('XAUTOCLAIM claims every entry of an oversized backlog when its cursor is followed', async () => {
-  await redis.call('xgroup', 'create', 'log', 'claimers', 0);
-  await drain(() => ['xreadgroup', 'group', 'claimers', 'first', 'count', 2, 'streams', 'log', '>']);
-  const claimed: string[] = [];
-  let cursor = '0-0';
-  do {
-    const [next, ...ids] = await idsOf('xautoclaim', 'log', 'claimers', 'second', 0, cursor);
-    claimed.push(...ids);
-    cursor = next;
-  } while (cursor !== '0-0' && claimed.length <= IDS.length);
-  expect(claimed).toEqual(IDS);
-});
+it(
+  'XAUTOCLAIM claims every entry of an oversized backlog when its cursor is followed',
+  { tags: 'release' },
+  async () => {
+    await redis.call('xgroup', 'create', 'log', 'claimers', 0);
+    await drain(() => ['xreadgroup', 'group', 'claimers', 'first', 'count', 2, 'streams', 'log', '>']);
+    const claimed: string[] = [];
+    let cursor = '0-0';
+    do {
+      const [next, ...ids] = await idsOf('xautoclaim', 'log', 'claimers', 'second', 0, cursor);
+      claimed.push(...ids);
+      cursor = next;
+    } while (cursor !== '0-0' && claimed.length <= IDS.length);
+    expect(claimed).toEqual(IDS);
+  },
+);

@@ -127,22 +127,26 @@ it('ignores an owner record whose id is too short', async () => {
   await client.delete(record);
 });
 
-it('the second search for ownerless pages gives linked pages an owner record, and lets the rest be freed', async () => {
-  await fill('linked', 600);
-  const kept = await stored();
-  await fill('unlinked', 600);
-  for (const key of ['linked', 'unlinked'])
-    await client.delete(keyOfId('owner', linkOf((await client.get(key)).value)));
-  await client.delete('unlinked');
-  for (const suffix of ['{0123456789abcdef}', '{without-any-head}1', 'an-id-without-tags1', 'an-id-without-tags2'])
-    await client.put(keyOfId('attachment', suffix), 'junk');
-  const before = await stored();
-  const search = fullPassOf(client, OwnerlessPages);
-  await search();
-  expect(await stored()).toBe(before);
-  await search();
-  expect([await sweep(), await stored()]).toEqual([1, kept]);
-});
+it(
+  'the second search for ownerless pages gives linked pages an owner record, and lets the rest be freed',
+  { tags: 'release' },
+  async () => {
+    await fill('linked', 600);
+    const kept = await stored();
+    await fill('unlinked', 600);
+    for (const key of ['linked', 'unlinked'])
+      await client.delete(keyOfId('owner', linkOf((await client.get(key)).value)));
+    await client.delete('unlinked');
+    for (const suffix of ['{0123456789abcdef}', '{without-any-head}1', 'an-id-without-tags1', 'an-id-without-tags2'])
+      await client.put(keyOfId('attachment', suffix), 'junk');
+    const before = await stored();
+    const search = fullPassOf(client, OwnerlessPages);
+    await search();
+    expect(await stored()).toBe(before);
+    await search();
+    expect([await sweep(), await stored()]).toEqual([1, kept]);
+  },
+);
 
 it('frees the pages whose owner record names an empty, oversized or hidden key', async () => {
   const id = '{0123456789abcdef}';

@@ -53,7 +53,7 @@ it('refuses an unknown cursor, and one of another database', async () => {
   expect([replies[0], replies[2]]).toEqual(Array(2).fill('-ERR invalid cursor\r\n'));
 });
 
-it('runs a script that another gateway has loaded or evaluated, also in a MULTI', async () => {
+it('runs a script that another gateway has loaded or evaluated, also in a MULTI', { tags: 'release' }, async () => {
   await one.call('script', 'load', 'return 1');
   await one.call('eval', 'return 2', 0);
   const calls = ['return 1', 'return 2'].map((source) => ['evalsha', shaOf(source), 0]);

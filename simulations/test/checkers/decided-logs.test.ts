@@ -85,7 +85,7 @@ describe('the decided logs', () => {
     expect(logs.complaints.at(-1)).toBe('and 30 more like these');
   });
 
-  it('count entries and confirmations correctly over three million reports', () => {
+  it('count entries and confirmations correctly over three million reports', { tags: 'release' }, () => {
     const logs = new DecidedLogs();
     const reports = 3_000_000;
     const startMs = performance.now();

@@ -95,7 +95,7 @@ test('import warns that it does not apply a TTL to an unchanged key', async () =
   expect((await pipe('{"key":"a","value":"1","ttlMs":5000}')).err).toContain('not applied to 1 unchanged key');
 });
 
-test('the largest key and value survive the round trip', async () => {
+test('the largest key and value survive the round trip', { tags: 'release' }, async () => {
   const [key, value] = [Buffer.alloc(1024, 1), Buffer.alloc(1 << 20, 1)];
   await cluster().client.put(key, value);
   const { out } = await run(['export']);

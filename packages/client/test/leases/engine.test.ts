@@ -90,7 +90,7 @@ describe('renewal', () => {
 });
 
 describe('parts', () => {
-  it('renews and revokes a part that another client has added', () => {
+  it('renews and revokes a part that another client has added', { tags: 'release' }, () => {
     const { cluster, ann, ben } = setUp();
     const lease = ann.grant();
     ben.attach(lease.id, awayOf(lease));

@@ -9,7 +9,7 @@ import { refusal, sharedCluster } from '../shared-cluster.ts';
 const cluster = await sharedCluster();
 const { client } = cluster;
 
-it('reserves rarely while a client contends only with itself', async () => {
+it('reserves rarely while a client contends only with itself', { tags: 'release' }, async () => {
   const own = await cluster.connect();
   const acquire = vi.spyOn(Reservation.prototype, 'acquire');
   onTestFinished(() => acquire.mockRestore());

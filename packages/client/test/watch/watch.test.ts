@@ -259,28 +259,32 @@ describe('under faults', () => {
     await until(() => !mirror.isStale && mirror.has('k'));
   });
 
-  it('a watch resets when the history has moved on at every member, and a mirror reports the differences', async () => {
-    await using cluster = await startTestCluster({ nodes: 1, partitions: 2 });
-    const client = await cluster.connect();
-    await client.cluster.setHistory({ bytes: 4 * 1024 * 1024 });
-    await Promise.all([client.put('kept', '1'), client.put('gone', '1')]);
-    await using watch = client.watch({ prefix: '' });
-    await using mirror = await client.mirror('');
-    await watch.ready;
-    const changes: string[] = [];
-    mirror.onChange(({ type, keyText }) => changes.push(`${type} ${keyText}`));
-    cluster.partition([client]);
-    const value = new Uint8Array(1_000_000);
-    for (let bytes = 0; bytes <= limits.watchHistoryBytesPerGroupMax + value.length; bytes += value.length)
-      await cluster.client.put('gone', value, PATIENT);
-    await cluster.client.delete('gone', PATIENT);
-    cluster.heal();
-    await until(() => !mirror.has('gone'));
-    // A put may have been in flight when the network was split.
-    expect([changes.filter((change) => change !== 'put gone'), mirror.size]).toEqual([['delete gone'], 1]);
-    expect(await take(watch, 1, isReset)).toMatchObject([{ reason: 'compacted' }]);
-    expect(await shown(watch, 2)).toEqual(['kept=1', 'synced']);
-  });
+  it(
+    'a watch resets when the history has moved on at every member, and a mirror reports the differences',
+    { tags: 'release' },
+    async () => {
+      await using cluster = await startTestCluster({ nodes: 1, partitions: 2 });
+      const client = await cluster.connect();
+      await client.cluster.setHistory({ bytes: 4 * 1024 * 1024 });
+      await Promise.all([client.put('kept', '1'), client.put('gone', '1')]);
+      await using watch = client.watch({ prefix: '' });
+      await using mirror = await client.mirror('');
+      await watch.ready;
+      const changes: string[] = [];
+      mirror.onChange(({ type, keyText }) => changes.push(`${type} ${keyText}`));
+      cluster.partition([client]);
+      const value = new Uint8Array(1_000_000);
+      for (let bytes = 0; bytes <= limits.watchHistoryBytesPerGroupMax + value.length; bytes += value.length)
+        await cluster.client.put('gone', value, PATIENT);
+      await cluster.client.delete('gone', PATIENT);
+      cluster.heal();
+      await until(() => !mirror.has('gone'));
+      // A put may have been in flight when the network was split.
+      expect([changes.filter((change) => change !== 'put gone'), mirror.size]).toEqual([['delete gone'], 1]);
+      expect(await take(watch, 1, isReset)).toMatchObject([{ reason: 'compacted' }]);
+      expect(await shown(watch, 2)).toEqual(['kept=1', 'synced']);
+    },
+  );
 
   it('a restore resets a watch, and its mirror ends up with the restored keys', async () => {
     await using cluster = await startTestCluster({ nodes: 1, partitions: 2 });

@@ -65,11 +65,15 @@ it('a run whose operations all fail prints the reason', async () => {
   expect(output + errors).toContain('does not know');
 });
 
-it('traffic is shown, and a link that exceeds --max-link-traffic makes the run invalid', async () => {
-  const flags = '-w kafka --node-count 2 --time-limit 2 --rate 50 --seeds 1';
-  expect(await run(flags)).toBe(0);
-  expect(output).toMatch(/ traffic +[1-9]\d* bytes between nodes per operation, at most [1-9]\d* per second/);
-  expect(await run(`${flags} --max-link-traffic 0.001`)).toBe(1);
-  expect(output).toMatch(/- flood: n\d sent .* raise --max-link-traffic\n/);
-  expect(await run(`${flags} --max-link-traffic none`)).toBe(254);
-});
+it(
+  'traffic is shown, and a link that exceeds --max-link-traffic makes the run invalid',
+  { tags: 'release' },
+  async () => {
+    const flags = '-w kafka --node-count 2 --time-limit 2 --rate 50 --seeds 1';
+    expect(await run(flags)).toBe(0);
+    expect(output).toMatch(/ traffic +[1-9]\d* bytes between nodes per operation, at most [1-9]\d* per second/);
+    expect(await run(`${flags} --max-link-traffic 0.001`)).toBe(1);
+    expect(output).toMatch(/- flood: n\d sent .* raise --max-link-traffic\n/);
+    expect(await run(`${flags} --max-link-traffic none`)).toBe(254);
+  },
+);

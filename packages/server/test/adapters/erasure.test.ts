@@ -80,7 +80,7 @@ it('an erasure drops the groups written before it, and later writes survive a re
   await reopened.close();
 });
 
-it('an erasure leaves a ballast file that is large enough for the next start', async () => {
+it('an erasure leaves a ballast file that is large enough for the next start', { tags: 'release' }, async () => {
   const { directory, storages } = await setUp();
   storages.rebuild.abandonWrites();
   await new Promise<void>((done) => storages.rebuild.erase([MARK], done));

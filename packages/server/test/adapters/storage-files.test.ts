@@ -42,7 +42,7 @@ it('a WAL reopens unchanged after many segments and oversized entries, and keeps
   expect(names.filter((name) => statSync(path.join(directory, name)).size === SEGMENT_BYTES).length).toBeGreaterThan(2);
 });
 
-it.runIf(isPosix)('a file whose preallocation fails is truncated to zero bytes', () => {
+it.runIf(isPosix)('a file whose preallocation fails is truncated to zero bytes', { tags: 'release' }, () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-log-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   // As on a full disk, what is written behind the middle of the file fails. In a process of its own: the limit comes

@@ -77,7 +77,7 @@ it('flush writes the pending repeat counts once', () => {
   expect(lines.length).toBe(2);
 });
 
-it('bounds its lines and timers when events name 10,000 different peers', () => {
+it('bounds its lines and timers when events name 10,000 different peers', { tags: 'release' }, () => {
   const { log, lines, clock } = start();
   for (let n = 0; n < 10_000; n += 1) log.warn('x', { event: 'peer.suspected', peer: `n${n}` });
   expect(lines.length).toBeLessThanOrEqual(4097);

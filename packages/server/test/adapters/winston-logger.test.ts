@@ -38,7 +38,7 @@ it('the text format prints the stack below the message at level debug', () => {
   expect(text).toMatch(/error a fault\nError: a fault\n {4}at somewhere\n$/);
 });
 
-it('text in colour has the level coloured', () => {
+it('text in colour has the level coloured', { tags: 'release' }, () => {
   expect(written({ format: 'text', color: true }, CALLS)).toContain('\u001b[');
 });
 
@@ -56,7 +56,7 @@ it('the JSON format prints one object per line, with all fields', () => {
   expect(lines.length).toBe(3);
 });
 
-it('format tokens in a message stay text, and its fields are kept', () => {
+it('format tokens in a message stay text, and its fields are kept', { tags: 'release' }, () => {
   const messages = [...'scdjifoO%'].map((token) => `/data/100%${token} and %${token}`);
   const fields = { event: 'peer.bad-frame', peer: '%s', stack: 'at somewhere' };
   const calls = `for (const message of ${JSON.stringify(messages)}) logger.warn(message, ${JSON.stringify(fields)});`;

@@ -50,7 +50,7 @@ it('a leader whose flush hangs reports a stalled disk, hands over, and leads aga
   expect(server.log).toContain('the disk responds again');
 });
 
-it('a group keeps serving while the flushes of all its members hang', () => {
+it('a group keeps serving while the flushes of all its members hang', { tags: 'release' }, () => {
   const { cluster, leader, write } = setUp(() => true);
   cluster.run(8000);
   const current = leader();

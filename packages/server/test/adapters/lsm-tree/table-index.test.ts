@@ -48,7 +48,7 @@ it('a commit leaves no table file if the disk has no space for the temporary ind
   expect(tablesIn(own)).toEqual([]);
 });
 
-it('finds every key and range when only one index page fits into the cache', async () => {
+it('finds every key and range when only one index page fits into the cache', { tags: 'release' }, async () => {
   const tree = await openTree(files);
   for (let number = 0; number <= 2 * KEYS; number += 1) {
     const found = tree.get(longKey(number));

@@ -134,7 +134,7 @@ it("neither node rebuilds if a peer's scrub finds damage too, and both keep serv
   expect([cluster.server(2).disposed, server.node.healthy]).toEqual([[], true]);
 });
 
-it('a damaged node does not rebuild until the disk has space for a second copy', () => {
+it('a damaged node does not rebuild until the disk has space for a second copy', { tags: 'release' }, () => {
   const { server, expectObstacle, expectRebuild } = setUp();
   const space = { freeBytes: 1100, reserveBytes: 1000, totalBytes: 10_000, isLow: false, isBacklogged: false };
   Object.assign(server.logStorage, { space });

@@ -62,7 +62,7 @@ function writeKey(cluster: MemoryCluster): void {
   writer.ask(execute(writer.openSession(), [put('a', '1')]));
 }
 
-it('a rebuild fetches a snapshot, because a complete log may be larger than the disk', () => {
+it('a rebuild fetches a snapshot, because a complete log may be larger than the disk', { tags: 'release' }, () => {
   const { cluster, erased } = withFullDisks(3, [3]);
   writeKey(cluster);
   const { node } = cluster.server(3);
@@ -72,7 +72,7 @@ it('a rebuild fetches a snapshot, because a complete log may be larger than the 
   expect(node.group(1)?.log?.compactedIndex).toBeGreaterThan(0);
 });
 
-it('a node that keeps filling its disk rebuilds less and less often', () => {
+it('a node that keeps filling its disk rebuilds less and less often', { tags: 'release' }, () => {
   const { cluster } = withFullDisks(3, [3]);
   const server = cluster.server(3);
   for (let second = 0; second < 60; second += 1) {

@@ -1,6 +1,5 @@
 /** How backups and snapshot scans outlast outages, in virtual time. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { sampleOf } from '@kvorum/test-support/sample';
 import { refusal } from '../../../../src/core/messages/replies.ts';
 import { PinReads } from '../../../../src/core/features/snapshots/pin-reads.ts';
 import { BackupRig, CLIENT, KEYS } from './backup-rig.ts';
@@ -32,7 +31,7 @@ describe('a backup', () => {
     expect(await rig.backUp(() => cutFor(rig, 20_000, (one) => one === CLIENT))).toMatchObject(AT_FIRST_ATTEMPT);
   });
 
-  it.each(sampleOf([COORDINATOR, 3], 2))('that has read for 20 s waits 15 s for a silent n%i', async (node) => {
+  it.each([COORDINATOR, 3])('that has read for 20 s waits 15 s for a silent n%i', { tags: 'release' }, async (node) => {
     const rig = await BackupRig.start();
     const backup = await rig.backUp(() => rig.sleep(20_000).then(() => cutFor(rig, 15_000, (one) => one === node)));
     expect(backup).toMatchObject(AT_FIRST_ATTEMPT);
@@ -46,7 +45,7 @@ describe('a backup', () => {
     expect(backup.tookMs).toBeLessThan(12_000);
   });
 
-  it('pauses writers only briefly when a leader has a slow disk', async () => {
+  it('pauses writers only briefly when a leader has a slow disk', { tags: 'release' }, async () => {
     const rig = await BackupRig.start();
     rig.startWriting();
     rig.slowDisk(2, 600);
@@ -76,22 +75,26 @@ describe('a backup', () => {
     expect(backup.tookMs).toBeLessThan(5000);
   });
 
-  it('reads large groups side by side, and a page waits beyond its timeout behind the others', async () => {
-    const rig = await BackupRig.start();
-    await addKeys(rig, 3600);
-    const { add } = PinReads.prototype;
-    const busyUntilMs = rig.nowMs + 3000;
-    const groupsAsked = new Set<PinReads>();
-    const spy = vi.spyOn(PinReads.prototype, 'add').mockImplementation(function (query, read, waiter) {
-      if (rig.nowMs >= busyUntilMs) return add.call(this, query, read, waiter);
-      groupsAsked.add(this);
-      return query.key.length === 0 ? add.call(this, query, read, waiter) : waiter.reply(OVER_SHARE);
-    });
-    onTestFinished(() => spy.mockRestore());
-    for (let ms = 0; ms < 3000; ms += 500) void rig.sleep(ms).then(() => rig.client.count({ prefix: 'other' }));
-    expect(await rig.backUp(undefined, { timeoutMs: 1000 })).toMatchObject({ keys: KEYS.length + 3600, attempts: 1 });
-    expect(groupsAsked.size).toBeGreaterThan(1);
-  });
+  it(
+    'reads large groups side by side, and a page waits beyond its timeout behind the others',
+    { tags: 'release' },
+    async () => {
+      const rig = await BackupRig.start();
+      await addKeys(rig, 3600);
+      const { add } = PinReads.prototype;
+      const busyUntilMs = rig.nowMs + 3000;
+      const groupsAsked = new Set<PinReads>();
+      const spy = vi.spyOn(PinReads.prototype, 'add').mockImplementation(function (query, read, waiter) {
+        if (rig.nowMs >= busyUntilMs) return add.call(this, query, read, waiter);
+        groupsAsked.add(this);
+        return query.key.length === 0 ? add.call(this, query, read, waiter) : waiter.reply(OVER_SHARE);
+      });
+      onTestFinished(() => spy.mockRestore());
+      for (let ms = 0; ms < 3000; ms += 500) void rig.sleep(ms).then(() => rig.client.count({ prefix: 'other' }));
+      expect(await rig.backUp(undefined, { timeoutMs: 1000 })).toMatchObject({ keys: KEYS.length + 3600, attempts: 1 });
+      expect(groupsAsked.size).toBeGreaterThan(1);
+    },
+  );
 });
 
 describe('a snapshot scan', () => {

@@ -54,7 +54,7 @@ it('counts the memory that a storage keeps for snapshots, once for all that shar
   expect(errorOf(rig.open())).toBeUndefined();
 });
 
-it('charges a snapshot for the whole log entry that a short value keeps in memory', () => {
+it('charges a snapshot for the whole log entry that a short value keeps in memory', { tags: 'release' }, () => {
   const rig = rigWith(1_000_000);
   const refusals: unknown[] = [];
   rig.hold = (message) => (isStep(message, 'refused') && refusals.push(message), false);
@@ -89,6 +89,7 @@ it('flushes for large entries that change nothing, so that the log can be trimme
 
 it.each(['clusterSnapshotsMax', 'watchesPerNodeMax'])(
   'evicts the newest snapshot of the largest holder for another client at %s',
+  { tags: 'release' },
   (limit) => {
     const rig = new SnapshotRig(3, { settings: settingsWith({ limits: { [limit]: 3 } }) });
     const [oldest, , newest] = Array.from({ length: 3 }, () => rig.open().wait());

@@ -6,7 +6,6 @@ import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { putWith, step, ttl } from '@kvorum/test-support/core/rig';
 import { ANONYMOUS, Caller, get, toGroup } from '@kvorum/test-support/core/secured-cluster';
 import { b, put, text } from '@kvorum/test-support/core/values';
-import { sampleOf } from '@kvorum/test-support/sample';
 import type { GroupReplica } from '../../../../src/core/replication/group-replica.ts';
 import { nodeRequest, soleOutcome } from '../../../../src/core/messages/sole-command.ts';
 import { absent, commit, decide, distributed, forget, gist, once, prepare, resolve, tagsOf } from './commands.ts';
@@ -223,7 +222,7 @@ describe('the largest transactions', () => {
     expect(client.write(increment(...tags.slice(1)))).toBe('committed');
   });
 
-  it('span all partitions with 1,000 checks and operations', () => {
+  it('span all partitions with 1,000 checks and operations', { tags: 'release' }, () => {
     const cluster = MemoryCluster.form(1, { partitions: 70 });
     const client = new Client(cluster);
     const tags = tagsOf(70);
@@ -241,7 +240,7 @@ describe('the largest transactions', () => {
     cluster.until(() => client.leftovers === 0);
   });
 
-  it.each(sampleOf([1, 2], 2))('write over 1 MiB in group %i and read 1 MiB in another', (written) => {
+  it.each([1, 2])('write over 1 MiB in group %i and read 1 MiB in another', { tags: 'release' }, (written) => {
     const cluster = MemoryCluster.form(3);
     const client = new Client(cluster);
     const value = 'v'.repeat(2 ** 20);

@@ -60,7 +60,7 @@ it('an identical prepare in the log does not make a prepare count as a retry', (
   expect(isRepeat(request, new Rig().state, [{ kind: 'command', payload }])).toBe(false);
 });
 
-it('the largest intent fits into a snapshot', () => {
+it('the largest intent fits into a snapshot', { tags: 'release' }, () => {
   const rig = new Rig();
   const keys = names(1000, 'k'.repeat(1018));
   rig.run(putAll(keys, ttl(100)));

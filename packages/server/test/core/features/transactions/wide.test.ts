@@ -32,7 +32,7 @@ it('a wide transaction that meets a lock waits there, and holds only the earlier
   expect(waiting.map(({ name }) => name)).toEqual(['prepare 1', 'prepare 30']);
 });
 
-it('wide and narrow transactions on the same keys all commit, without any timeout', () => {
+it('wide and narrow transactions on the same keys all commit, without any timeout', { tags: 'release' }, () => {
   const groups = newGroups();
   const lists = [KEYS, KEYS.toReversed(), KEYS.slice(3), [KEYS[60], KEYS[5]], [KEYS[20], KEYS[69]], KEYS.slice(1)];
   const all = lists.map((keys) => groups.enqueue(groups.request(increment(keys))));

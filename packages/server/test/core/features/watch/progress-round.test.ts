@@ -31,7 +31,7 @@ it('idle watches on a crowded connection get progress reports in turn, all withi
   expect([1, 2, 3, 4].map(() => reached([lone], 1))).toEqual([1, 1, 1, 1]);
 });
 
-it('every watch gets every progress report while its member cannot reach the leader', () => {
+it('every watch gets every progress report while its member cannot reach the leader', { tags: 'release' }, () => {
   const { rig, streams, reached } = crowded();
   rig.replica().leader = 'unreachable';
   rig.clock.advance(3 * WATCH_PROGRESS_MS);

@@ -15,13 +15,16 @@ import {
   VERSION_5,
 } from '@kvorum/test-support/core/rig';
 import { b, put } from '@kvorum/test-support/core/values';
+import { sampleOf } from '@kvorum/test-support/sample';
 
 const LEASES = [1, 2, 3, 4, 5, 6];
 
-describe.each<[string, (rig: Rig) => unknown]>([
+const endings: [string, (rig: Rig) => unknown][] = [
   ['a fence', (rig) => rig.run(fence())],
   ['a recovery', (rig) => Object.assign(rig, { header: undefined }).apply([{ type: 'recover', after: 0 }])],
-])('%s', (_, end) => {
+];
+
+describe.each(sampleOf(endings, 2))('%s', (_, end) => {
   function ended(header = VERSION_5) {
     const rig = Object.assign(new Rig(), { header });
     for (const id of LEASES) rig.runAll([grant(id), lock('l', id), putAll(names(1000, `${id}`), leased(id))]);

@@ -322,7 +322,7 @@ describe('from cluster version 5', () => {
     expect(stored.includes('secret')).toBe(false);
   });
 
-  it('keeps all previous values of a large transaction', () => {
+  it('keeps all previous values of a large transaction', { tags: 'release' }, () => {
     const rig = deferring();
     for (const key of names(6)) rig.run(put(key, 'x'.repeat(MIB)));
     rig.flush().run(atomic(names(6).map((key) => step.delete(key))));
@@ -416,7 +416,7 @@ describe('trimming', () => {
     expect([resume(rig, '', 0, 1), historyIn(rig).view.floor]).toEqual([undefined, 1]);
   });
 
-  it("keeps the stored history between 95% and 100% of the group's share", () => {
+  it("keeps the stored history between 95% and 100% of the group's share", { tags: 'release' }, () => {
     const rig = recording();
     rig.header = { ...HEADER, shares: 4 };
     rig.run(setHistory({ bytes: 4_000_000 }));

@@ -83,7 +83,7 @@ it('after a restart, reports a due deadline without reading storage, and the exa
   expect(state.machine.dueInMs?.(state.applied)).toBe(4999);
 });
 
-it('removes a bounded number of results per entry, and one more for each that it stores', () => {
+it('removes a bounded number of results per entry, and one more for each that it stores', { tags: 'release' }, () => {
   const rig = new Rig();
   const increments = (from: number) => names(800).map((_, place) => increment(from + place));
   for (const from of [0, 800, 1600]) rig.runAll(increments(from));

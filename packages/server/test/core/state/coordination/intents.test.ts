@@ -259,7 +259,7 @@ describe('after a recovery', () => {
 });
 
 describe('a group refuses further prepares', () => {
-  it('at its limit of intents, all of which one finish ends', () => {
+  it('at its limit of intents, all of which one finish ends', { tags: 'release' }, () => {
     const rig = new Rig();
     const shares = names(INTENTS_PER_GROUP_MAX).map((key) => prepare([step.put(key, 'v')]));
     const intents = [0, 1, 2, 3].flatMap((part) =>
