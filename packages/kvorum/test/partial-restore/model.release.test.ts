@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { objectsOf } from '@kvorum/test-support/cli/cluster-session';
-import { completeOr, sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import { items, startRig } from './rig.ts';
 
 const DATABASES = ['0', '11'];
@@ -42,7 +42,7 @@ const round = fc.record({
   prefix: fc.constantFrom('a', 'a/'),
 });
 
-const seeds = sampleOf(seedsUpTo(completeOr(12, 3)), 12);
+const seeds = seedsUpTo(completeOr(12, 3));
 
 test.each(seeds)('a restore and its rerun match the model with seed %i', async (seed) => {
   const { redis, backUp, restore } = await startRig(1 + (seed % 3));
