@@ -9,7 +9,7 @@ import { unlistedAccount } from '@kvorum/common/internal';
 import type { TestCluster } from '@kvorum/testing/cluster';
 import { RedisGateway } from '../../packages/redis/src/index.ts';
 import { RespClient } from './resp-client.ts';
-import { prepareRedisThread } from '../../packages/server/src/adapters/process/v8-flags.ts';
+import { setV8Flags } from '../../packages/server/src/adapters/process/v8-flags.ts';
 
 /**
  * Each call stands for another node, which may see an earlier cluster version. Closing it throws the unexpected errors
@@ -37,7 +37,7 @@ export async function serveRedis(
     metrics,
     release: '0.0.0',
     startThread: (program) => {
-      prepareRedisThread();
+      setV8Flags();
       return new Worker(program, { eval: true, execArgv: [] });
     },
     onError: (error) => errors.push(error),

@@ -4,7 +4,6 @@ import type { Limits, Logger, Metrics } from '@kvorum/common';
 import { showSize } from '@kvorum/common/internal';
 import type { ClientRegistry } from './adapters/clients/client-registry.ts';
 import { collectGarbage, heapUse } from './adapters/process/heap.ts';
-import { setOptimizing } from './adapters/process/v8-flags.ts';
 import type { MemoryHost, Pressure } from './adapters/process/memory-watch.ts';
 import { MemoryWatch } from './adapters/process/memory-watch.ts';
 import { systemClock } from './adapters/process/system-clock.ts';
@@ -56,7 +55,6 @@ export function watchMemory(
   };
   const onPressure = (pressure: Pressure): void => {
     Object.assign(limits, limitsWithin(budget.bytes, pressure !== 'none'));
-    setOptimizing(pressure === 'none');
     gauge.set(PRESSURES.indexOf(pressure));
     if (pressure !== 'none') logger.warn(pressureWarning(pressure), { event: `memory.${pressure}` });
   };

@@ -30,7 +30,6 @@ import { tokenCredential } from './adapters/http/request-guard.ts';
 import type { SocketBudget } from './adapters/http/socket-budget.ts';
 import { watchSaturation } from './adapters/process/saturation.ts';
 import { startThread } from './adapters/process/start-thread.ts';
-import { prepareRedisThread } from './adapters/process/v8-flags.ts';
 import { isValidFor } from './adapters/tls/certificate-names.ts';
 import { TlsAcceptor } from './adapters/tls/tls-acceptor.ts';
 import { callerOf, ownClientOf } from './callers.ts';
@@ -111,10 +110,7 @@ export async function openRedisPort(at: Address, dependencies: RedisPortDependen
     metrics,
     release: packageVersion(),
     sentinelName: flags.redisSentinelName,
-    startThread: (program) => {
-      prepareRedisThread();
-      return startThread('redis', program, YOUNG_GENERATION_MIB, STACK_MIB);
-    },
+    startThread: (program) => startThread('redis', program, YOUNG_GENERATION_MIB, STACK_MIB),
     onError: (error) => {
       const cause = error instanceof Error ? error.stack : String(error);
       logger.error(`a Redis command failed unexpectedly: ${cause}`, { event: 'redis.failed' });

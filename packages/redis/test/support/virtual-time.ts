@@ -5,7 +5,7 @@ import { Worker } from 'node:worker_threads';
 import { SystemClock, SystemRandom } from '@kvorum/client';
 import { onTestFinished, vi } from 'vitest';
 import type { World } from '../../../../simulations/src/world/world.ts';
-import { prepareRedisThread } from '../../../server/src/adapters/process/v8-flags.ts';
+import { setV8Flags } from '../../../server/src/adapters/process/v8-flags.ts';
 
 const WAIT_MS_MAX = 300_000;
 
@@ -52,7 +52,7 @@ export class VirtualTime {
 
   /** Starts a gateway's thread, which answers each message with one of its own. */
   startThread(program: string): Worker {
-    prepareRedisThread();
+    setV8Flags();
     const worker = new Worker(program, { eval: true, execArgv: [] });
     const post = worker.postMessage.bind(worker);
     const emit = worker.emit.bind(worker);

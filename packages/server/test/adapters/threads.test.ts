@@ -6,7 +6,6 @@ import path from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { isLinux } from '@kvorum/test-support/servers/platform';
 import { startThread } from '../../src/adapters/process/start-thread.ts';
-import { restoreDuringStart } from '../../src/adapters/process/v8-flags.ts';
 import type * as StorageThread from '../../src/adapters/process/storage-thread.ts';
 import { ReaderThreads } from '../../src/adapters/storage/reader-threads.ts';
 import type { StorageView } from '../../src/adapters/storage/storage-files.ts';
@@ -16,22 +15,6 @@ function temporaryDirectory(): string {
   onTestFinished(() => rmSync(directory, { recursive: true }));
   return directory;
 }
-
-it('restores a flag at once and repeatedly while a thread starts, and no longer', async () => {
-  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
-  onTestFinished(() => void vi.useRealTimers());
-  // The thread must not end by itself: its exit restores the flag too, and can be reported in the same turn as its
-  // start.
-  const [thread, restore] = [startThread('test', 'setInterval(() => {}, 3_600_000)', 1), vi.fn()];
-  onTestFinished(async () => void (await thread.terminate()));
-  restoreDuringStart(thread, restore);
-  expect(restore).toHaveBeenCalledOnce();
-  vi.advanceTimersToNextTimer();
-  expect(restore).toHaveBeenCalledTimes(2);
-  await once(thread, 'online');
-  expect(restore).toHaveBeenCalledTimes(3);
-  expect(vi.getTimerCount()).toBe(0);
-});
 
 describe('reader threads', () => {
   function setUp(start: typeof startThread, descriptorsMax?: number) {

@@ -1,16 +1,14 @@
 import { defaultLimits } from '@kvorum/common';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { heapUse } from '../../src/adapters/process/heap.ts';
-import { setOptimizing } from '../../src/adapters/process/v8-flags.ts';
 import { systemClock } from '../../src/adapters/process/system-clock.ts';
 import { ceilingOf, limitsWithin, MEMORY_BYTES_MIN } from '../../src/config/memory-shares.ts';
 import { watchMemory } from '../../src/node-memory.ts';
 
 vi.mock('../../src/adapters/process/heap.ts');
-vi.mock('../../src/adapters/process/v8-flags.ts');
 vi.mock('node:perf_hooks');
 
-it('a node stops optimizing and lowers its limits while memory is short, undoes both afterwards, and ends its readers near the budget', () => {
+it('a node lowers its limits while memory is short, restores them afterwards, and ends its readers near the budget', () => {
   let nowMs = 0;
   vi.spyOn(systemClock, 'monotonicMs').mockImplementation(() => nowMs);
   vi.spyOn(systemClock, 'setTimer').mockReturnValue(() => undefined);
@@ -34,12 +32,10 @@ it('a node stops optimizing and lowers its limits while memory is short, undoes 
   };
 
   hold(1.1);
-  expect(vi.mocked(setOptimizing).mock.calls).toEqual([[false]]);
   expect(limits.pendingBytesPerNodeMax).toBe(pendingBytesPerNodeMax / 2);
   expect(memory.warning).toContain('memory is short');
 
   hold(0.2);
-  expect(vi.mocked(setOptimizing).mock.calls).toEqual([[false], [true]]);
   expect(limits.pendingBytesPerNodeMax).toBe(pendingBytesPerNodeMax);
   expect(memory.warning).toBeUndefined();
 

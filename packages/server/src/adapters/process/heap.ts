@@ -1,7 +1,7 @@
 /** The calling thread's JavaScript heap, and the buffers that it keeps alive. */
 import { getHeapStatistics } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { exposeGc, sweepBuffersAtOnce } from './v8-flags.ts';
+import { exposeGc } from './v8-flags.ts';
 
 /**
  * V8's collection function. Not named `gc`: a thread that starts later has that global, and its bundle could not
@@ -21,17 +21,8 @@ export function heapUse(): { readonly bytes: number; readonly limitShare: number
   };
 }
 
-/**
- * Collects garbage, for a node that is short of memory. From then on, all threads free dead buffers before a collection
- * returns, which costs speed.
- */
-export function collectGarbage(generation: 'young' | 'all'): void {
-  sweepBuffersAtOnce();
-  collect(generation);
-}
-
 /** Forces a collection. V8 has no budget for buffers, and lets up to 100 MiB of dead ones pile up in each thread. */
-function collect(generation: 'young' | 'all'): void {
+export function collectGarbage(generation: 'young' | 'all'): void {
   if (exposedGc === undefined) {
     exposeGc();
     exposedGc = runInNewContext('gc') as NonNullable<typeof exposedGc>;
@@ -50,9 +41,9 @@ export function garbageLimit(bytesMax: number): () => void {
     leastSinceYoung = Math.min(leastSinceYoung, heapUse().bytes);
     if (heapUse().bytes - leastSinceYoung < bytesMax / 2) return;
     leastSinceAll = Math.min(leastSinceAll, leastSinceYoung);
-    collect('young');
+    collectGarbage('young');
     const isPromoted = heapUse().bytes - leastSinceAll >= bytesMax;
-    if (isPromoted) collect('all');
+    if (isPromoted) collectGarbage('all');
     leastSinceYoung = heapUse().bytes;
     if (isPromoted) leastSinceAll = leastSinceYoung;
   };
