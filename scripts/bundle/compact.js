@@ -6,20 +6,16 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { minifySync, parseSync, Visitor } from 'rolldown/utils';
-import { withPlainMembers } from './plain-members.js';
 
 const OPTIONS = { compress: false, mangle: { keepNames: true }, codegen: { removeWhitespace: false } };
-/** The scripts that every write passes, also through the Redis port. */
-const HOT = /^(?:server-(?:node|server|callers|client|redis)-|(?:tree|redis)-thread)/;
 const NEEDLESS_SPACE = /\t+|(?<=[,:;=&|(){}]) | (?=[:=&|(){}])/g;
 
 /** Shrinks the scripts of a directory, but not those of its subdirectories. */
 export function compactScripts(directory) {
   const names = readdirSync(directory).filter((each) => /\.c?js$/.test(each));
-  for (const [place, name] of names.entries()) {
+  for (const name of names) {
     const file = path.join(directory, name);
-    const text = readFileSync(file, 'utf8');
-    const source = HOT.test(name) ? withPlainMembers(text, place) : text;
+    const source = readFileSync(file, 'utf8');
     const { code, errors } = minifySync(name, source, { ...OPTIONS, module: name.endsWith('.js') });
     if (errors.length > 0) throw new AggregateError(errors, `cannot compact ${file}`);
     writeFileSync(file, withoutSpaces(name, code));
