@@ -323,7 +323,7 @@ describe('a transfer that is interrupted', () => {
 
   it('resumes after the last received key when the sender restarts', () => {
     const pair = interrupted([2]);
-    pair.sender.sending.close();
+    pair.sender.sending.stop();
     pair.receiver.incarnation = 2;
     pair.receiver.rounds(1);
     expectResumed(pair);
@@ -545,8 +545,8 @@ describe('a transfer, from start to cleanup,', () => {
       expect(pair.sender.storage.openViews).toBe(1);
     }
     pair.receiver.receiving.fetch(GROUP, 2, 10);
-    pair.sender.sending.close();
-    pair.receiver.receiving.close();
+    pair.sender.sending.stop();
+    pair.receiver.receiving.stop();
     expect(pair.sender.storage.openViews).toBe(0);
     expect(pair.receiver.storage.aborted).toBe(1);
   });
