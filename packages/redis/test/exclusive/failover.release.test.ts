@@ -63,7 +63,10 @@ it(
     const processed = new Set<string>();
     // A job whose worker lost the reply that assigned it returns as a stalled one.
     const recovery = { lockDuration: 15_000, stalledInterval: 1000, maxStalledCount: 100, runRetryDelay: 100 };
-    app.worker(ports[1], async ({ id }) => void processed.add(id as string), { concurrency: JOBS_AT_ONCE, ...recovery });
+    app.worker(ports[1], async ({ id }) => void processed.add(id as string), {
+      concurrency: JOBS_AT_ONCE,
+      ...recovery,
+    });
 
     const [producer, spareProducer] = [app.queue(ports[0]), app.queue(ports[2])];
     const acknowledged: string[] = [];

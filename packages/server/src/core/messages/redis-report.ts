@@ -1,5 +1,6 @@
 /**
- * What a member with a Redis port tells its peers, and its encoding. cluster/redis-directory.ts has the rules. Stateless.
+ * What a member with a Redis port tells its peers, and its encoding. cluster/redis-directory.ts has the rules.
+ * Stateless.
  */
 import type { Address, NodeId, Reader, Writer } from '@kvorum/common';
 import { NODES_MAX, readAddress, writeAddress } from '@kvorum/common';
