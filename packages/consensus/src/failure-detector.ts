@@ -190,12 +190,12 @@ export class FailureDetector {
   onEnded(peer: NodeId): boolean {
     if (!this.knows(peer) || this.#suspects.has(peer)) return false;
     this.#suspects.add(peer);
-    this.#silentRounds.set(peer, this.#silentRoundsMax);
+    this.#silentRounds.set(peer, this.#silentRoundsMax());
     this.#answered.delete(peer);
     return true;
   }
 
-  get #silentRoundsMax(): number {
+  #silentRoundsMax(): number {
     return Math.ceil(this.timeoutMs / this.delayMs);
   }
 
@@ -203,7 +203,7 @@ export class FailureDetector {
     const suspected: NodeId[] = [];
     const alive = new Set(this.#distant.filter((peer) => !this.#suspects.has(peer)));
     const { calmRounds } = this.#options;
-    const silentRoundsMax = this.#silentRoundsMax;
+    const silentRoundsMax = this.#silentRoundsMax();
     for (const peer of this.#asked) {
       const silentRounds = this.#answered.has(peer) ? 0 : this.#silentRoundsOf(peer) + 1;
       this.#silentRounds.set(peer, silentRounds);

@@ -220,21 +220,21 @@ export class Connection implements Holder, Outlet {
     // Input is still read then, because closing a socket with unread bytes can discard the replies.
     if (hasEnded && this.#outbox.bytes === 0 && socket.writable) socket.end();
     const isFull = session.isAuthenticated ? this.#inboxBytes >= INPUT_BYTES_MAX : !isIdle;
-    if ((this.#isSlowed(this.#inputBytes + session.multi.heldBytes, isIdle) || isFull) && !this.#isEnding)
+    if ((this.#isSlowed(this.#inputBytes() + session.multi.heldBytes, isIdle) || isFull) && !this.#isEnding)
       socket.pause();
     else if (socket.isPaused()) socket.resume();
     this.#watchForStall(isBlocked || hasEnded);
     this.#account();
   }
 
-  get #inputBytes(): number {
+  #inputBytes(): number {
     return this.#parser.bufferedBytes + this.#inboxBytes + this.#stepBytes;
   }
 
   #account(): void {
     const session = this.#session;
-    const largeBytes = this.#slot.has('large') ? this.#inputBytes + session.multi.heldBytes : 0;
-    const heldBytes = this.#inputBytes + session.heldBytes + this.#outbox.bytes - largeBytes;
+    const largeBytes = this.#slot.has('large') ? this.#inputBytes() + session.multi.heldBytes : 0;
+    const heldBytes = this.#inputBytes() + session.heldBytes + this.#outbox.bytes - largeBytes;
     if (session.account !== undefined) session.account.heldBytes = heldBytes;
     session.shared.hold(this, heldBytes);
   }
@@ -303,7 +303,7 @@ export class Connection implements Holder, Outlet {
       // A MULTI keeps the slot until its EXEC.
       if (job.some(isRequest)) this.#slot.end('crowded');
       // The next value of a pipeline queues behind those of other connections.
-      if (this.#inputBytes + this.#session.multi.heldBytes <= REQUEST_BYTES_MAX) this.#slot.end('long');
+      if (this.#inputBytes() + this.#session.multi.heldBytes <= REQUEST_BYTES_MAX) this.#slot.end('long');
       this.#onReplies(replies, false);
     });
   }

@@ -166,7 +166,7 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
       };
       const until = this.#asksForReads ? this.#clock.next() : this.#started;
       this.#waiting.push({ ...common, until, isRead: true, result });
-      this.#asks ||= until > this.#settled;
+      this.#asks ||= until > this.#settled();
       return;
     }
     const tag = this.#clock.next();
@@ -246,7 +246,7 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
    * The timestamp up to which writes can be delivered: no member will write before it, and this member's writes up to
    * it are on every disk.
    */
-  get #settled(): Timestamp {
+  #settled(): Timestamp {
     const members = [...this.#members.values()];
     const acknowledged = Math.min(...members.map((member) => member.acknowledged));
     const { self } = this.#options;
@@ -255,7 +255,7 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
   }
 
   #deliver(): void {
-    const settled = this.#settled;
+    const settled = this.#settled();
     const later = this.#pending.findIndex(({ tag }) => tag > settled);
     for (const { key, tag, value } of this.#pending.splice(0, later < 0 ? Infinity : later)) {
       const pending = this.#cells.get(key).cell.pending.filter((write) => write.tag > tag);

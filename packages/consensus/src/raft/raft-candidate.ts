@@ -26,17 +26,17 @@ export class RaftCandidate {
 
   /** Whether it has the votes of a majority in its term; its own counts once it is on disk. */
   get elected(): boolean {
-    return this.#stands && this.#hasMajority && this.#parts.state.isTermDurable;
+    return this.#stands && this.#hasMajority() && this.#parts.state.isTermDurable;
   }
 
-  get #hasMajority(): boolean {
+  #hasMajority(): boolean {
     return this.#supporters.size >= majorityOf(this.#parts.others.length + 1);
   }
 
   start(): void {
     const { others, outbox, state } = this.#parts;
     for (const member of others) {
-      outbox.send(member, { type: 'ask-pre-vote', term: state.term + 1, ...this.#logEnd });
+      outbox.send(member, { type: 'ask-pre-vote', term: state.term + 1, ...this.#logEnd() });
     }
     this.#standIfSupported();
   }
@@ -48,7 +48,7 @@ export class RaftCandidate {
   }
 
   #standIfSupported(): void {
-    if (this.#hasMajority) this.stand();
+    if (this.#hasMajority()) this.stand();
   }
 
   /** Begins a term, and asks for votes. */
@@ -60,7 +60,7 @@ export class RaftCandidate {
     this.#supporters = new Set([self]);
     outbox.emit({ type: 'standing', term: { number: state.term, node: self } });
     for (const member of others) {
-      outbox.sendAfterPersist(member, { type: 'ask-vote', term: state.term, ...this.#logEnd });
+      outbox.sendAfterPersist(member, { type: 'ask-vote', term: state.term, ...this.#logEnd() });
     }
   }
 
@@ -69,7 +69,7 @@ export class RaftCandidate {
     if (this.#stands) this.#supporters.add(from);
   }
 
-  get #logEnd(): { readonly lastTerm: number; readonly logLength: number } {
+  #logEnd(): { readonly lastTerm: number; readonly logLength: number } {
     const { lastTerm, log } = this.#parts.state;
     return { lastTerm, logLength: log.length };
   }

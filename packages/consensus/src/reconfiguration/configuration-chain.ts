@@ -122,11 +122,11 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
     this.#established = established;
     this.#next = next;
     if (this.isOutdated && !wasOutdated) this.#replaceInstance();
-    else this.#instance.setNewcomers(this.#newcomers);
+    else this.#instance.setNewcomers(this.#newcomers());
   }
 
   onApplied(index: number): boolean {
-    this.#isAtSeal = this.#isSealDecided && index >= this.logLength - 1;
+    this.#isAtSeal = this.#isSealDecided() && index >= this.logLength - 1;
     return this.#isAtSeal;
   }
 
@@ -205,22 +205,22 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
   }
 
   canDefer(input: Input<ChainTypes>): boolean {
-    if (this.#isChanging || (input.type !== 'message' && input.type !== 'persisted' && input.type !== 'read'))
+    if (this.#isChanging() || (input.type !== 'message' && input.type !== 'persisted' && input.type !== 'read'))
       return false;
     const own = this.#forInstance(input);
     return own !== undefined && this.#instance.canDefer(own);
   }
 
   get isFollowing(): boolean {
-    return !this.#isChanging && this.#instance.isFollowing;
+    return !this.#isChanging() && this.#instance.isFollowing;
   }
 
   get isSteady(): boolean {
-    return !this.#isChanging && this.#instance.isSteady;
+    return !this.#isChanging() && this.#instance.isSteady;
   }
 
   get isSettled(): boolean {
-    return !this.#isChanging && this.#instance.isSettled;
+    return !this.#isChanging() && this.#instance.isSettled;
   }
 
   /** @internal */
@@ -243,7 +243,7 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
     return this.#instance.acceptedIndexOf(node);
   }
 
-  get #isChanging(): boolean {
+  #isChanging(): boolean {
     return (
       this.#next !== undefined || this.configuration.number !== this.#established || this.#isFirstRound || this.isSealed
     );
@@ -304,10 +304,10 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
 
   /** A replica that has decided its stop-sign gets to the next configuration by itself. */
   #canCatchUpTo(configuration: number): boolean {
-    return configuration > this.configuration.number && configuration >= this.#established && !this.#isSealDecided;
+    return configuration > this.configuration.number && configuration >= this.#established && !this.#isSealDecided();
   }
 
-  get #isSealDecided(): boolean {
+  #isSealDecided(): boolean {
     return this.isSealed && this.decidedIndex === this.logLength;
   }
 
@@ -355,7 +355,7 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
       members: this.configuration.members,
       learnerRun: this.#learnerRun,
     });
-    instance.setNewcomers(this.#newcomers);
+    instance.setNewcomers(this.#newcomers());
     return instance;
   }
 
@@ -365,12 +365,12 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
    * The members to move to. Undefined if no move is planned, or if this replica is not in the established
    * configuration.
    */
-  get #goal(): readonly NodeId[] | undefined {
+  #goal(): readonly NodeId[] | undefined {
     return this.configuration.number === this.#established ? this.#next : undefined;
   }
 
-  get #newcomers(): readonly NodeId[] {
-    return this.#goal?.filter((node) => !this.configuration.members.includes(node)) ?? [];
+  #newcomers(): readonly NodeId[] {
+    return this.#goal()?.filter((node) => !this.configuration.members.includes(node)) ?? [];
   }
 
   /** The input as the instance should see it; undefined if it belongs to another configuration. */
@@ -414,10 +414,10 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
    * serve at once.
    */
   #stopSignIfReady(replies: Heartbeats): Entry | undefined {
-    const members = this.#goal;
+    const members = this.#goal();
     if (members === undefined || !this.leading || this.isSealed) return undefined;
     const ready = members.filter((node) => node === this.#self || (replies.has(node) && this.#instance.isInSync(node)));
-    const newcomers = this.#newcomers;
+    const newcomers = this.#newcomers();
     if (ready.length < majorityOf(members.length) || newcomers.some((node) => !ready.includes(node))) return undefined;
     // A newcomer may still be busy with other copies.
     const staying = ready.filter((node) => !newcomers.includes(node));

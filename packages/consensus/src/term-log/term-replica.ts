@@ -276,7 +276,7 @@ export abstract class TermReplica<
     }
     this.silentRounds = this.#heardLeader ? 0 : this.silentRounds + 1;
     this.#heardLeader = false;
-    if (!stalled && this.silentRounds >= this.#roundsToWait) this.stand();
+    if (!stalled && this.silentRounds >= this.#roundsToWait()) this.stand();
   }
 
   /**
@@ -284,7 +284,7 @@ export abstract class TermReplica<
    * different one in each term, and the others follow a round later, each when its own round ends. In a new group,
    * whose members do not start at the same time, they follow two rounds later.
    */
-  get #roundsToWait(): number {
+  #roundsToWait(): number {
     if (this.hasTurn(this.#state.term + 1)) return 1;
     return this.#state.term === 0 ? 3 : 2;
   }

@@ -135,7 +135,7 @@ export class Session implements SessionContext {
   }
 
   get store(): Store {
-    return this.#loggedIn.executor.host.store;
+    return this.#loggedIn().executor.host.store;
   }
 
   get client(): Client {
@@ -285,7 +285,7 @@ export class Session implements SessionContext {
     };
   }
 
-  get #loggedIn(): Login {
+  #loggedIn(): Login {
     return this.#login ?? fail('NOAUTH Authentication required.');
   }
 

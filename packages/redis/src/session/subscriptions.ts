@@ -131,7 +131,7 @@ export class Subscriptions implements Subscriber, Claimant {
         this.#deactivate(kind, name);
         this.#confirm(kind, 'unsubscribe', name);
       }
-    if (!this.#needsEvents) this.#services.expiries.leave(this);
+    if (!this.#needsEvents()) this.#services.expiries.leave(this);
     if (this.size === 0) this.clear();
   }
 
@@ -153,7 +153,7 @@ export class Subscriptions implements Subscriber, Claimant {
     this.#onDone?.();
   }
 
-  get #needsEvents(): boolean {
+  #needsEvents(): boolean {
     return KINDS.some((kind) => this.#withEvents[kind].size > 0);
   }
 
@@ -197,7 +197,7 @@ export class Subscriptions implements Subscriber, Claimant {
       };
       const { hub, expiries } = this.#services;
       hub.enter(this);
-      if (this.#needsEvents) expiries.join(this, () => hub.atBarrier(this, onReached));
+      if (this.#needsEvents()) expiries.join(this, () => hub.atBarrier(this, onReached));
       else hub.atBarrier(this, onReached);
     });
   }

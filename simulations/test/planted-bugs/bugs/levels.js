@@ -103,7 +103,7 @@ export const levelBugs = [
         at: 'FollowerReads.#serveFresh',
         find: 'const known = this.#revisions.get(group);',
         replace:
-          'const known = this.#revisions.get(group) ?? (ageMsMax > 0 ? { revision: applied, sent: this.#now } : undefined);',
+          'const known = this.#revisions.get(group) ?? (ageMsMax > 0 ? { revision: applied, sent: this.#now() } : undefined);',
       },
     ],
   },
@@ -174,7 +174,7 @@ export const levelBugs = [
       {
         at: 'FollowerReads.#queryRevision',
         find: 'this.#revisions.set(group, { revision, sent });',
-        replace: 'this.#revisions.set(group, { revision, sent: this.#now });',
+        replace: 'this.#revisions.set(group, { revision, sent: this.#now() });',
       },
     ],
   },

@@ -11,7 +11,7 @@ export const moveBugs = [
     wrong: 'A leader still confirms reads after it has proposed the stop-sign.',
     scenario: 'removed-leader',
     edits: [
-      { at: 'LogReplica.step', find: 'if (!this.#isParking)', replace: 'if (!this.#isCandidate)' },
+      { at: 'LogReplica.step', find: 'if (!this.#isParking())', replace: 'if (!this.#isCandidate())' },
       {
         at: 'SequencePaxos.#onInput',
         find: 'const refusal = this.#refusal();',

@@ -41,7 +41,7 @@ export class Sketch {
     return body === undefined ? sketchOf(DENSE_START, encodeDense(registers)) : sketchOf(SPARSE_START, body);
   }
 
-  get #body(): string {
+  #body(): string {
     return this.value.slice(HEADER_BYTES);
   }
 
@@ -57,15 +57,15 @@ export class Sketch {
   }
 
   mergeInto(registers: Registers): void {
-    if (this.#isDense) mergeDense(registers, this.#body);
-    else mergeSparse(registers, this.#body);
+    if (this.#isDense) mergeDense(registers, this.#body());
+    else mergeSparse(registers, this.#body());
   }
 
   /** Returns a sketch that also counts the elements, or this one if no register changes. */
   with(elements: readonly string[]): Sketch {
     if (elements.length === 0) return this;
     if (this.#isDense) {
-      const body = addToDense(this.#body, elements);
+      const body = addToDense(this.#body(), elements);
       return body === undefined ? this : sketchOf(DENSE_START, body);
     }
     const registers = this.registers();

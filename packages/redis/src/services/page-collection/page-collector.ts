@@ -89,16 +89,16 @@ export class PageCollector {
   async pass(groups: readonly GroupId[]): Promise<number> {
     await Promise.all(groups.map((group) => this.#visit(group)));
     await Promise.all(this.#running.values());
-    return this.#inUse;
+    return this.#inUse();
   }
 
-  get #inUse(): number {
+  #inUse(): number {
     return [...this.#visits.values()].reduce((sum, { inUse }) => sum + inUse, 0);
   }
 
   /** The partitions whose pause is over. */
   #restedGroups(): GroupId[] {
-    const endedMsMax = performance.now() - this.#source.pauseMs(this.#inUse);
+    const endedMsMax = performance.now() - this.#source.pauseMs(this.#inUse());
     const endedMsOf = (group: GroupId): number => this.#visits.get(group)?.endedMs ?? this.#startMs;
     return this.#dependencies.cluster.groups.filter((group) => endedMsOf(group) <= endedMsMax);
   }

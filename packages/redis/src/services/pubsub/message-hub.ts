@@ -189,12 +189,12 @@ export class MessageHub {
     return new FollowedWatch(watch, { onEvent, onLost, onError: this.#onError });
   }
 
-  get #all(): Set<Subscriber> {
+  #all(): Set<Subscriber> {
     return new Set([...this.#subscribers, ...this.#listeners]);
   }
 
   #evictAll(): void {
-    for (const subscriber of this.#all) subscriber.evict('missed');
+    for (const subscriber of this.#all()) subscriber.evict('missed');
   }
 
   async #onEvent(key: string, value: string): Promise<void> {
@@ -242,7 +242,7 @@ export class MessageHub {
    * of its backlog.
    */
   async #relieve(full: Subscriber): Promise<void> {
-    let behind = Array.from(this.#all, (subscriber) => ({ subscriber, bytes: subscriber.backlogBytes }));
+    let behind = Array.from(this.#all(), (subscriber) => ({ subscriber, bytes: subscriber.backlogBytes }));
     for (let waitedMs = 0; ; waitedMs += RELIEF_CHECK_MS) {
       behind = behind.filter(
         ({ subscriber, bytes }) => subscriber.backlogBytes > Math.max(SMALL_BACKLOG_BYTES, bytes / 2),

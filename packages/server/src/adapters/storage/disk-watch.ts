@@ -85,11 +85,11 @@ export class DiskWatch implements DiskSpace {
   }
 
   get freeBytes(): number {
-    return this.#tightest.freeBytes;
+    return this.#tightest().freeBytes;
   }
 
   get reserveBytes(): number {
-    return this.#tightest.reserveBytes;
+    return this.#tightest().reserveBytes;
   }
 
   get isLow(): boolean {
@@ -102,7 +102,7 @@ export class DiskWatch implements DiskSpace {
 
   /** A warning while the free space is near the reserve, but writes are not refused yet. */
   get warning(): string | undefined {
-    const { directory, freeBytes, reserveBytes } = this.#tightest;
+    const { directory, freeBytes, reserveBytes } = this.#tightest();
     if (this.#isLow || freeBytes >= NEARLY_LOW.reserves * reserveBytes) return undefined;
     const effect = `writes may be refused below ${describeBytes(reserveBytes)}`;
     return `only ${describeBytes(freeBytes)} is free in ${directory}, and ${effect}; delete keys or free disk space`;
@@ -117,7 +117,7 @@ export class DiskWatch implements DiskSpace {
    * free space.
    */
   capacityBytes(walBytes: number): number {
-    const volume = this.#tightest;
+    const volume = this.#tightest();
     const { freeBytes, reserveBytes } = volume;
     const ownBytes = volume.dataBytes() + (volume === this.log ? walBytes : 0);
     // One large write can wait although much space is free.
@@ -125,7 +125,7 @@ export class DiskWatch implements DiskSpace {
     return Math.max(0, ownBytes + usableBytes - (1 + RESUME_SHARE) * reserveBytes);
   }
 
-  get #tightest(): Volume {
+  #tightest(): Volume {
     return this.log.headroomBytes < this.state.headroomBytes ? this.log : this.state;
   }
 
@@ -199,7 +199,7 @@ export class DiskWatch implements DiskSpace {
 
   #shouldBeLow(): boolean {
     if (this.room.isFull) return true;
-    const { headroomBytes, reserveBytes } = this.#tightest;
+    const { headroomBytes, reserveBytes } = this.#tightest();
     const nowMs = this.#options.clock.monotonicMs();
     this.#belowSinceMs = headroomBytes < 0 ? (this.#belowSinceMs ?? nowMs) : undefined;
     if (headroomBytes >= 0 || Math.abs(headroomBytes - this.#lastChange.headroomBytes) > SETTLED_SHARE * reserveBytes)
@@ -220,7 +220,7 @@ export class DiskWatch implements DiskSpace {
   }
 
   #report(isLow: boolean): void {
-    const { directory, freeBytes, reserveBytes } = this.#tightest;
+    const { directory, freeBytes, reserveBytes } = this.#tightest();
     const figures = `${describeBytes(freeBytes)} free, the reserve is ${describeBytes(reserveBytes)}`;
     const { logger } = this.#options;
     if (isLow) {

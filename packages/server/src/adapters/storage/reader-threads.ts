@@ -115,7 +115,7 @@ export class ReaderThreads implements Readers {
   }
 
   get hasRoom(): boolean {
-    return (this.#leastBusy?.waiting.length ?? 0) < DEPTH;
+    return (this.#leastBusy()?.waiting.length ?? 0) < DEPTH;
   }
 
   get longestMs(): number {
@@ -124,7 +124,7 @@ export class ReaderThreads implements Readers {
   }
 
   read({ descriptor }: StorageView, position: number, length: number, done: (outcome: ReadOutcome) => void): void {
-    const thread = this.#leastBusy ?? this.#start();
+    const thread = this.#leastBusy() ?? this.#start();
     if (thread === undefined) {
       setImmediate(done, FAILED);
       return;
@@ -151,7 +151,7 @@ export class ReaderThreads implements Readers {
   }
 
   /** A thread that is still starting gets reads only if it is the first. */
-  get #leastBusy(): Thread | undefined {
+  #leastBusy(): Thread | undefined {
     let [least] = this.#threads;
     for (const thread of this.#threads)
       if (thread.isOnline && thread.waiting.length < (least as Thread).waiting.length) least = thread;

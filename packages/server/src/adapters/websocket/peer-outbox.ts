@@ -28,7 +28,7 @@ export class PeerOutbox {
   }
 
   send(frame: Uint8Array): void {
-    if (this.#waiting.length === 0 && !this.#isCongested) return this.#write(frame);
+    if (this.#waiting.length === 0 && !this.#isCongested()) return this.#write(frame);
     this.#waiting.push(frame);
     this.#waitingBytes += frame.length;
   }
@@ -37,12 +37,12 @@ export class PeerOutbox {
     this.#write(frame);
   }
 
-  get #isCongested(): boolean {
+  #isCongested(): boolean {
     return this.#stream.writableLength > SOCKET_BYTES_MAX && this.#stream.writableNeedDrain;
   }
 
   #onDrain(): void {
-    while (this.#waiting.length > 0 && !this.#isCongested) {
+    while (this.#waiting.length > 0 && !this.#isCongested()) {
       const frame = this.#waiting.shift() as Uint8Array;
       this.#waitingBytes -= frame.length;
       this.#write(frame);

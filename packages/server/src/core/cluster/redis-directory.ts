@@ -145,7 +145,7 @@ export class RedisDirectory {
   }
 
   /** Whether this node exchanges reports. */
-  get #exchangesReports(): boolean {
+  #exchangesReports(): boolean {
     return this.isMember && supports(this.#host.member()?.layout, 'redisReports');
   }
 
@@ -166,7 +166,7 @@ export class RedisDirectory {
     const roundsSinceReport = round - (this.#reportedInRound.get(from) ?? -Infinity);
     const hasRecentReport = roundsSinceReport > 0 && roundsSinceReport < REPEAT_ROUNDS;
     if (hasRecentReport && this.#host.member()?.answers(from) === true) return;
-    if (this.#ownReport === undefined || !this.#exchangesReports) return;
+    if (this.#ownReport === undefined || !this.#exchangesReports()) return;
     this.#reportedInRound.set(from, round);
     this.#host.send(from, { type: 'redis-report', report: this.#ownReport });
   }
@@ -198,12 +198,12 @@ export class RedisDirectory {
     if (isBlamed) this.#excusedUntilMs = this.#host.clock.monotonicMs() + EXCUSED_FOR_MS;
   }
 
-  get #isExcused(): boolean {
+  #isExcused(): boolean {
     return this.#host.clock.monotonicMs() < this.#excusedUntilMs;
   }
 
   #dismissIfReplaced(member: DirectoryMember): void {
-    const isShunned = member.parts.complaints.isShunned && !this.#isExcused;
+    const isShunned = member.parts.complaints.isShunned && !this.#isExcused();
     if (this.#named === member.self) this.#mayHaveSentinelClients = true;
     else if (this.#mayHaveSentinelClients && isShunned && this.#serves(member, this.#named)) {
       this.#mayHaveSentinelClients = false;
@@ -267,7 +267,7 @@ export class RedisDirectory {
     if (node !== member.self) return this.#reports.get(node)?.penalty ?? 0;
     let penalty = member.parts.disk.isImpaired || !member.parts.fitness.hasCaughtUp ? FAULT_PENALTY : 0;
     for (const { id, leaving } of member.layout.nodes) {
-      const isBlamed = this.#reports.get(id)?.blamed.includes(node) === true && !this.#isExcused;
+      const isBlamed = this.#reports.get(id)?.blamed.includes(node) === true && !this.#isExcused();
       if (id === node) penalty += leaving === undefined ? 0 : FAULT_PENALTY;
       else if (isSilent(member, id) || isBlamed) penalty += 1;
     }
@@ -289,7 +289,7 @@ export class RedisDirectory {
     };
     if (this.#ownReport !== undefined && isSameReport(report, this.#ownReport)) return;
     this.#ownReport = report;
-    if (!this.#exchangesReports) return;
+    if (!this.#exchangesReports()) return;
     for (const { id } of member.layout.nodes)
       if (id !== member.self) this.#host.send(id, { type: 'redis-report', report });
   }

@@ -218,7 +218,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
         apply: (current) => ({ next: current, result: current }),
       };
       const answer = (result: unknown): GroupReply => {
-        return { type: 'value', found: result as Versioned | undefined, served: this.#served };
+        return { type: 'value', found: result as Versioned | undefined, served: this.#served() };
       };
       this.#start(operation, { tickets: [ticket], isRead: true, finish: answer, forget: () => undefined });
     } else this.#execute(ticket, request, nowMs);
@@ -229,7 +229,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
     const session = this.#lastSession * NODES + this.#seat.self;
     invariant(Number.isSafeInteger(session), 'there is a number for each session');
     this.#sessions.open(session, nowMs, principal);
-    return { type: 'session', session, served: this.#served };
+    return { type: 'session', session, served: this.#served() };
   }
 
   /** Starts a command, or attaches a retry to it. The router admits only requests with a single command. */
@@ -269,7 +269,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
   }
 
   #result(result: CommandResult): GroupReply {
-    return { type: 'results', results: [result], served: this.#served };
+    return { type: 'results', results: [result], served: this.#served() };
   }
 
   #start(operation: RegisterOperation, running: Omit<Running, 'roundsLeft'>): Running {
@@ -314,7 +314,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
     this.#outcomes.push({ ticket, reply });
   }
 
-  get #served(): Served {
+  #served(): Served {
     return { node: this.#seat.self, ballot: 0, revision: 0 };
   }
 

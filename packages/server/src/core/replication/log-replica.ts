@@ -97,11 +97,11 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#log = openLog(protocol, seat, this.#state);
     this.#time = new TickSchedule(seat, this.#log, this.#state);
     this.#proposals = new Proposals(settings.limits, metrics, this.#arena, this.#time.expiryPacer);
-    this.deferral = new Deferral(this.#log, this.#codec, () => this.#isAwaited);
+    this.deferral = new Deferral(this.#log, this.#codec, () => this.#isAwaited());
     this.#heartbeats = new PeerHeartbeats(this.#codec);
     this.#rounds = new RedundantRounds(settings.timings, {
-      isSteady: () => this.#isSteady,
-      isIdle: () => this.#isSteady && !this.#time.measuresOutages && this.#log.isSettled === true,
+      isSteady: () => this.#isSteady(),
+      isIdle: () => this.#isSteady() && !this.#time.measuresOutages && this.#log.isSettled === true,
       decidedIndex: () => this.#log.decidedIndex,
       hasSameVote: (from, body) => this.#heartbeats.hasSameVote(from, body),
     });
@@ -124,18 +124,18 @@ export class LogReplica<T extends LogTypes> implements Replica {
 
   get leader(): NodeId {
     if (this.#successor !== 0) return this.#successor;
-    if (this.#isCandidate) return this.#seat.self;
+    if (this.#isCandidate()) return this.#seat.self;
     const { leading, seesLeader, term } = this.#log;
     return seesLeader && (leading || term.node !== this.#seat.self) ? term.node : 0;
   }
 
-  get #isCandidate(): boolean {
+  #isCandidate(): boolean {
     return this.#electionRoundsLeft > 0;
   }
 
   /** Whether requests wait for the end of an election, or for the next configuration. */
-  get #isParking(): boolean {
-    return this.#isCandidate || (this.#log.reconfiguration?.isSealed === true && this.#log.hasQuorum);
+  #isParking(): boolean {
+    return this.#isCandidate() || (this.#log.reconfiguration?.isSealed === true && this.#log.hasQuorum);
   }
 
   get isVoter(): boolean {
@@ -207,9 +207,9 @@ export class LogReplica<T extends LogTypes> implements Replica {
   step(inputs: readonly ReplicaInput[], nowMs: number, share = 1): ReplicaEffects {
     this.#time.clock.onTurn(nowMs);
     this.#takeInputs(inputs, nowMs);
-    if (!this.#isParking) this.#propose(nowMs);
+    if (!this.#isParking()) this.#propose(nowMs);
     const effects = this.#stepLog(nowMs);
-    const canApplyLater = !this.#isApplying && this.deferral.canApplyLater(inputs, this.#state.applied.index);
+    const canApplyLater = !this.#isApplying() && this.deferral.canApplyLater(inputs, this.#state.applied.index);
     if (!canApplyLater) this.#apply(nowMs, share);
     this.#answer(nowMs);
     return this.#endStep(inputs, effects, nowMs);
@@ -265,7 +265,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   /** Whether the applier has stopped short of the last decided entry. */
-  get #isApplying(): boolean {
+  #isApplying(): boolean {
     return this.#applier.isBehind || this.#applier.isWaiting;
   }
 
@@ -293,7 +293,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   #apply(nowMs: number, share: number): void {
     const { group, workBudget } = this.#seat;
     const { applied, totalWorkBytes } = this.#state;
-    const mayWait = !this.#proposals.isAwaited && !this.#reads.isWaiting && !this.#isApplying;
+    const mayWait = !this.#proposals.isAwaited && !this.#reads.isWaiting && !this.#isApplying();
     if (mayWait && workBudget.postpones(group, this.#log.applicableIndex - applied.index)) return;
     if (!this.#applier.apply(nowMs, share)) return;
     this.#events.push({ type: 'applied' });
@@ -311,16 +311,16 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return this.#rounds.isIdleAt(nowMs);
   }
 
-  get #isSteady(): boolean {
+  #isSteady(): boolean {
     const countsRounds = this.#reads.hasLocalReaders || this.#reads.needsTick;
-    return !this.#isCandidate && this.#successor === 0 && !countsRounds && this.#log.isSteady === true;
+    return !this.#isCandidate() && this.#successor === 0 && !countsRounds && this.#log.isSteady === true;
   }
 
   /**
    * Whether a reader, a watch, a near deadline or a proposal from before a leadership transfer waits for this follower
    * to apply entries. For later deadlines it suffices that every heartbeat round steps the group.
    */
-  get #isAwaited(): boolean {
+  #isAwaited(): boolean {
     const isRead = this.#reads.hasLocalReaders || this.#reads.isWaiting;
     return isRead || this.#proposals.pendingBytes > 0 || this.#seat.isObserved() || this.#time.hasNearDeadline;
   }
@@ -363,7 +363,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
    */
   #tickInMs(nowMs: number): number {
     const { applied, isBeingReplaced } = this.#state;
-    const mayTick = this.serves && this.#log.hasQuorum && !this.#isParking && !isBeingReplaced;
+    const mayTick = this.serves && this.#log.hasQuorum && !this.#isParking() && !isBeingReplaced;
     if (!mayTick || applied.index < this.#log.logLength) return Infinity;
     return this.#reads.needsTick ? 0 : this.#time.tickInMs(nowMs);
   }
@@ -565,7 +565,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     // Most steps have neither, and a new list in this long-lived object is work for the garbage collector.
     const outcomes = this.#outcomes.length === 0 ? none : this.#outcomes.splice(0);
     const events = this.#events.length === 0 ? none : this.#events.splice(0);
-    const canPropose = !this.#isParking && (this.#proposals.hasQueued || this.#reads.hasQueued);
+    const canPropose = !this.#isParking() && (this.#proposals.hasQueued || this.#reads.hasQueued);
     const isAtSeal = this.#log.reconfiguration?.onApplied(this.#state.applied.index) === true;
     const canRelease = this.#canReleaseMessages(nowMs);
     const again = canPropose || canRelease || isAtSeal || this.#applier.isBehind || this.#reads.isBehind;

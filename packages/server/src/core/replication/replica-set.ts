@@ -145,13 +145,13 @@ export class ReplicaSet {
   }
 
   /** A node that has been added again is not removed, although its id is: `wipe` deals with its data. */
-  get #isRemoved(): boolean {
+  #isRemoved(): boolean {
     return !this.#layout.nodes.some(({ instance }) => instance === this.#host.instance);
   }
 
   /** Before cluster version 3, a removed node cannot tell why it was removed, and keeps its data. */
-  get #isReleased(): boolean {
-    return this.#isRemoved && supports(this.#layout, 'removedNodes');
+  #isReleased(): boolean {
+    return this.#isRemoved() && supports(this.#layout, 'removedNodes');
   }
 
   /**
@@ -159,7 +159,7 @@ export class ReplicaSet {
    * fails.
    */
   #secureLeftovers(): boolean {
-    if (!this.#isReleased || [...this.#closed].every((id) => this.#isHalfDeleted(id))) return true;
+    if (!this.#isReleased() || [...this.#closed].every((id) => this.#isHalfDeleted(id))) return true;
     const reason = removalOf(this.#layout, this.#host.instance) ?? 'lost';
     return (reason !== 'lost' && !this.#predatesRecovery()) || this.#ports.disposal?.setAside() === true;
   }
@@ -173,7 +173,7 @@ export class ReplicaSet {
   }
 
   #purgeIfRemoved(): void {
-    if (!this.#isRemoved || this.hasLeftovers || this.#isPurged) return;
+    if (!this.#isRemoved() || this.hasLeftovers || this.#isPurged) return;
     this.#isPurged = true;
     this.#ports.disposal?.purge();
   }
@@ -191,7 +191,7 @@ export class ReplicaSet {
 
   /** A node that is marked as lost keeps its data until it is removed. */
   #obsolete(): GroupId[] {
-    if (this.#isReleased) return [...this.#closed];
+    if (this.#isReleased()) return [...this.#closed];
     const { self } = this.#host;
     const { nodes, groups } = this.#layout;
     const isInService = nodes.some(({ id, leaving }) => id === self && leaving !== 'lost');

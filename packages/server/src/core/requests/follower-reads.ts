@@ -74,7 +74,7 @@ export class FollowerReads {
     }
     const reads = [{ waiter, read }];
     const isAbandoned = (): boolean => reads.every(({ waiter: each }) => each.isAbandoned?.() === true);
-    const query: RevisionQuery = { sent: this.#now, reads, isAbandoned };
+    const query: RevisionQuery = { sent: this.#now(), reads, isAbandoned };
     this.#queries.set(group, query);
     const end = (): void => {
       if (this.#queries.get(group) === query) this.#queries.delete(group);
@@ -91,7 +91,7 @@ export class FollowerReads {
 
   /** Queries the leader, which confirms its leadership with a quorum. A refusal goes to `waiter`. */
   #queryRevision(group: GroupId, atLeast: Version, waiter: Waiter, done: OnRevision): void {
-    const sent = this.#now;
+    const sent = this.#now();
     const reply = (answer: GroupReply): void => {
       if (answer.type !== 'revision') {
         waiter.reply(answer);
@@ -118,11 +118,11 @@ export class FollowerReads {
     return { reply, isAbandoned: () => waiter.isAbandoned?.() === true, budget: waiter.budget };
   }
 
-  get #now(): Instant {
+  #now(): Instant {
     return instantOf(this.#host.clock);
   }
 
   #ageMs(since: Instant): number {
-    return elapsedMsAtMost(since, this.#now);
+    return elapsedMsAtMost(since, this.#now());
   }
 }

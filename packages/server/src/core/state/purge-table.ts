@@ -154,7 +154,7 @@ export class PurgeTable implements Table {
 
   /** The time until the group needs an entry for a step. The last entry was `elapsedMs` ago. */
   tickInMs(elapsedMs: number): number {
-    return this.isSweeping && !this.#awaitsIntents ? STEP_MS - elapsedMs : Infinity;
+    return this.isSweeping && !this.#awaitsIntents() ? STEP_MS - elapsedMs : Infinity;
   }
 
   /** Reads what the step of this entry reads. Throws `COLD`. */
@@ -188,11 +188,11 @@ export class PurgeTable implements Table {
   }
 
   #isStepDue({ logMs }: ApplyContext): boolean {
-    return this.isSweeping && logMs - this.logMs >= STEP_MS && !this.#awaitsIntents;
+    return this.isSweeping && logMs - this.logMs >= STEP_MS && !this.#awaitsIntents();
   }
 
   /** Whether an intent from before the purge is open. Its values are past ones if it aborts. */
-  get #awaitsIntents(): boolean {
+  #awaitsIntents(): boolean {
     const [oldest] = this.#swept.intents.all;
     return oldest !== undefined && oldest.revision < this.latest;
   }

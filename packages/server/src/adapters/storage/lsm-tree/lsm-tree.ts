@@ -148,19 +148,19 @@ export class LsmTree {
   /** Opens the tree for reading and writing. Rejects with CorruptRecord. */
   static async open(files: StorageFiles, options: TreeOptions): Promise<LsmTree> {
     const tree = await LsmTree.view(files, options);
-    await tree.#beginJournal(tree.#recent, tree.#tables).catch(async (error: unknown) => {
+    await tree.#beginJournal(tree.#recent(), tree.#tables()).catch(async (error: unknown) => {
       const newest = error instanceof NoRoom ? Math.max(0, ...journalsIn(await files.names())) : 0;
       if (newest === 0) throw error;
       // Reads need no new journal, and the first commit begins one.
       tree.#formerJournal = await secureJournal(files, newest);
       await options.onVersion?.(tree.#version);
     });
-    for (const { summary } of tree.#tables) await trimTable(files, summary);
+    for (const { summary } of tree.#tables()) await trimTable(files, summary);
     const values = tree.#version.values.summaries;
     for (const { number, bytes } of values) await trimFile(files, valueFileName(number), bytes);
     const needed = new Set([
       tree.#journal?.name ?? tree.#formerJournal,
-      ...tree.#tables.map(({ summary }) => tableName(summary.number)),
+      ...tree.#tables().map(({ summary }) => tableName(summary.number)),
       ...values.map(({ number }) => valueFileName(number)),
     ]);
     // Removes the files that the previous process left behind.
@@ -253,11 +253,11 @@ export class LsmTree {
       return;
     }
     const others = { [Symbol.iterator]: () => all };
-    await this.#moveToDisk([inOneOrder(recordsOf(first), others), ...this.#recent.map(recordsOf)]);
+    await this.#moveToDisk([inOneOrder(recordsOf(first), others), ...this.#recent().map(recordsOf)]);
   }
 
   async #commit(block: Block): Promise<void> {
-    const all = [block, ...this.#recent];
+    const all = [block, ...this.#recent()];
     if (all.reduce((sum, { bytes }) => sum + bytes.length, 0) > this.#options.memoryBytesMax) {
       await this.#moveToDisk(all.map(recordsOf));
       return;
@@ -265,8 +265,8 @@ export class LsmTree {
     const recent = joined(all);
     this.#committedBytes += block.recordBytes;
     await this.#writeJournal(async () => {
-      if ((await this.#journal?.append(block)) === true) await this.#hold(recent, this.#tables);
-      else await this.#beginJournal(recent, this.#tables);
+      if ((await this.#journal?.append(block)) === true) await this.#hold(recent, this.#tables());
+      else await this.#beginJournal(recent, this.#tables());
     });
   }
 
@@ -306,7 +306,7 @@ export class LsmTree {
    */
   compact(liveBytes = this.bytes, garbageShareMax = 0, isThorough = false): Promise<void> {
     const compactTables = (): Promise<void> =>
-      Math.min(liveBytes, bytesOf(this.#version.all)) > this.#scratchBytes
+      Math.min(liveBytes, bytesOf(this.#version.all)) > this.#scratchBytes()
         ? this.#compactInParts(isThorough)
         : this.#compactAtOnce();
     return this.#compactions.run(async () => {
@@ -325,12 +325,12 @@ export class LsmTree {
     // A few tombstones in memory can shadow most of the tables.
     await this.#emptyJournal();
     while (this.#merges.size > 0) await this.#merges.next();
-    if (!this.#isClosed && this.#tables.length > 0) await this.#startMerge(this.#tables);
+    if (!this.#isClosed && this.#tables().length > 0) await this.#startMerge(this.#tables());
   }
 
   #emptyJournal(): Promise<void> {
     return this.#commits.run(async () => {
-      if (!this.#isClosed && bytesOf(this.#recent) > 0) await this.#moveToDisk(this.#recent.map(recordsOf));
+      if (!this.#isClosed && bytesOf(this.#recent()) > 0) await this.#moveToDisk(this.#recent().map(recordsOf));
     });
   }
 
@@ -343,21 +343,25 @@ export class LsmTree {
     await this.#journalWrites.drained();
     await this.#journal?.close();
     await this.#sealValues();
-    for (const each of [...this.#tables, this.#version.values]) each.release();
+    for (const each of [...this.#tables(), this.#version.values]) each.release();
   }
 
   /** Flushes the sources, given newest first, to a new table. */
   async #moveToDisk(recent: readonly Iterable<RecordSpan>[]): Promise<void> {
-    while (this.#merges.size > 0 && this.#merges.freeOf(this.#tables).length >= WAITING_TABLES_MAX)
+    while (this.#merges.size > 0 && this.#merges.freeOf(this.#tables()).length >= WAITING_TABLES_MAX)
       await this.#merges.next();
     const { values: former } = this.#version;
     const values = (this.#valueWriter ??= this.#newValueWriter());
     try {
       const table = await this.#write((writer) =>
-        writeRecords(merged(recent, false), writer, values, this.#valueBytesMin),
+        writeRecords(merged(recent, false), writer, values, this.#valueBytesMin()),
       );
       await this.#take(table, () =>
-        this.#beginJournal([], [table, ...this.#tables], withLengths(this.#version.values.summaries, [values.summary])),
+        this.#beginJournal(
+          [],
+          [table, ...this.#tables()],
+          withLengths(this.#version.values.summaries, [values.summary]),
+        ),
       );
       this.#committedBytes += table.recordBytes + table.referencedBytes;
     } catch (error) {
@@ -410,17 +414,17 @@ export class LsmTree {
     }
   }
 
-  get #valueBytesMin(): number {
+  #valueBytesMin(): number {
     return this.#options.separatedBytesMin?.() ?? Infinity;
   }
 
-  get #scratchBytes(): number {
+  #scratchBytes(): number {
     return this.#options.space?.scratchBytes ?? Infinity;
   }
 
   /** Returns as many of the first tables as there is space to merge, stopping at the fence. */
   #mergeable(tables: readonly DiskTable[]): readonly DiskTable[] {
-    let spaceBytes = this.#scratchBytes;
+    let spaceBytes = this.#scratchBytes();
     const end = tables.findIndex(({ summary }) => {
       spaceBytes -= fileBytesOf(summary);
       return spaceBytes < 0 || summary.number === this.#fence;
@@ -430,12 +434,12 @@ export class LsmTree {
 
   #mergeTables(): void {
     if (this.#merges.isFull || this.#isClosed) return;
-    const free = this.#merges.freeOf(this.#tables);
+    const free = this.#merges.freeOf(this.#tables());
     const end = free.findIndex((table) => this.#unmergeable.has(table));
     const count = tablesToMerge(
       this.#mergeable(end < 0 ? free : free.slice(0, end)).map(({ recordBytes }) => recordBytes),
     );
-    if (count > 0) this.#inBackground(this.#startMerge(this.#tables.slice(0, count)));
+    if (count > 0) this.#inBackground(this.#startMerge(this.#tables().slice(0, count)));
   }
 
   #inBackground(work: Promise<void>): void {
@@ -459,7 +463,7 @@ export class LsmTree {
   }
 
   async #merge(tables: readonly DiskTable[]): Promise<void> {
-    const hasOldest = tables.at(-1) === this.#tables.at(-1);
+    const hasOldest = tables.at(-1) === this.#tables().at(-1);
     const table = await this.#write((writer) =>
       mergeTables(tables, writer, (record) => {
         const isNeeded = this.#host.isNeeded(record);
@@ -470,9 +474,9 @@ export class LsmTree {
     );
     await this.#take(table, async () => {
       // Newer tables may have been added during the merge.
-      const from = this.#tables.indexOf(tables[0] as DiskTable);
-      const others = this.#tables.slice(from + tables.length);
-      await this.#beginJournal(this.#recent, [...this.#tables.slice(0, from), table, ...others]);
+      const from = this.#tables().indexOf(tables[0] as DiskTable);
+      const others = this.#tables().slice(from + tables.length);
+      await this.#beginJournal(this.#recent(), [...this.#tables().slice(0, from), table, ...others]);
     });
     for (const { summary } of tables) await this.#files.remove(tableName(summary.number));
     for (const each of tables) each.release();
@@ -484,7 +488,7 @@ export class LsmTree {
     // The table that a running merge makes may have garbage too.
     while (isThorough && this.#merges.size > 0) await this.#merges.next();
     await this.#behindFence(async () => {
-      for (const { summary } of [...this.#tables].reverse()) {
+      for (const { summary } of [...this.#tables()].reverse()) {
         this.#fence = summary.number;
         while (this.#merges.size > 0) await this.#merges.next();
         if (!this.#isClosed) await shortenTable(this.#host, summary.number, isThorough);
@@ -516,16 +520,16 @@ export class LsmTree {
     await this.#behindFence(async () => {
       while (this.#merges.size > 0) await this.#merges.next();
       if (this.#isClosed) return;
-      this.#fence = this.#tables[0]?.summary.number;
+      this.#fence = this.#tables()[0]?.summary.number;
       await new ValueCollection(this.#host, this.#newValueWriter()).run(sealed, garbageShareMax);
     });
   }
 
   /** Keeps the remains of old tables from piling up on a volume that never has space to merge them all. */
   async #joinNeighbours(): Promise<void> {
-    for (let older = 0; this.#tables.length > Math.max(TABLES_MAX, older) && !this.#isClosed; older += 1) {
+    for (let older = 0; this.#tables().length > Math.max(TABLES_MAX, older) && !this.#isClosed; older += 1) {
       while (this.#merges.size > 0) await this.#merges.next();
-      const run = this.#mergeable([...this.#tables].reverse().slice(older));
+      const run = this.#mergeable([...this.#tables()].reverse().slice(older));
       if (run.length > 1) await this.#startMerge([...run].reverse());
     }
   }
@@ -540,7 +544,7 @@ export class LsmTree {
       },
       measureScratchBytes: async () => {
         await this.#options.space?.measure();
-        return this.#scratchBytes;
+        return this.#scratchBytes();
       },
       checkSpace: (writtenBytes) => {
         const { space } = this.#options;
@@ -553,7 +557,7 @@ export class LsmTree {
       change: (change) =>
         this.#writeJournal(() => {
           const { tables, values } = change(this.#version);
-          return this.#beginJournal(this.#recent, tables, values);
+          return this.#beginJournal(this.#recent(), tables, values);
         }),
       awaitReaders: async (closed) => {
         await new Promise<void>((resolve) => {
@@ -602,11 +606,11 @@ export class LsmTree {
     await this.#options.onVersion?.(this.#version);
   }
 
-  get #recent(): readonly Block[] {
+  #recent(): readonly Block[] {
     return this.#version.recent;
   }
 
-  get #tables(): readonly DiskTable[] {
+  #tables(): readonly DiskTable[] {
     return this.#version.tables;
   }
 

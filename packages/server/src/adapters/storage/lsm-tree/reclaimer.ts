@@ -106,12 +106,12 @@ export class Reclaimer {
   get isBacklogged(): boolean {
     const awaitsRetry = this.#failures > 0 && this.#failures <= PROTECTED_RETRIES;
     if ((this.#mayHaveOldBacklog || awaitsRetry) && (this.#host?.space.headroomBytes ?? 0) < 0) return true;
-    return this.#isWorking && this.#hasManyTombstones;
+    return this.#isWorking && this.#hasManyTombstones();
   }
 
   /** Holds a commit back until a compaction has dropped the backlog, has freed enough space, or has failed. */
   async awaitBacklog(onFailure: (error: Error) => void): Promise<void> {
-    while (this.#hasManyTombstones && !this.#isClosed) {
+    while (this.#hasManyTombstones() && !this.#isClosed) {
       // A check that began before these tombstones were written leaves them to another one.
       this.relieve().catch(onFailure);
       if (!this.#isWorking) return;
@@ -123,7 +123,7 @@ export class Reclaimer {
     this.#isClosed = true;
   }
 
-  get #hasManyTombstones(): boolean {
+  #hasManyTombstones(): boolean {
     const space = this.#host?.space;
     if (space === undefined || space.headroomBytes >= 0) return false;
     return this.#tombstoneBytes > TOMBSTONE_SHARE_MAX * (space.reserveBytes + space.headroomBytes);

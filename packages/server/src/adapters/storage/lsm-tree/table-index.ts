@@ -53,18 +53,18 @@ export class TableIndex {
 
   /** The number of blocks. */
   get length(): number {
-    return this.#directory.length;
+    return this.#directory().length;
   }
 
   /** The last block whose first key is not higher; -1 if there is none. */
   floorOf(key: Uint8Array): number {
-    const number = this.#directory.firstKeys.floorOf(key);
+    const number = this.#directory().firstKeys.floorOf(key);
     return number < 0 ? -1 : number * PAGE_ENTRIES + this.#page(number).floorOf(key);
   }
 
   /** The number of blocks whose first key is lower. */
   countBefore(key: Uint8Array): number {
-    const number = this.#directory.firstKeys.floorOf(key);
+    const number = this.#directory().firstKeys.floorOf(key);
     return number < 0 ? 0 : number * PAGE_ENTRIES + this.#page(number).countBefore(key);
   }
 
@@ -86,7 +86,7 @@ export class TableIndex {
     let entries = new Writer();
     for (let place = 0; place < length; place += PAGE_ENTRIES) {
       const page = this.passingPageOf(place);
-      const start = this.#directory.starts[place / PAGE_ENTRIES] as number;
+      const start = this.#directory().starts[place / PAGE_ENTRIES] as number;
       const count = Math.min(PAGE_ENTRIES, length - place);
       for (let entry = 0; entry < count; entry += 1) offsets.u32(start + (entry === 0 ? 0 : page.valueEnd(entry - 1)));
       entries.part(page.bytes, 0, page.valueEnd(count - 1));
@@ -129,7 +129,7 @@ export class TableIndex {
 
   /** Throws CorruptRecord. */
   get directory(): IndexDirectory {
-    return { ...this.#directory, firstKeys: this.#directory.firstKeys.bytes };
+    return { ...this.#directory(), firstKeys: this.#directory().firstKeys.bytes };
   }
 
   /** Takes the result of a `load` of the same index. */
@@ -158,7 +158,7 @@ export class TableIndex {
     return writer.finish();
   }
 
-  get #directory(): Directory {
+  #directory(): Directory {
     if (this.#loaded === undefined) Array.from(this.load());
     return this.#loaded as Directory;
   }
@@ -173,7 +173,7 @@ export class TableIndex {
 
   /** Makes a block of the page's entries and their offsets. */
   #read(number: number): Block {
-    const { length, starts, entryChecksums, offsetChecksums } = this.#directory;
+    const { length, starts, entryChecksums, offsetChecksums } = this.#directory();
     const start = starts[number] as number;
     const entryBytes = (starts[number + 1] as number) - start;
     const count = Math.min(PAGE_ENTRIES, length - PAGE_ENTRIES * number);

@@ -103,7 +103,7 @@ export class ControlPlane {
 
   /** The control plane's fields of the status report. Only a member has them. */
   get status(): Pick<NodeStatus, 'spares' | 'removed' | 'changeIdleMs'> {
-    const layout = this.#member?.layout;
+    const layout = this.#member()?.layout;
     if (layout === undefined) return {};
     const describe = (node: Spare): OutsiderStatus => ({
       ...node,
@@ -148,7 +148,7 @@ export class ControlPlane {
    * told.
    */
   onSpare(spare: Spare): void {
-    const member = this.#member;
+    const member = this.#member();
     if (member === undefined) return;
     const ids = member.layout.nodes.map(({ id }) => id);
     this.#tell(member, ids, { type: 'spare', spare });
@@ -168,7 +168,7 @@ export class ControlPlane {
   }
 
   onHandshake(address: Address): void {
-    const layout = this.#member?.layout;
+    const layout = this.#member()?.layout;
     if (layout !== undefined) this.#layoutPoll.onHandshake(layout, address);
   }
 
@@ -178,7 +178,7 @@ export class ControlPlane {
   }
 
   onHeartbeatRound(): void {
-    const member = this.#member;
+    const member = this.#member();
     if (member === undefined) return;
     if (this.#ports.logStorage.isFull || this.#ports.logStorage.space?.isLow === true) {
       this.#tell(member, member.layout.groups[METADATA_GROUP]?.members ?? [], { type: 'disk-full' });
@@ -191,7 +191,7 @@ export class ControlPlane {
   }
 
   /** Undefined unless this node is in a layout that can change. */
-  get #member(): Member | undefined {
+  #member(): Member | undefined {
     const { groups } = this.#host.local;
     return groups?.isNamed === true && supports(groups.layout, 'changes') ? groups : undefined;
   }

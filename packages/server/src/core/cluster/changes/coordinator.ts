@@ -67,7 +67,7 @@ export class Coordinator {
   }
 
   isFull(node: NodeId): boolean {
-    return this.#msSince(this.#fullMs.get(node)) < this.#reportIntervalMs;
+    return this.#msSince(this.#fullMs.get(node)) < this.#reportIntervalMs();
   }
 
   onHeartbeatRound(): void {
@@ -97,7 +97,7 @@ export class Coordinator {
     // A rollback frees space at its target. Healing would fill it again at once, whereas an operator may have freed
     // space.
     const isHealing = layout.goal === undefined || layout.nodes.some(({ leaving }) => leaving === 'dead');
-    const fullForMs = isHealing ? timings.fullDiskPauseMs : this.#reportIntervalMs;
+    const fullForMs = isHealing ? timings.fullDiskPauseMs : this.#reportIntervalMs();
     const suspects = ids.filter((id) => !groups.answers(id) && !arrivals.has(id));
     witnesses.ask(suspects);
     const down = suspects.filter((id) => !witnesses.reach(id));
@@ -157,7 +157,7 @@ export class Coordinator {
     }
   }
 
-  get #reportIntervalMs(): number {
+  #reportIntervalMs(): number {
     return FULL_DISK_ROUNDS * this.#groups.heartbeatDelayMs;
   }
 

@@ -97,7 +97,7 @@ export class RebuildGuard {
 
   /** Why this node does not rebuild although it is damaged, with the remedy. */
   get obstacle(): string | undefined {
-    return this.#isDamaged ? this.#obstacle : undefined;
+    return this.#isDamaged() ? this.#obstacle : undefined;
   }
 
   stop(): void {
@@ -205,7 +205,7 @@ export class RebuildGuard {
     );
   }
 
-  get #isDamaged(): boolean {
+  #isDamaged(): boolean {
     return this.#ports.scrub?.isDamaged === true;
   }
 
@@ -245,7 +245,7 @@ export class RebuildGuard {
   }
 
   #setObstacle(obstacle: string | undefined): void {
-    if (obstacle !== undefined && obstacle !== this.#obstacle && this.#isDamaged)
+    if (obstacle !== undefined && obstacle !== this.#obstacle && this.#isDamaged())
       this.#ports.logger.warn(`this damaged node does not rebuild, because ${obstacle}`, { event: 'scrub.blocked' });
     this.#obstacle = obstacle;
   }
@@ -253,7 +253,7 @@ export class RebuildGuard {
   /** Rule 2. */
   #answer(to: NodeId, shortage: number, sizes: ReadonlyMap<GroupId, number>): void {
     const { isFull, space } = this.#ports.logStorage;
-    if (this.#stopped || this.#shortage !== undefined || this.#isDamaged || isFull || space?.isLow === true) return;
+    if (this.#stopped || this.#shortage !== undefined || this.#isDamaged() || isFull || space?.isLow === true) return;
     const groups = [...this.#host.replicas.values()]
       .filter(({ healthy, isVoter }) => healthy && isVoter)
       .map(({ group }) => ({ group, bytes: Math.ceil(sizes.get(group) ?? 0) }));

@@ -58,14 +58,14 @@ export class DiskSpeed {
 
   get status(): NodeStatus['slowDisk'] {
     if (!this.isSlow) return undefined;
-    return { syncMs: this.#syncMs, peerSyncMs: this.#peerSyncMs ?? 0, readMs: this.#host.readStalls.slowReadMs };
+    return { syncMs: this.#syncMs(), peerSyncMs: this.#peerSyncMs() ?? 0, readMs: this.#host.readStalls.slowReadMs };
   }
 
   /** Whether the overdue commit in flight is as long as syncs are on most nodes, so that no other leader would help. */
   get isDelayUsual(): boolean {
     const { hungCommitMs } = this.#host.loop;
     if (hungCommitMs === undefined) return false;
-    const usualSyncMs = Math.min(this.#syncMs, this.#peerSyncMs ?? 0);
+    const usualSyncMs = Math.min(this.#syncMs(), this.#peerSyncMs() ?? 0);
     return hungCommitMs < 2 * usualSyncMs;
   }
 
@@ -94,7 +94,7 @@ export class DiskSpeed {
     const wasSlow = this.isSlow;
     if (!wasSlow && latestMs <= SLOW_MS) return;
     if (!supports(this.#host.layout(), 'syncTimes')) return;
-    const limitMs = Math.max(SLOW_MS, SLOW_RATIO * (this.#peerSyncMs ?? Infinity));
+    const limitMs = Math.max(SLOW_MS, SLOW_RATIO * (this.#peerSyncMs() ?? Infinity));
     this.#compareWith(limitMs);
     this.#host.readStalls.onSecond();
     if (wasSlow && !this.isSlow)
@@ -110,19 +110,19 @@ export class DiskSpeed {
     const untilMs = this.#clock.monotonicMs() + MISSED_REQUESTS_MAX * (SECOND_MS + heartbeats.delayMs);
     heartbeats.healthOf(from).slowDiskUntilMs = isSlow ? untilMs : -Infinity;
     if (wantsProbe) loop.probeDisk();
-    this.#host.send(from, { type: 'sync-time-reply', syncMs: this.#syncMs });
+    this.#host.send(from, { type: 'sync-time-reply', syncMs: this.#syncMs() });
   }
 
   onReply(from: NodeId, { syncMs }: PeerMessageOf<'sync-time-reply'>): void {
     this.#host.heartbeats.healthOf(from).syncMs = syncMs;
   }
 
-  get #syncMs(): number {
+  #syncMs(): number {
     return this.#syncTimes.reachedIn(2);
   }
 
   /** The sync time that most live peers achieve; undefined without any. */
-  get #peerSyncMs(): number | undefined {
+  #peerSyncMs(): number | undefined {
     const { heartbeats } = this.#host;
     const live = this.#host.groupPeers().filter((peer) => !heartbeats.suspects.has(peer));
     const times = live.map((peer) => heartbeats.healthOf(peer).syncMs);
@@ -132,13 +132,13 @@ export class DiskSpeed {
 
   /** Rule 2. A disk that has begun to hang has no figures, but has not recovered either. */
   #compareWith(limitMs: number): void {
-    const suspectsAllPeers = this.#peerSyncMs === undefined && this.#host.groupPeers().length > 0;
+    const suspectsAllPeers = this.#peerSyncMs() === undefined && this.#host.groupPeers().length > 0;
     if (suspectsAllPeers) return;
     if (this.#hasSlowSyncs) {
-      this.#hasSlowSyncs = Math.max(this.#syncMs, this.#host.loop.hungCommitMs ?? 0) > limitMs / 2;
+      this.#hasSlowSyncs = Math.max(this.#syncMs(), this.#host.loop.hungCommitMs ?? 0) > limitMs / 2;
     } else if (this.#syncTimes.reachedIn(SLOW_SECONDS) > limitMs) {
       this.#hasSlowSyncs = true;
-      this.#warn(`a sync takes ${this.#syncMs} ms, against ${this.#peerSyncMs} ms on most other nodes`);
+      this.#warn(`a sync takes ${this.#syncMs()} ms, against ${this.#peerSyncMs()} ms on most other nodes`);
     }
   }
 

@@ -136,7 +136,7 @@ export class Heartbeats {
     return this.#detector.roundTripMs;
   }
 
-  get #suspectedAfterMs(): number {
+  #suspectedAfterMs(): number {
     return Math.round(Math.max(this.#roundMs, this.grace.timeoutMs));
   }
 
@@ -293,7 +293,7 @@ export class Heartbeats {
     const { alive, suspected } = this.#detector.endRound();
     for (const peer of suspected) this.#onSuspected(peer);
     for (const peer of suspected)
-      this.#logger.warn(`node ${nodeName(peer)} is suspected: no heartbeat for ${this.#suspectedAfterMs} ms`, {
+      this.#logger.warn(`node ${nodeName(peer)} is suspected: no heartbeat for ${this.#suspectedAfterMs()} ms`, {
         event: 'peer.suspected',
         peer: nodeName(peer),
       });

@@ -20,7 +20,7 @@ export class SyncTimes {
 
   /** Ends a second, and returns its figure; 0 if no sync completed in it. */
   endSecond(nowMs: number): number {
-    const syncMs = this.#currentMs;
+    const syncMs = this.#currentMs();
     this.#sumMs = 0;
     this.#sumOfSquares = 0;
     if (syncMs > 0) this.#seconds.push({ endMs: nowMs, syncMs });
@@ -30,12 +30,12 @@ export class SyncTimes {
 
   /** The highest figure that `count` of the recent seconds have reached, the current one included. */
   reachedIn(count: number): number {
-    const figures = [this.#currentMs, ...this.#seconds.map(({ syncMs }) => syncMs)];
+    const figures = [this.#currentMs(), ...this.#seconds.map(({ syncMs }) => syncMs)];
     figures.sort((a, b) => b - a);
     return figures[count - 1] ?? 0;
   }
 
-  get #currentMs(): number {
+  #currentMs(): number {
     return this.#sumMs === 0 ? 0 : Math.round(this.#sumOfSquares / this.#sumMs);
   }
 }

@@ -71,7 +71,7 @@ export class WritePause {
       this.#startMs = clock.monotonicMs();
       this.#limitMs = pauseMsMax(this.#host, isLong);
       this.#hasYieldedToLease = false;
-      this.#holdUntil(this.#startMs + this.#timeoutMs);
+      this.#holdUntil(this.#startMs + this.#timeoutMs());
     }
     this.#pins.add(pin);
     for (const replica of replicas) {
@@ -91,7 +91,7 @@ export class WritePause {
     this.#pins.clear();
   }
 
-  get #timeoutMs(): number {
+  #timeoutMs(): number {
     const { snapshotPauseMsMin } = this.#host.settings.timings;
     const expectedMs = Math.max(this.#host.roundTripMs(), this.#lastPauseMs);
     return Math.min(Math.max(snapshotPauseMsMin, Math.ceil(TIMEOUT_FACTOR * expectedMs)), this.#limitMs);

@@ -128,12 +128,12 @@ export class Coordination {
     return this.#votes.get(group)?.intent.revision === revision || (base === this.#base && this.#strode.has(group));
   }
 
-  get #isWide(): boolean {
+  #isWide(): boolean {
     return this.#shares.shares.length > NARROW.partitionsMax;
   }
 
   /** The client's reservation, or a derived id. One that two transactions share by chance costs one of them a retry. */
-  get #reservation(): number {
+  #reservation(): number {
     const { request, sequence } = this.#transaction;
     return (
       request.reservation ?? (request.group * 2 ** 20 + (request.session % 2 ** 20)) * 2 ** 20 + (sequence % 2 ** 20)
@@ -146,7 +146,7 @@ export class Coordination {
     this.#votes.clear();
     this.#strode.clear();
     const { shares } = this.#shares;
-    if (this.#attempts === 1 && !this.#isWide) this.#prepareAtOnce(shares.slice(1));
+    if (this.#attempts === 1 && !this.#isWide()) this.#prepareAtOnce(shares.slice(1));
     else this.#prepareInOrder(shares.toSorted((a, b) => a.group - b.group));
   }
 
@@ -178,7 +178,7 @@ export class Coordination {
     this.#strode.delete(share.group);
     this.#prepare(share, ageMs, (problem) => {
       if (problem !== undefined) this.#abort(problem);
-      else if (this.#isWide) this.#prepareStride(rest, STRIDE);
+      else if (this.#isWide()) this.#prepareStride(rest, STRIDE);
       else this.#prepareInOrder(rest);
     });
   }
@@ -216,7 +216,7 @@ export class Coordination {
     const { after } = this.#transaction.request;
     // A prepare that names a reservation waits for none.
     const hasIntents = this.#votes.size > 0 && supports(this.#dependencies.host.layout(), 'reservations');
-    const reservation = hasIntents ? this.#reservation : this.#transaction.request.reservation;
+    const reservation = hasIntents ? this.#reservation() : this.#transaction.request.reservation;
     const { key } = this.#transaction.command;
     const home = this.#home.group;
     const command = {
@@ -328,7 +328,7 @@ export class Coordination {
   /** Asks the groups for gaps (rule 2). Whatever they answer, the attempt follows. */
   #awaitGaps(): void {
     const { request } = this.#transaction;
-    const reservation = this.#reservation;
+    const reservation = this.#reservation();
     this.#transaction = { ...this.#transaction, request: extended(request, { reservation }) };
     const sender = request.principal === undefined ? { reservation } : { reservation, principal: request.principal };
     let left = this.#shares.shares.length;

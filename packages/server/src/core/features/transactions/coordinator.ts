@@ -38,8 +38,8 @@ export class Coordinator {
     const host: TransactionHost = {
       ...node,
       sendToLeader: (request, waiter) => (this.#isStopped ? waiter.reply(STOPPED) : node.sendToLeader(request, waiter)),
-      shareSync: (groups) => this.#mayShareSyncs && node.shareSync(groups),
-      postponeSync: (home) => (this.#mayShareSyncs ? node.postponeSync(home) : undefined),
+      shareSync: (groups) => this.#mayShareSyncs() && node.shareSync(groups),
+      postponeSync: (home) => (this.#mayShareSyncs() ? node.postponeSync(home) : undefined),
       admit: (replica, request, waiter) =>
         this.#isStopped ? waiter.reply(STOPPED) : node.admit(replica, request, waiter),
     };
@@ -57,7 +57,7 @@ export class Coordinator {
   }
 
   /** Concurrent transactions share syncs anyway, and would only wait for each other's waves. */
-  get #mayShareSyncs(): boolean {
+  #mayShareSyncs(): boolean {
     return !this.#isStopped && this.#running.size <= 1;
   }
 

@@ -76,7 +76,7 @@ export class LargeCoordination {
     return this.#served?.revision ?? 0;
   }
 
-  get #isHosted(): boolean {
+  #isHosted(): boolean {
     return this.#dependencies.host.replicas.get(this.#home.group) === this.#home;
   }
 
@@ -125,7 +125,7 @@ export class LargeCoordination {
   #begin(atLeast = 0): void {
     const reply = (answer: GroupReply): void => {
       if (answer.type !== 'revision') return this.#abort(answer);
-      if (!this.#isHosted) return this.#abort(notLeader(this.#home.group, 0));
+      if (!this.#isHosted()) return this.#abort(notLeader(this.#home.group, 0));
       if (atLeast === 0) return this.#begin(answer.served.revision + 1);
       this.#served = answer.served;
       this.#answer(0, { type: 'reserved', state: 'granted' });
@@ -189,7 +189,7 @@ export class LargeCoordination {
 
   /** Rule 4. */
   #decide(request: ExecuteRequest, intentUses: readonly GroupUse[] | undefined): void {
-    if (!this.#isHosted) return this.#abort(notLeader(this.#home.group, 0));
+    if (!this.#isHosted()) return this.#abort(notLeader(this.#home.group, 0));
     const intents = this.#intents;
     const command = { type: 'decide-parts', key: NO_KEY, base: this.base, timeMs: this.#timeMs, intents } as const;
     const commands = encodeCommands([{ sequence: soleCommand(request)?.sequence ?? 0, command }]);

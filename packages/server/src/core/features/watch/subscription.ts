@@ -75,12 +75,12 @@ export class Subscription implements FeedReader {
 
   /** True if `read` can make progress. */
   get isDue(): boolean {
-    return this.#isBehind && !this.#isHeld;
+    return this.#isBehind() && !this.#isHeld;
   }
 
   /** True if the client knows that it is caught up, and it still is. */
   get isIdle(): boolean {
-    return this.#wasCaughtUp && !this.#isBehind;
+    return this.#wasCaughtUp && !this.#isBehind();
   }
 
   wake(quietThrough: Version): void {
@@ -109,7 +109,7 @@ export class Subscription implements FeedReader {
     this.#scanned = batch.to;
     this.#isHeld = batch.isHeld;
     if (batch.isHeld) this.#feeds.hold(this, batch.to + 1);
-    else if (!this.#isBehind) this.#feed.rest(this);
+    else if (!this.#isBehind()) this.#feed.rest(this);
     turn.sentChanges += batch.count;
     const endsWait = this.#sent < this.#awaited && this.#awaited <= batch.to;
     return batch.count > 0 || !this.#hasSent || endsWait ? this.#part(turn, batch.changes) : undefined;
@@ -118,7 +118,7 @@ export class Subscription implements FeedReader {
   /** Undefined before the first part, which tells the client that this member can serve its cursor. */
   progress(turn: Turn): WatchProgress | undefined {
     if (!this.#hasSent) return undefined;
-    if (!this.#isBehind) this.#scanned = Math.max(this.#scanned, this.#feeds.matchedThrough);
+    if (!this.#isBehind()) this.#scanned = Math.max(this.#scanned, this.#feeds.matchedThrough);
     return this.#part(turn, NO_CHANGES);
   }
 
@@ -127,7 +127,7 @@ export class Subscription implements FeedReader {
     this.#group.historyReader.leave(this);
   }
 
-  get #isBehind(): boolean {
+  #isBehind(): boolean {
     return this.#scanned < this.#feed.lastMatch;
   }
 

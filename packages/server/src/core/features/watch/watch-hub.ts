@@ -184,7 +184,7 @@ export class WatchHub implements WatchOwner {
   /** To be called after the replicas' steps, and before the turn's replies are sent. */
   endTurn(): void {
     if (this.#queue.hasCongested) this.#queue.retryCongested();
-    if (this.#hasWork) this.#work();
+    if (this.#hasWork()) this.#work();
     if (this.#queue.hasCongested) this.#pollLater();
     if (this.#uncharged.size === 0) return;
     for (const group of this.#uncharged) {
@@ -292,7 +292,7 @@ export class WatchHub implements WatchOwner {
     this.#host.schedule();
   }
 
-  get #hasWork(): boolean {
+  #hasWork(): boolean {
     return this.#awake.size > 0 || this.#queue.hasWork || this.#round !== undefined;
   }
 
@@ -308,7 +308,7 @@ export class WatchHub implements WatchOwner {
     this.#sentChanges.add(turn.sentChanges);
     if (hasFilledLink) this.#restartPolling();
     // A connection often takes a whole frame at once, and has room again in the next turn.
-    if (hasFilledLink || this.#hasWork) clock.defer(() => this.#host.schedule());
+    if (hasFilledLink || this.#hasWork()) clock.defer(() => this.#host.schedule());
   }
 
   /** A group that is not done goes to the back, so that a busy one starves no other. */

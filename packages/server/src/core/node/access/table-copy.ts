@@ -53,7 +53,7 @@ export class TableCopy {
   }
 
   get table(): TokenTable {
-    return this.#isOfThisCluster ? this.#table : NO_TABLE;
+    return this.#isOfThisCluster() ? this.#table : NO_TABLE;
   }
 
   get isEnforced(): boolean {
@@ -66,7 +66,7 @@ export class TableCopy {
 
   /** The time since the metadata group confirmed the table, in whole milliseconds; undefined if that is unknown. */
   get ageMs(): number | undefined {
-    if (!this.#isOfThisCluster || this.#confirmedMs === -Infinity) return undefined;
+    if (!this.#isOfThisCluster() || this.#confirmedMs === -Infinity) return undefined;
     return Math.ceil(this.#clock.monotonicMs() - this.#confirmedMs);
   }
 
@@ -84,7 +84,7 @@ export class TableCopy {
   }
 
   find(hash: string): Token | undefined {
-    return this.#isOfThisCluster ? this.#byHash.get(hash) : undefined;
+    return this.#isOfThisCluster() ? this.#byHash.get(hash) : undefined;
   }
 
   revokedNameOf(hash: string): string | undefined {
@@ -93,9 +93,9 @@ export class TableCopy {
 
   /** Adopts the table, which was the latest at `confirmedMs` or later. */
   adopt(table: TokenTable, confirmedMs: number): void {
-    if (!this.#isOfThisCluster) this.#confirmedMs = -Infinity;
+    if (!this.#isOfThisCluster()) this.#confirmedMs = -Infinity;
     const hasChanged = table !== this.#table;
-    if (hasChanged || !this.#isOfThisCluster) this.#set(this.#local.identity.clusterId, table);
+    if (hasChanged || !this.#isOfThisCluster()) this.#set(this.#local.identity.clusterId, table);
     this.#confirmedMs = Math.max(this.#confirmedMs, confirmedMs);
     this.#isEnforced ||= table.isEnforced;
     const unsavedMs = this.#confirmedMs - this.#savedConfirmedMs;
@@ -109,7 +109,7 @@ export class TableCopy {
     this.#save(done);
   }
 
-  get #isOfThisCluster(): boolean {
+  #isOfThisCluster(): boolean {
     return this.#clusterId === this.#local.identity.clusterId;
   }
 

@@ -132,11 +132,11 @@ export class Joiner {
     const { contacts } = this.#local;
     const members = this.#members();
     // After a change of size or placement, ask the members first: the nodes on the command line may be gone.
-    return this.#layout?.nodeIds === undefined ? [...contacts.others, ...members] : [...members, ...contacts.others];
+    return this.#layout()?.nodeIds === undefined ? [...contacts.others, ...members] : [...members, ...contacts.others];
   }
 
   /** The latest layout that this node knows of the cluster that it belongs to or waits for. */
-  get #layout(): Layout | undefined {
+  #layout(): Layout | undefined {
     const { identity, knownLayout, spareLayout } = this.#local;
     if (knownLayout !== undefined) return knownLayout;
     return spareLayout?.clusterId === identity.clusterId ? spareLayout : undefined;
@@ -145,7 +145,7 @@ export class Joiner {
   /** The addresses of the other members, as far as this node knows them. */
   #members(): readonly Address[] {
     const { identity, contacts } = this.#local;
-    const nodes = this.#layout?.nodes.filter(({ id }) => id !== identity.node) ?? [];
+    const nodes = this.#layout()?.nodes.filter(({ id }) => id !== identity.node) ?? [];
     return nodes.map(({ address }) => address).filter((address) => !contacts.isOwn(address));
   }
 
@@ -166,7 +166,7 @@ export class Joiner {
         if (this.#rejectOtherProtocol(outcome.protocol)) return undefined;
         // Behind a seed name, the node asks to be counted only while its own survey agrees.
         if (contacts.seedName !== undefined) return timings.formingCheckInMs;
-        if (type === 'joining' && this.#layout === undefined) this.ask(from);
+        if (type === 'joining' && this.#layout() === undefined) this.ask(from);
         else if (type === 'new') this.#warnOfCycle(from);
         return timings.formingCheckInMs;
       case 'elsewhere':
@@ -194,7 +194,7 @@ export class Joiner {
   #isNewClusterOfFirstSeed(clusterId: string, from: Address): boolean {
     const { state, identity, contacts } = this.#local;
     const isWaiting = (state.type === 'joining' || state.type === 'spare') && !state.entering;
-    const decides = contacts.decides(from) && this.#layout?.nodeIds === undefined;
+    const decides = contacts.decides(from) && this.#layout()?.nodeIds === undefined;
     return isWaiting && decides && clusterId !== '' && clusterId !== identity.clusterId;
   }
 
@@ -340,7 +340,7 @@ export class Joiner {
     if (join === undefined || state.type === 'spare') return true;
     const members = this.#members();
     if (state.type !== 'member' && members.length === 0) return false;
-    const mayHaveLeft = this.#layout?.nodeIds !== undefined && !members.some((each) => isSameAddress(each, join));
+    const mayHaveLeft = this.#layout()?.nodeIds !== undefined && !members.some((each) => isSameAddress(each, join));
     return mayHaveLeft || !isSameAddress(join, from);
   }
 }

@@ -80,10 +80,10 @@ export class SeedName {
   }
 
   get status(): Pick<NodeStatus, 'seedView'> {
-    return this.#mayBeFounder ? { seedView: this.#view } : {};
+    return this.#mayBeFounder() ? { seedView: this.#view } : {};
   }
 
-  get #mayBeFounder(): boolean {
+  #mayBeFounder(): boolean {
     return this.#host.local.isEmpty && this.#options.replaces === undefined;
   }
 
@@ -156,14 +156,14 @@ export class SeedName {
     this.#rememberInstances(servers);
     if (local.groups === undefined && !isEntering(local)) this.#chooseOwnAddress(survey, others);
     const nonEmpty = others.filter((server) => server.view === undefined);
-    if (!this.#mayBeFounder || nonEmpty.length > 0) this.#join(nonEmpty);
+    if (!this.#mayBeFounder() || nonEmpty.length > 0) this.#join(nonEmpty);
     else if (lookupFailure !== undefined) this.#wait(`${this.#name.host} cannot be resolved (${lookupFailure})`);
     else this.#tryToForm(survey);
     if (local.groups?.healthy !== true && local.state.type !== 'new' && !isEntering(local)) joiner.startIfIdle();
   }
 
   #rememberInstances(servers: readonly SeedServer[]): void {
-    if (!this.#mayBeFounder) return this.#instanceByAddress.clear();
+    if (!this.#mayBeFounder()) return this.#instanceByAddress.clear();
     for (const { at, instance } of servers) this.#instanceByAddress.set(at, instance);
     // Evict the oldest addresses first.
     for (const at of this.#instanceByAddress.keys()) {
@@ -200,7 +200,7 @@ export class SeedName {
     } else if (members.length > 0 || isMember) {
       this.#problem = undefined;
     } else if (nonEmpty[0] === undefined) {
-      this.#report(`no member of a cluster answers at ${name}, and ${this.#whyNoFounder}`);
+      this.#report(`no member of a cluster answers at ${name}, and ${this.#whyNoFounder()}`);
     } else {
       this.#report(
         `no member answers at ${name} yet, and no new cluster forms because ${nonEmpty[0].at} has data or other seeds`,
@@ -213,7 +213,7 @@ export class SeedName {
     local.contacts.setFound(contacts.map(({ advertised }) => advertised));
   }
 
-  get #whyNoFounder(): string {
+  #whyNoFounder(): string {
     const { clusterId } = this.#host.local.identity;
     return this.#options.replaces === undefined ? `this node waits for cluster ${clusterId}` : '--replace needs one';
   }

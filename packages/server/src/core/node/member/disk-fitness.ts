@@ -49,7 +49,7 @@ export class DiskFitness {
 
   /** Rule 2. */
   get shouldHandOver(): boolean {
-    return this.#hungFlushMs !== undefined || this.#ports.scrub?.isDamaged === true;
+    return this.#hungFlushMs() !== undefined || this.#ports.scrub?.isDamaged === true;
   }
 
   get isLow(): boolean {
@@ -93,7 +93,7 @@ export class DiskFitness {
     if (stalledReadMs !== undefined) diskSpeed.onStalledRead(stalledReadMs);
     const isCommitOverdue = loop.onHeartbeatRound();
     const isWalStalled = isCommitOverdue && !diskSpeed.isDelayUsual;
-    const hungFlushMs = this.#hungFlushMs;
+    const hungFlushMs = this.#hungFlushMs();
     this.#isBlocked = isWalStalled || hungReadMs !== undefined;
     this.#isStalled = this.#isBlocked || hungFlushMs !== undefined || logStorage.isFull;
     this.#walWaitsForSpace = isWalStalled && logStorage.isFull && hungReadMs === undefined;
@@ -108,7 +108,7 @@ export class DiskFitness {
   }
 
   /** How long a stalled flush has lasted, if there is one. The disk guard handles waits for space. */
-  get #hungFlushMs(): number | undefined {
+  #hungFlushMs(): number | undefined {
     return this.#ports.logStorage.isFull || this.isLow ? undefined : this.#host.flusher.hungMs;
   }
 }

@@ -184,7 +184,7 @@ export class DiskGuard {
       if (entry.roundsLeft < 0) this.#reports.delete(peer);
     }
     const { isLow } = this;
-    const spareBytes = this.#spareBytes;
+    const spareBytes = this.#spareBytes();
     // A log may date from a release that kept more of it.
     if (spareBytes === 0 && this.#hadSpace) this.#host.flusher.trimLogs();
     this.#hadSpace = spareBytes > 0;
@@ -201,7 +201,7 @@ export class DiskGuard {
   }
 
   /** The disk space that this node can still use, beyond what its unflushed changes need. */
-  get #spareBytes(): number {
+  #spareBytes(): number {
     const { space, flusher } = this.#host;
     if (space === undefined) return Infinity;
     const { freeBytes, reserveBytes, isLow } = space;
@@ -210,13 +210,13 @@ export class DiskGuard {
   }
 
   /** The disk space that the next flush may use. */
-  get #flushableBytes(): number {
+  #flushableBytes(): number {
     const { freeBytes = Infinity, reserveBytes = 0 } = this.#host.space ?? {};
     return Math.max(freeBytes - reserveBytes, UNWRITTEN_SHARE * freeBytes);
   }
 
   #isCrowded(furtherBytes: number): boolean {
-    return this.#host.flusher.unwrittenBytes + furtherBytes > this.#flushableBytes && !this.#host.isDiskFull();
+    return this.#host.flusher.unwrittenBytes + furtherBytes > this.#flushableBytes() && !this.#host.isDiskFull();
   }
 
   /** Rules 6 and 7. Every member may lead groups, so each takes only its share of the space for tombstones. */
@@ -228,7 +228,7 @@ export class DiskGuard {
       let peerBytes = Infinity;
       for (const node of members)
         peerBytes = Math.min(peerBytes, this.#reports.get(node)?.report.spareBytes ?? Infinity);
-      const ownBytes = this.#host.isDiskFull() ? 0 : this.#flushableBytes / 2 / members.length;
+      const ownBytes = this.#host.isDiskFull() ? 0 : this.#flushableBytes() / 2 / members.length;
       const bytes = Math.min(ENTRY_TOMBSTONE_BYTES, ownBytes, Math.max(LOW_PEER_TOMBSTONE_BYTES, peerBytes));
       const leastBytes = Math.min(spareBytes, peerBytes);
       logState.expiryPacer.bytesMax = canLimit && leastBytes < LIMITED_BELOW_BYTES ? Math.floor(bytes) : undefined;
@@ -270,7 +270,7 @@ export class DiskGuard {
       const entry = this.#reports.get(node);
       return entry !== undefined && !fits(entry.report.spareBytes, entry.completedBytes);
     };
-    if (!fits(this.#spareBytes, this.#completedBytes)) return false;
+    if (!fits(this.#spareBytes(), this.#completedBytes)) return false;
     const isAwaited = (node: NodeId): boolean =>
       this.#isUp(node) && !this.#isLow(node) && (this.#reports.get(node)?.emptyReports ?? 0) <= REPORT_ROUNDS;
     const short = members.filter(isShort);

@@ -87,7 +87,7 @@ export class MemberBudgets {
 
   onHeartbeatRound(): void {
     this.#rounds += 1;
-    if (this.#host.quietRounds.isQuiet && !this.#hasNewReport && !this.#isReportDue) return;
+    if (this.#host.quietRounds.isQuiet && !this.#hasNewReport && !this.#isReportDue()) return;
     this.#hasNewReport = false;
     const replicas = [...this.#host.replicas.values()].filter(({ group }) => group !== METADATA_GROUP);
     if (replicas.length === 0) return;
@@ -115,7 +115,7 @@ export class MemberBudgets {
     }
   }
 
-  get #isReportDue(): boolean {
+  #isReportDue(): boolean {
     const isFull = this.#memory?.isFull ?? false;
     return this.#rounds % REPORT_ROUNDS === 0 || isFull !== this.#reports.get(this.#host.self)?.isFull;
   }
@@ -132,7 +132,7 @@ export class MemberBudgets {
       partBytes: settings.limits.unwrittenBytesPerNodeMax,
       isFull,
     };
-    const isDue = this.#isReportDue;
+    const isDue = this.#isReportDue();
     this.#reports.set(self, report);
     if (!isDue || !isSupported || this.#memory === undefined) return report;
     const partsHome = this.#host.layout().groups[PARTS_HOME]?.members ?? [];

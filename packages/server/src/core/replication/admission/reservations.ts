@@ -101,7 +101,7 @@ export class Reservations {
   readonly #host: ReservationHost;
   /** The reservations, keyed by principal and id. */
   readonly #reservations = new Map<string, Reservation>();
-  readonly #gaps = new ReservationGaps(() => this.#memoryShare / this.#seat.settings.limits.keyBytesMax);
+  readonly #gaps = new ReservationGaps(() => this.#memoryShare() / this.#seat.settings.limits.keyBytesMax);
   readonly #holds: KeyHolds;
   #writes: Write[] = [];
   #writeBytes = 0;
@@ -125,7 +125,7 @@ export class Reservations {
    * The group's share of the node's memory for commands. A reservation outlives its request, so the client endpoint
    * does not count it.
    */
-  get #memoryShare(): number {
+  #memoryShare(): number {
     return this.#seat.settings.limits.pendingBytesPerNodeMax / this.#seat.hostedGroups();
   }
 
@@ -239,7 +239,7 @@ export class Reservations {
 
   /** Returns whether another reservation fits. At a limit, it first drops the queued ones that have no request. */
   #makeRoom(session: number, bytes: number): boolean {
-    const bytesMax = Math.min(RESERVED_BYTES_MAX, this.#memoryShare - bytes);
+    const bytesMax = Math.min(RESERVED_BYTES_MAX, this.#memoryShare() - bytes);
     const hasRoom = (): boolean => {
       const all = [...this.#reservations.values()];
       const own = all.filter((each) => each.session === session);

@@ -118,23 +118,23 @@ export class Eraser {
 
   /** The progress of erasure; undefined on a node that knows of no purge, unless it is drained. */
   get status(): ErasureStatus | undefined {
-    const groups = this.#replicas.flatMap((replica) => {
+    const groups = this.#replicas().flatMap((replica) => {
       const { group, logState } = replica;
       const purges = logState?.coordination?.purges;
       if (logState === undefined || purges === undefined || purges.latest === 0) return [];
       const erased = this.#ports.purgedFiles === undefined ? purges.completed : this.#erasedPurgeOf(replica);
       return { group, erasedThrough: erased >= purges.latest ? logState.revision : Math.min(erased, purges.completed) };
     });
-    if (groups.length === 0 && this.#erased.size === 0 && !this.#isDrained) return undefined;
+    if (groups.length === 0 && this.#erased.size === 0 && !this.#isDrained()) return undefined;
     if (this.#setAside.length > 0) this.#setAside = this.#ports.purgedFiles?.setAsideFolders() ?? [];
     const readers = this.#host
       .readers()
       .filter((name) => this.#targets !== undefined || this.#oldReaders.includes(name));
     return {
       groups,
-      hasFormerReplicas: this.#host.leftovers().length > 0 || this.#hasDeletedData,
+      hasFormerReplicas: this.#host.leftovers().length > 0 || this.#hasDeletedData(),
       lacksSpace: this.#retryRounds > 0,
-      isBlocked: this.#isBlocked && readers.length > 0,
+      isBlocked: this.#isBlocked() && readers.length > 0,
       readers,
       setAside: this.#setAside,
     };
@@ -142,7 +142,7 @@ export class Eraser {
 
   onHeartbeatRound(): void {
     const { purgedFiles } = this.#ports;
-    if (purgedFiles === undefined || this.#isBlocked) return;
+    if (purgedFiles === undefined || this.#isBlocked()) return;
     const change = this.#isRewriting ? PAUSE_FACTOR : -1;
     this.#pauseRounds = Math.max(0, Math.min(this.#pauseRounds + change, PAUSE_ROUNDS_MAX));
     if (this.#isRewriting) return;
@@ -155,27 +155,27 @@ export class Eraser {
     this.#isStopped = true;
   }
 
-  get #replicas(): GroupReplica[] {
+  #replicas(): GroupReplica[] {
     return [...this.#host.replicas.values()].filter(({ group }) => group !== METADATA_GROUP);
   }
 
-  get #isBlocked(): boolean {
+  #isBlocked(): boolean {
     return this.#isRewriting && this.#ports.purgedFiles?.awaitsReaders() === true;
   }
 
   /** Whether the node has no data groups, and so hears of no purge. */
-  get #isDrained(): boolean {
-    return this.#ports.purgedFiles !== undefined && this.#replicas.length === 0;
+  #isDrained(): boolean {
+    return this.#ports.purgedFiles !== undefined && this.#replicas().length === 0;
   }
 
   /** Whether the files may hold purged values of replicas that are gone. */
-  get #hasDeletedData(): boolean {
-    if (this.#isDrained && this.#mayHoldData) return true;
-    return !this.#isConfirmed && [...this.#erased.keys()].some((group) => !this.#host.replicas.has(group));
+  #hasDeletedData(): boolean {
+    if (this.#isDrained() && this.#mayHoldData) return true;
+    return !this.#isConfirmed() && [...this.#erased.keys()].some((group) => !this.#host.replicas.has(group));
   }
 
-  get #isConfirmed(): boolean {
-    return this.#calmRounds === CONFIRM_ROUNDS && this.#replicas.some(({ group }) => this.#erased.has(group));
+  #isConfirmed(): boolean {
+    return this.#calmRounds === CONFIRM_ROUNDS && this.#replicas().some(({ group }) => this.#erased.has(group));
   }
 
   /**
@@ -184,18 +184,18 @@ export class Eraser {
    */
   #erasedPurgeOf(replica: GroupReplica): Version {
     return (
-      this.#erased.get(replica.group) ?? (this.#isConfirmed && hasOnlyOldPurges(replica) ? completedBy(replica) : 0)
+      this.#erased.get(replica.group) ?? (this.#isConfirmed() && hasOnlyOldPurges(replica) ? completedBy(replica) : 0)
     );
   }
 
   /** Begins an erasure if one is due (steps 1 and 2). */
   #beginIfDue(): void {
     const host = this.#host;
-    const replicas = this.#replicas;
+    const replicas = this.#replicas();
     const layout = host.layout();
     this.#mayHoldData ||= replicas.length > 0;
     const leftovers = host.leftovers();
-    const hasDeleted = leftovers.length === 0 && this.#hasDeletedData;
+    const hasDeleted = leftovers.length === 0 && this.#hasDeletedData();
     const isDue = hasDeleted || replicas.some((replica) => completedBy(replica) > this.#erasedPurgeOf(replica));
     const isPurging = replicas.some(({ logState }) => logState?.coordination?.purges.isSweeping === true);
     const isSettled = !isPurging && !host.isFetching() && layout.goal === undefined;
@@ -203,7 +203,7 @@ export class Eraser {
     // A removed node erases all its data anyway.
     if (!isDue || !supports(layout, 'erasure') || !layout.nodes.some(({ id }) => id === host.self)) return;
     const waitRoundsMax =
-      !this.#isDrained && replicas.every(hasOnlyOldPurges) ? OLD_PURGE.waitRoundsMax : WAIT_ROUNDS_MAX;
+      !this.#isDrained() && replicas.every(hasOnlyOldPurges) ? OLD_PURGE.waitRoundsMax : WAIT_ROUNDS_MAX;
     this.#waitedRounds += 1;
     if (this.#pauseRounds > 0 || this.#waitedRounds <= (isSettled ? 1 : waitRoundsMax)) return;
     this.#waitedRounds = 0;
@@ -291,12 +291,12 @@ export class Eraser {
   #confirm(isCalm: boolean): void {
     if (this.#erased.size === 0 || this.#calmRounds === CONFIRM_ROUNDS) return;
     this.#calmRounds = isCalm ? this.#calmRounds + 1 : 0;
-    if (this.#isConfirmed) this.#writeRecord();
+    if (this.#isConfirmed()) this.#writeRecord();
   }
 
   #writeRecord(): void {
     const value = seal(RECORD_FORMAT, (writer) =>
-      writer.list([...this.#erased], (w, [group, purge]) => w.uint(group).uint(purge)).bool(this.#isConfirmed),
+      writer.list([...this.#erased], (w, [group, purge]) => w.uint(group).uint(purge)).bool(this.#isConfirmed()),
     );
     this.#ports.nodeRecords?.write([{ name: RECORD, value }], () => undefined);
   }

@@ -44,12 +44,12 @@ export class Deferral<T extends LogTypes> {
     else this.#role = this.#isAwaited() ? 'observed-follower' : 'unobserved-follower';
   }
 
-  get #isUnobservedFollower(): boolean {
+  #isUnobservedFollower(): boolean {
     return this.#log.isFollowing === true && !this.#isAwaited();
   }
 
   /** Whether all decided entries are on disk, so that the end of a sync lets nothing be applied. */
-  get #hasDecidedOnDisk(): boolean {
+  #hasDecidedOnDisk(): boolean {
     return this.#log.applicableIndex === this.#log.decidedIndex;
   }
 
@@ -59,14 +59,14 @@ export class Deferral<T extends LogTypes> {
       this.#role === 'unobserved-follower' &&
       this.#log.applicableIndex - appliedIndex < APPLIED_TOGETHER &&
       inputs.every(({ type }) => type === 'message' || type === 'persisted') &&
-      this.#isUnobservedFollower
+      this.#isUnobservedFollower()
     );
   }
 
   urgencyOf(input: ReplicaInput): Urgency {
     if (this.#role === 'other') return 'now';
     if (this.#role === 'observed-follower')
-      return input.type === 'persisted' && this.#hasDecidedOnDisk ? 'next-step' : 'now';
+      return input.type === 'persisted' && this.#hasDecidedOnDisk() ? 'next-step' : 'now';
     const isLeader = this.#role === 'leader';
     switch (input.type) {
       case 'request':

@@ -127,7 +127,7 @@ export class ReadScheduler {
   /** Rule 1. */
   run<Read>(source: ReadSource<Read>, read: Read): void {
     const mustWait = this.#readyKeys.size > 0 || this.#isSpent(this.#settings.timings.turnSliceMs);
-    const rangesWait = this.#ready.total > 0 || this.#isDiskBusy;
+    const rangesWait = this.#ready.total > 0 || this.#isDiskBusy();
     if (mustWait || (rangesWait && source.claimOf(read).isRange)) return this.park(source, read);
     if (this.#coldKeys.total > FEW_COLD_KEYS) return this.#runParked(parkedOf(source, read));
     this.#attempt(source, read, this.#prefetcher);
@@ -163,16 +163,16 @@ export class ReadScheduler {
     this.#isStopped = true;
   }
 
-  get #isDiskBusy(): boolean {
+  #isDiskBusy(): boolean {
     return this.#coldRanges.size >= COLD_RANGES_MAX;
   }
 
-  get #fewReads(): number {
+  #fewReads(): number {
     return FEW_READS_PER_GROUP * this.#groupCount();
   }
 
-  get #hasBacklog(): boolean {
-    return this.#deadlines.size + this.#loading.size > this.#fewReads;
+  #hasBacklog(): boolean {
+    return this.#deadlines.size + this.#loading.size > this.#fewReads();
   }
 
   /** Whether another holder's queue is longer by more than a read per group. */
@@ -207,29 +207,29 @@ export class ReadScheduler {
     const sliceMs = Math.max(SLICE_MS_MIN, Math.min(waitedMs, this.#settings.timings.turnSliceMs));
     this.endTurn();
     do {
-      const released = this.#isDiskBusy ? undefined : this.#held.takeLeast(this.#usedUs);
+      const released = this.#isDiskBusy() ? undefined : this.#held.takeLeast(this.#usedUs);
       if (released !== undefined) this.#ready.set(released, released.holder);
       const next = this.#ready.takeLeast(this.#usedUs);
       if (next === undefined) break;
-      if (next.isRange && next.prefetcher === undefined && this.#isDiskBusy) this.#held.set(next, next.holder);
+      if (next.isRange && next.prefetcher === undefined && this.#isDiskBusy()) this.#held.set(next, next.holder);
       else this.#runParked(next);
     } while (!this.#isSpent(sliceMs));
     // The bytes still count, because the slice's replies leave with those of the next turn.
     this.#spentMs = 0;
     this.#refuseOverdue();
     this.#isScheduled = false;
-    if (this.#ready.total > 0 || (this.#held.total > 0 && !this.#isDiskBusy)) this.#schedule();
+    if (this.#ready.total > 0 || (this.#held.total > 0 && !this.#isDiskBusy())) this.#schedule();
   }
 
   /** Rule 5. */
   #refuseOverdue(): void {
-    if (!this.#hasBacklog) return;
+    if (!this.#hasBacklog()) return;
     const nowMs = this.#clock.monotonicMs();
     let left = REFUSALS_AT_ONCE_MAX;
     let spared = 0;
     for (const [parked, deadlineMs] of this.#deadlines) {
       if (deadlineMs > nowMs || left === 0) break;
-      if (spared < this.#fewReads && this.#isBelowShare(parked)) {
+      if (spared < this.#fewReads() && this.#isBelowShare(parked)) {
         spared += 1;
         continue;
       }

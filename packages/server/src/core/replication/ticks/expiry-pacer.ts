@@ -65,7 +65,7 @@ export class ExpiryPacer {
 
   /** The time in which an overdue group earns a full entry. */
   intervalMs(): number {
-    return this.#seat.limitsExpiry() ? this.#fullShare * this.#periodMs * this.#overdueGroups : 0;
+    return this.#seat.limitsExpiry() ? this.#fullShare() * this.#periodMs() * this.#overdueGroups() : 0;
   }
 
   /** The limits of an entry that is about to be appended, after `earlier` other entries of the same step. */
@@ -80,7 +80,7 @@ export class ExpiryPacer {
     const dueInMs = this.#state.machine.dueInMs?.(this.#state.applied) ?? Infinity;
     if (dueInMs === Infinity || !this.#seat.limitsExpiry()) return undefined;
     const isOverdue = dueInMs <= 0;
-    const share = isOverdue ? this.#earnedIn(elapsedMs) : this.#fullShare;
+    const share = isOverdue ? this.#earnedIn(elapsedMs) : this.#fullShare();
     let limit = Math.ceil(this.#seat.settings.limits.expiriesPerTurnMax * share);
     for (const logged of commands)
       if (logged.type === 'execute') limit += isOverdue ? deadlinesMaxOf(logged.commands) : logged.commands.length;
@@ -109,22 +109,22 @@ export class ExpiryPacer {
   }
 
   /** A full entry, as a share of `expiriesPerTurnMax`. */
-  get #fullShare(): number {
+  #fullShare(): number {
     return Math.max(FULL_ENTRY.shareMin, Math.min(1, FULL_ENTRY.ms / this.#seat.workBudget.costMs));
   }
 
-  get #periodMs(): number {
+  #periodMs(): number {
     const { isIdle, costMs } = this.#seat.workBudget;
     return Math.max(PERIOD.msMin, (isIdle ? PERIOD.factorWhileIdle : PERIOD.factor) * costMs);
   }
 
-  get #overdueGroups(): number {
+  #overdueGroups(): number {
     return Math.max(1, this.#seat.overdueGroups());
   }
 
   /** Rules 2 and 3, as a share of `expiriesPerTurnMax`. */
   #earnedIn(elapsedMs: number): number {
-    const [ownMs, periodMs] = [elapsedMs / this.#overdueGroups, this.#periodMs];
-    return Math.max(Math.min(this.#fullShare, ownMs / periodMs), ownMs / Math.max(GROWTH_PERIOD_MS_MIN, periodMs));
+    const [ownMs, periodMs] = [elapsedMs / this.#overdueGroups(), this.#periodMs()];
+    return Math.max(Math.min(this.#fullShare(), ownMs / periodMs), ownMs / Math.max(GROWTH_PERIOD_MS_MIN, periodMs));
   }
 }

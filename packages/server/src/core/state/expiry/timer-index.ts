@@ -126,7 +126,7 @@ export class TimerIndex implements Table {
 
   /** Removes and returns the first timer, if it is due. */
   takeDue(logMs: number): Timer | undefined {
-    while (!this.#isFirstKnown && this.#horizon.atMs <= logMs) this.#readOn();
+    while (!this.#isFirstKnown() && this.#horizon.atMs <= logMs) this.#readOn();
     const { first } = this.#queue;
     if (first !== undefined && first.atMs <= logMs) {
       this.#remove(first, first.atMs);
@@ -155,7 +155,7 @@ export class TimerIndex implements Table {
     });
   }
 
-  get #isFirstKnown(): boolean {
+  #isFirstKnown(): boolean {
     return this.#horizon.atMs === Infinity || isBefore(this.#queue.first ?? END, this.#horizon);
   }
 

@@ -176,13 +176,13 @@ export class PreviousFlush {
       bytes += parts.entryBytes;
       if (ordinal + at < storedCount) parts.cancel();
       else this.#hold(parts.end());
-      if (!this.#isFull) continue;
+      if (!this.#isFull()) continue;
       // The head names the parts, so that they can be removed even if the flush never completes.
       this.#hold(parts.head());
       yield* this.#writeAhead();
     }
     this.#hold(parts.head());
-    if (this.#isFull) yield* this.#writeAhead();
+    if (this.#isFull()) yield* this.#writeAhead();
     this.#budgetLeft -= bytes;
     return bytes;
   }
@@ -199,7 +199,7 @@ export class PreviousFlush {
       if (part === undefined) continue;
       const entries = part.entries.map((entry, at) => (isErased[at] ? ERASED_ENTRY : entry));
       this.#hold(encodePart(segment, number, { ...part, entries }));
-      if (this.#isFull) yield* this.#writeAhead();
+      if (this.#isFull()) yield* this.#writeAhead();
     }
   }
 
@@ -230,7 +230,7 @@ export class PreviousFlush {
     return record && decodePart(this.#group, record);
   }
 
-  get #isFull(): boolean {
+  #isFull(): boolean {
     return this.#heldBytes > this.#limits.heldBytesMax;
   }
 

@@ -72,7 +72,7 @@ export class UsageTable implements Table {
   }
 
   /** The intents that count as pending. A large transaction counts from its finish. */
-  get #shares(): Intent[] {
+  #shares(): Intent[] {
     return [...this.#intents.all].filter(({ isPart }) => !isPart);
   }
 
@@ -95,7 +95,7 @@ export class UsageTable implements Table {
   report(isExact: boolean): GroupUse[] {
     const { changes, bytes, hasOwnerRecord } = this.#keys.unflushed;
     const bound = { keys: changes, bytes };
-    const intended = this.#shares.flatMap(writesOf);
+    const intended = this.#shares().flatMap(writesOf);
     for (const { key, value } of intended) addUse(bound, useOf(key, value?.length));
     if (hasOwnerRecord || intended.some(({ key }) => isOfKind(key, 'owner'))) bound.bytes = ANY_BYTES;
     return this.tallies.map((tally) => ({
@@ -134,7 +134,7 @@ export class UsageTable implements Table {
     if (index.all.length === 0 && !this.#mayBeStored) return flushOf([]);
     const keys = this.#keys;
     const flush = new UsageFlush(index, keys);
-    const intents = this.#shares;
+    const intents = this.#shares();
     const counted = index.all.filter(({ isCounted }) => isCounted);
     let intended: Growth<Tally> | undefined;
     const readIntents = (): void => {
