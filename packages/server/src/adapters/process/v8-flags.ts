@@ -17,6 +17,8 @@ const IS_NODE_20 = process.versions.node.startsWith('20.');
 export function setV8Flags(): void {
   // CPU time: buffers outside the small heap come and go fast, and would cause several full collections a second.
   setFlagsFromString('--heap-growing-percent=200');
+  // CPU time: few objects survive a scavenge, so helper threads cost more than they save. Node.js 24 gains nothing.
+  if (IS_NODE_20) setFlagsFromString('--no-parallel-scavenge');
   // Memory budget: the memory watch forces collections, and then measures what they have freed.
   exposeGc();
   setFlagsFromString('--no-concurrent-array-buffer-sweeping');
