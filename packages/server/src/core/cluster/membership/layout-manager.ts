@@ -22,6 +22,7 @@ import { clusterVersionOf, formatAddress, isSameAddress, METADATA_GROUP, nodeNam
 import { majorityOf } from '@kvorum/consensus';
 import { applyChange } from '../../layout/apply-change.ts';
 import { layoutChange, storedLayout } from '../../layout/replicated-layout.ts';
+import type { Waiter } from '../../messages/waiter.ts';
 import { mark } from '../../support/marks.ts';
 import type { Heartbeats } from '../peers/heartbeats.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
@@ -51,8 +52,8 @@ export interface LayoutHost {
   readonly heartbeats: Pick<Heartbeats, 'need' | 'missedForMs'>;
   /** Whether the node, which may be this one, is up and has caught up. */
   isUpToDate(node: NodeId): boolean;
-  /** Submits a request to the metadata group and ignores the outcome. */
-  submit(request: GroupRequest): void;
+  /** Submits a request to the metadata group. */
+  submit(request: GroupRequest, waiter: Waiter): void;
   /** Points the transport at the layout's addresses. */
   connect(layout: Layout): void;
   /** The current layout has changed. */
@@ -69,6 +70,8 @@ export class LayoutManager {
   #layout: Layout;
   /** The current layout with every reported address. The metadata group may be reachable only at one of them. */
   #reported: Layout;
+  /** Whether a proposal has gone without a result since the last heartbeat round. */
+  #wasRefused = false;
 
   constructor(ports: LayoutPorts, options: LayoutOptions, host: LayoutHost) {
     this.#ports = ports;
@@ -101,14 +104,21 @@ export class LayoutManager {
    * takes effect.
    */
   propose(next: Layout): void {
-    this.#host.submit(layoutChange(next, this.#layout));
+    this.#submit(layoutChange(next, this.#layout));
   }
 
   onLeadingMetadata(): void {
     // The first leader stores the bootstrap layout in the replicated state.
-    if (this.#replicatedLayout() === undefined) this.#host.submit(layoutChange(this.#layout, undefined));
+    if (this.#replicatedLayout() === undefined) this.#submit(layoutChange(this.#layout, undefined));
     // There may be no other node to propose this node's address.
     this.noteAddress(this.#options.instance, this.#options.address);
+  }
+
+  /** A leader that lacks a quorum for a moment refuses its own first proposals, and no other node repeats those. */
+  onHeartbeatRound(): void {
+    if (!this.#wasRefused) return;
+    this.#wasRefused = false;
+    if (this.#host.replicas.get(METADATA_GROUP)?.serves === true) this.onLeadingMetadata();
   }
 
   onMetadataApplied(): void {
@@ -168,6 +178,14 @@ export class LayoutManager {
     const replaced = replaceNode(layout, lost, next);
     if (replaced !== undefined) this.propose(replaced);
     return undefined;
+  }
+
+  #submit(request: GroupRequest): void {
+    this.#host.submit(request, {
+      reply: ({ type }) => {
+        if (type !== 'results') this.#wasRefused = true;
+      },
+    });
   }
 
   /**

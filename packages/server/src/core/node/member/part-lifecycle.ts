@@ -37,6 +37,7 @@ function inOrder(parts: MemberParts): readonly MemberPart[] {
     // The replicas step here. The later parts see the leaders that result.
     parts.delivery,
     parts.balancer,
+    parts.layouts,
 
     parts.router,
     parts.waves,

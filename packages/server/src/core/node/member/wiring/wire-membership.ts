@@ -59,7 +59,7 @@ export function wireMembership({ ports, options, loop, upcalls }: Wiring) {
     replicas,
     heartbeats,
     isUpToDate: (node) => (node === self ? learning.isEmpty : liveness.isAvailable(node)),
-    submit: (request) => upcalls.sendToLeader(request, { reply: () => undefined }),
+    submit: upcalls.sendToLeader,
     connect: upcalls.connect,
     onAdopted: upcalls.onLayoutAdopted,
   });
