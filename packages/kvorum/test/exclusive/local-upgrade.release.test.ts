@@ -33,7 +33,7 @@ describe.concurrent('kvorum local', () => {
     renameSync(at('n3'), at('migrated/n3'));
     expect(valuesOf(await served(at('.')))).toEqual(expected.set('41', '42'));
     expect(fingerprint(at('node-1'))).toBe(before);
-    expect(readdirSync(at('.'))).toEqual(['n1', 'n2', 'n3', 'node-1', 'node-2', 'node-3']);
+    expect(readdirSync(at('.'))).toEqual(['.gitignore', 'n1', 'n2', 'n3', 'node-1', 'node-2', 'node-3']);
   });
 
   it('replaces an empty cluster beside the old folders', async ({ cwd, local }) => {
@@ -52,6 +52,6 @@ describe.concurrent('kvorum local', () => {
     unpackOldFolders(cwd);
     for (const node of [2, 3]) rmSync(at(`node-${node}`), { recursive: true });
     await expect(local('')).rejects.toThrow('too few directories');
-    expect(readdirSync(at('.'))).toEqual(['node-1']);
+    expect(readdirSync(at('.'))).toEqual(['.gitignore', 'node-1']);
   });
 });
