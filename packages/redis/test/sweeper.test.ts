@@ -14,7 +14,7 @@ import { fullPassOf } from './support/collect.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const { client } = cluster;
-// retained-pages.test.ts covers the keys that have a history.
+// retained-pages.ci.test.ts covers the keys that have a history.
 await client.cluster.setHistory({ enabled: false });
 // The tests decide when a sweep runs.
 const tick = vi.spyOn(PageCollector.prototype, 'tick').mockResolvedValue();
