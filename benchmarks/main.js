@@ -21,7 +21,7 @@ const benchmarks = {
   indexes: 'look-ups in an index at two sizes, and the cost of a write with indexes',
   http: "puts and gets over HTTP with wrk, beside etcd's gateway",
   redis: 'SET and GET on the Redis port, beside the native client and Redis',
-  queues: 'BullMQ on the Redis port, beside Redis, and with a long backlog',
+  queues: 'BullMQ and lone Redis commands, beside Redis and PostgreSQL',
   collections: 'unions, intersections and XACK at two sizes, and the writes of idle consumers',
   'large-transactions': 'requests of 128,000 keys on the Redis port, beside a client of other keys',
   micro: 'time and allocations of each stage of a put',

@@ -1,79 +1,84 @@
 /**
- * BullMQ on the Redis port of three nodes, beside one Redis that syncs every write. In each turn the jobs are added
- * first, and then one worker at each of the queue's ports processes them.
+ * BullMQ and lone Redis commands on the Redis port of three nodes, beside one Redis that syncs every write, and beside
+ * a replicated PostgreSQL.
  */
-import { Queue, Worker } from 'bullmq';
-import { Cluster } from './lib/cluster.js';
-import { benchmark, positiveInteger } from './lib/flags.js';
-import { millisecondsOf } from './lib/load.js';
-import { HOST, untilQuiet } from './lib/processes.js';
-import { startRedisServer } from './lib/redis-server.js';
+import path from 'node:path';
+import { benchmark, builtCheckout, names, positiveInteger } from './lib/flags.js';
+import { untilQuiet } from './lib/processes.js';
 import { alternate, medians, ratios } from './lib/statistics.js';
 import { showSpread, table } from './lib/table.js';
+import { addJobs, backlog, loneConsumer, loneEval, loneHset, pacedJobs } from './queues/loads.js';
+import { kvorumStore, postgresStore, redisStore } from './queues/stores.js';
 
-const JOB = { name: 'mail', data: { to: 'user@example.com', text: 'x'.repeat(100) }, opts: { removeOnComplete: true } };
-const BULK_JOBS = 500;
+const SERIAL_JOBS = 200;
+const WARM_UP_TURNS = 2;
 
-const flags = benchmark('queues', 'Measures BullMQ on the Redis port. Needs redis-server.')
-  .option('--concurrency <n>', 'of each worker', positiveInteger, 100)
-  .option('--jobs <n>', 'in a turn', positiveInteger, 5000)
-  .option('--backlog <n>', 'jobs that wait in the long queue', positiveInteger, 100_000)
+const loads = {
+  concurrent: { title: 'Concurrent jobs', isQueue: true, run: (side) => backlog(side, flags) },
+  serial: {
+    title: 'One job at a time',
+    isQueue: true,
+    run: (side) => backlog(side, { jobs: SERIAL_JOBS, concurrency: 1 }),
+  },
+  paced: { title: '10 jobs a second', isQueue: true, run: pacedJobs },
+  hset: { title: 'Lone HSET', run: loneHset },
+  eval: { title: 'Lone EVAL', run: loneEval },
+  consumer: { title: 'Lone XREADGROUP and XACK', run: loneConsumer },
+};
+
+const flags = benchmark('queues', 'Measures BullMQ and lone Redis commands. Needs redis-server and PostgreSQL.')
+  .option('--loads <names>', `the loads to run, of ${Object.keys(loads).join(', ')}`, names(Object.keys(loads)))
+  .option('--other <checkout>', 'a built checkout of Kvorum to measure beside this one', builtCheckout)
+  .option('--concurrency <n>', 'of each worker of the concurrent load', positiveInteger, 100)
+  .option('--jobs <n>', 'in a turn of the concurrent load', positiveInteger, 5000)
+  .option('--backlog <n>', 'jobs that wait in the long queue of the concurrent load', positiveInteger, 100_000)
   .option('--partitions <n>', 'of the cluster', positiveInteger, 12)
   .option('--turns <n>', 'of each side, after two to warm up', positiveInteger, 5)
   .parse()
   .opts();
 
-const cluster = await Cluster.start({ partitions: flags.partitions, flags: ['--redis-port', 0] });
-const nodes = await Promise.all([0, 1, 2].map(async (node) => (await cluster.status(node)).redisPort));
-const redis = await startRedisServer();
-const at = (port) => ({ connection: { host: HOST, port } });
-const sides = [
-  ['Redis', 'short', [redis.port]],
-  ['Kvorum', 'short', [nodes[0]], 'Redis'],
-  ['Kvorum, with a tag', '{q}', [nodes[0]], 'Redis'],
-  ['With a tag, workers at three nodes', '{r}', nodes, 'Kvorum, with a tag'],
-  [`No tag, ${flags.backlog} waiting`, 'long', [nodes[0]], 'Kvorum'],
-].map(([title, name, ports, base]) => ({ title, queue: new Queue(name, at(ports[0])), ports, base }));
-await add(sides.at(-1).queue, flags.backlog);
+const chosen = (flags.loads ?? Object.keys(loads)).map((name) => loads[name]);
+const { partitions } = flags;
+const kvorum = await kvorumStore({ partitions });
+const other = flags.other === undefined ? undefined : await kvorumStore({ partitions, checkout: flags.other });
+const redis = await redisStore();
+const postgres = chosen.some(({ isQueue }) => isQueue) ? await postgresStore() : undefined;
+const stores = [kvorum, other, redis, postgres].filter((store) => store !== undefined);
 
-await alternate(sides, 2, measure);
-const turns = await alternate(sides, flags.turns, measure);
-const row = table([
-  'Queue',
-  'Added jobs/s',
-  'Processed jobs/s',
-  'Compared with',
-  'Ratio of processed jobs (quartiles)',
-]);
-for (const [index, { title, base = '' }] of sides.entries()) {
-  const [{ added, perSecond }, ofBase] = [medians(turns[index]), turns[sides.findIndex((side) => side.title === base)]];
-  row(title, added, perSecond, base, ofBase ? showSpread(ratios(turns[index], ofBase)) : '');
+const head = ['Added jobs/s', 'Operations/s', 'p50 ms', 'CPU ms per operation', 'Node turns per operation'];
+const row = table(['Load', 'Store', ...head, 'Compared with', 'Speed ratio (quartiles)'], 2);
+for (const load of chosen) {
+  const sides = await sidesOf(load);
+  const measure = async (side) => {
+    const figures = await load.run(side);
+    await untilQuiet(stores.flatMap(({ pids }) => pids));
+    // A paced load has a fixed rate, so its speed is the inverse of its latency.
+    return { ...figures, speed: figures.perSecond ?? 1 / figures.medianMs };
+  };
+  await alternate(sides, WARM_UP_TURNS, measure);
+  const turns = await alternate(sides, flags.turns, measure);
+  for (const [index, { title, base = '' }] of sides.entries()) {
+    const { added, perSecond, medianMs, cpuMs, nodeTurns } = medians(turns[index]);
+    const ofBase = turns[sides.findIndex((side) => side.title === base)];
+    const ratio = ofBase ? showSpread(ratios(turns[index], ofBase, 'speed')) : '';
+    row(load.title, title, added, perSecond, medianMs, cpuMs, nodeTurns, base, ratio);
+  }
 }
-await Promise.all(sides.map(({ queue }) => queue.close()));
-await Promise.all([cluster.stop(), redis.stop()]);
+await Promise.all(stores.map(({ stop }) => stop()));
 
-async function add(queue, jobs) {
-  for (let left = jobs; left > 0; left -= BULK_JOBS) await queue.addBulk(Array(Math.min(left, BULK_JOBS)).fill(JOB));
-}
+/** `base` is the title of the side with which a side is compared. */
+async function sidesOf(load) {
+  const sideOf = (title, store, base, name = 'short') => ({ title, store, base, name, clients: [store.clients[0]] });
+  const peer = load.isQueue ? 'PostgreSQL' : 'Redis';
+  const sides = [sideOf('Redis', redis)];
+  if (load.isQueue) sides.push(sideOf('PostgreSQL', postgres));
+  sides.push(sideOf('Kvorum', kvorum, peer));
+  if (other !== undefined) sides.push(sideOf(path.basename(flags.other), other, 'Kvorum'));
+  if (load.isQueue) sides.push(sideOf('Kvorum, with a tag', kvorum, peer, '{q}'));
+  if (load !== loads.concurrent) return sides;
 
-async function measure({ queue, ports }) {
-  const { jobs, concurrency } = flags;
-  const addMs = await millisecondsOf(() => add(queue, jobs));
-  const workers = ports.map(
-    (port) => new Worker(queue.name, async () => undefined, { ...at(port), concurrency, autorun: false }),
-  );
-  await Promise.all(workers.map((worker) => worker.waitUntilReady()));
-  let completed = 0;
-  const ms = await millisecondsOf(
-    () =>
-      new Promise((resolve, reject) => {
-        for (const worker of workers) {
-          worker.on('completed', () => (completed += 1) === jobs && resolve()).on('error', reject);
-          worker.run().catch(reject);
-        }
-      }),
-  );
-  await Promise.all(workers.map((worker) => worker.close()));
-  await untilQuiet([...cluster.pids, ...redis.pids]);
-  return { added: (1000 * jobs) / addMs, perSecond: (1000 * jobs) / ms };
+  const spread = sideOf('With a tag, workers at three nodes', kvorum, 'Kvorum, with a tag', '{r}');
+  const long = sideOf(`No tag, ${flags.backlog} waiting`, kvorum, 'Kvorum', 'long');
+  await addJobs(long, flags.backlog);
+  return [...sides, { ...spread, clients: kvorum.clients }, long];
 }

@@ -84,6 +84,27 @@ export function usageOf(pid) {
   };
 }
 
+/** The CPU time of the processes and of their children, including the children that have ended. */
+export function cpuUsWithChildren(pids) {
+  let ticks = 0;
+  for (const pid of readdirSync('/proc').map(Number).filter(Number.isInteger)) {
+    const fields = statFieldsOf(pid);
+    const parent = Number(fields[1]);
+    if (pids.includes(pid) || pids.includes(parent)) ticks += sum(fields.slice(11, 15).map(Number));
+  }
+  return TICK_US * ticks;
+}
+
+/** The fields of a process's `stat` that follow its name; none if the process has ended. */
+function statFieldsOf(pid) {
+  try {
+    return readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1).split(' ');
+  } catch (error) {
+    if (error.code === 'ENOENT' || error.code === 'ESRCH') return [];
+    throw error;
+  }
+}
+
 /** Returns a function that tells by how much a figure of `usageOf` has grown since now, for each process. */
 export function meter(pids) {
   const before = pids.map(usageOf);

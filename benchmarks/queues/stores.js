@@ -1,0 +1,36 @@
+/**
+ * The stores that the queue benchmark compares. `clients` has BullMQ's arguments for each server that takes clients,
+ * and `usage` returns what the servers have spent so far.
+ */
+import { createPostgresBackend } from 'bullmq';
+import { Cluster } from '../lib/cluster.js';
+import { startPostgres } from '../lib/postgres.js';
+import { cpuUsWithChildren, HOST } from '../lib/processes.js';
+import { startRedisServer } from '../lib/redis-server.js';
+
+const atPort = (port) => ({ connection: { host: HOST, port } });
+
+export async function kvorumStore({ partitions, checkout }) {
+  const cluster = await Cluster.start({ partitions, checkout, flags: ['--redis-port', 0] });
+  const statuses = await Promise.all(cluster.founders.map((node) => cluster.status(node)));
+  return {
+    pids: cluster.pids,
+    clients: statuses.map(({ redisPort }) => atPort(redisPort)),
+    async usage() {
+      const metric = await cluster.metrics();
+      return { cpuUs: cpuUsWithChildren(cluster.pids), turns: metric('turn_duration_seconds_count') };
+    },
+    stop: () => cluster.stop(),
+  };
+}
+
+export async function redisStore() {
+  const { port, pids, stop } = await startRedisServer();
+  return { pids, clients: [atPort(port)], usage: async () => ({ cpuUs: cpuUsWithChildren(pids) }), stop };
+}
+
+export async function postgresStore() {
+  const { url, pids, stop } = await startPostgres();
+  const client = { connection: { connectionString: url, migrate: true }, backend: createPostgresBackend };
+  return { pids, clients: [client], usage: async () => ({ cpuUs: cpuUsWithChildren(pids) }), stop };
+}
