@@ -72,8 +72,7 @@ export async function freePorts(count) {
 export function usageOf(pid) {
   const read = (name) => readFileSync(`/proc/${pid}/${name}`, 'utf8');
   const field = (text, name) => Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1] ?? 0);
-  // The fields follow the name of the program, which may have spaces.
-  const cpuUs = (stat) => TICK_US * sum(stat.split(') ').at(-1).split(' ').slice(11, 13).map(Number));
+  const cpuUs = (stat) => parseStat(stat).ownUs;
   const status = read('status');
   return {
     cpuUs: cpuUs(read('stat')),
@@ -86,23 +85,29 @@ export function usageOf(pid) {
 
 /** The CPU time of the processes and of their children, including the children that have ended. */
 export function cpuUsWithChildren(pids) {
-  let ticks = 0;
-  for (const pid of readdirSync('/proc').map(Number).filter(Number.isInteger)) {
-    const fields = statFieldsOf(pid);
-    const parent = Number(fields[1]);
-    if (pids.includes(pid) || pids.includes(parent)) ticks += sum(fields.slice(11, 15).map(Number));
-  }
-  return TICK_US * ticks;
+  const all = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
+  const family = all.flatMap(statIfRunning).filter(({ pid, parent }) => pids.includes(pid) || pids.includes(parent));
+  return sum(family.map(({ ownUs, endedChildrenUs }) => ownUs + endedChildrenUs));
 }
 
-/** The fields of a process's `stat` that follow its name; none if the process has ended. */
-function statFieldsOf(pid) {
+function statIfRunning(pid) {
   try {
-    return readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1).split(' ');
+    return [parseStat(readFileSync(`/proc/${pid}/stat`, 'utf8'))];
   } catch (error) {
     if (error.code === 'ENOENT' || error.code === 'ESRCH') return [];
     throw error;
   }
+}
+
+function parseStat(text) {
+  // The fields follow the name of the program, which may have spaces.
+  const fields = text.split(') ').at(-1).split(' ').map(Number);
+  return {
+    pid: Number.parseInt(text, 10),
+    parent: fields[1],
+    ownUs: TICK_US * (fields[11] + fields[12]),
+    endedChildrenUs: TICK_US * (fields[13] + fields[14]),
+  };
 }
 
 /** Returns a function that tells by how much a figure of `usageOf` has grown since now, for each process. */
