@@ -5,6 +5,7 @@ import { startTestCluster } from '@kvorum/testing';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { RespClient } from '@kvorum/test-support/redis/resp-client';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { KeyCounts } from '../src/services/key-counts.ts';
 import { MemberReports } from '../src/services/cluster/member-reports.ts';
 import { OwnCluster } from '../src/services/cluster/own-cluster.ts';
@@ -48,11 +49,11 @@ it('counts the keys of each database for INFO, and recounts only after an interv
   await expect
     .poll(async () => (await client.inspect(client.layout!.nodes[0]!.address)).raw['caughtUpSinceStart'])
     .toBe(true);
-  await counts.tick(0);
+  await counts.refresh(0, WAIT_MS_MAX);
   await last(redis, 'flushdb');
-  await counts.tick(1000);
+  await counts.refresh(1000, WAIT_MS_MAX);
   expect(counts.read().join('')).toBe('1000000000210001');
-  await counts.tick(performance.now() + 5000);
+  await counts.refresh(performance.now() + 5000, WAIT_MS_MAX);
   expect(counts.read().join('')).toBe('1000000000010001');
 });
 

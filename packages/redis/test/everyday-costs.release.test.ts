@@ -47,7 +47,7 @@ it('idle gateways send almost no request, and cause no sync', async () => {
   expect(syncs).toBe(0);
 });
 
-it('a plain write costs one count for INFO and no sweep, but the delete of a large list without history frees its pages', async () => {
+it('a plain write costs no count for INFO and no sweep, but the delete of a large list without history frees its pages', async () => {
   const cluster = new SimulatedGateways({ partitions: 2, ports: [0] });
   const { time } = cluster;
   const redis = cluster.redisAt(0);
@@ -57,7 +57,7 @@ it('a plain write costs one count for INFO and no sweep, but the delete of a lar
   await time.until(redis.pipeline().select(1).set('{a}', 'old').select(0).set('{a}', 'old').exec());
   await awaitSweeps();
   await time.until(redis.set('{a}2', 'new'));
-  expect((await cluster.countDuring(awaitSweeps)).requests).toBe(1);
+  expect((await cluster.countDuring(awaitSweeps)).requests).toBe(0);
   expect(await time.until(redis.info('keyspace'))).toMatch(/db0:keys=2,.*db1:keys=1,/s);
 
   await time.until(client.cluster.setHistory({ exclude: ['list'] }));

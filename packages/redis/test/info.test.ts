@@ -91,7 +91,7 @@ async function keyCounts(): Promise<KeyCounts> {
 /** Polls a database's line, without the pause between counts. */
 function pollLine(counts: KeyCounts, name: string) {
   const line = async () => {
-    await counts.tick(Number.MAX_VALUE);
+    await counts.refresh(Number.MAX_VALUE, WAIT_MS_MAX);
     return (await fieldsOf('keyspace'))[name];
   };
   return expect.poll(line, { timeout: WAIT_MS_MAX });
@@ -110,6 +110,32 @@ it('`expires` counts each key with a TTL once across pages, and `avg_ttl` falls 
   await pollLine(counts, 'db3').toContain('keys=5,expires=3,');
 });
 
+it('shares one count among callers, and reports no outdated counts while a count is slow', async () => {
+  const { client } = cluster;
+  const own = new OwnCluster({ layout: () => client.layout, connect: () => client });
+  const revisions = new Revisions(own, new MemberReports(own));
+  const counts = new KeyCounts(own, revisions);
+  let release = (): void => undefined;
+  const slow = vi.spyOn(revisions, 'refresh').mockImplementation(() => new Promise((resolve) => (release = resolve)));
+  const isRecentAfter = (ms: number) => counts.refresh(performance.now() + ms, 0);
+  expect([await isRecentAfter(0), await isRecentAfter(0)]).toEqual([false, false]);
+  const patient = counts.refresh(performance.now(), WAIT_MS_MAX);
+  release();
+  expect([await patient, await isRecentAfter(0)]).toEqual([true, true]);
+  expect(slow).toHaveBeenCalledTimes(1);
+  expect([await isRecentAfter(30_000), await isRecentAfter(60_000)]).toEqual([true, false]);
+  expect(slow).toHaveBeenCalledTimes(2);
+});
+
+it('the ready check of ioredis asks for no count', async () => {
+  const refresh = vi.spyOn(KeyCounts.prototype, 'refresh');
+  using other = await gateway.open();
+  await other.call('client', 'setinfo', 'lib-name', 'ioredis');
+  expect(await other.call('info')).not.toContain('# Keyspace');
+  expect(refresh).not.toHaveBeenCalled();
+  expect(await other.call('info')).toContain('# Keyspace');
+});
+
 it('TTLs are counted only after the finalize, even if no key has changed since', async () => {
   using writer = await gateway.open();
   await writer.pipeline([
@@ -121,7 +147,7 @@ it('TTLs are counted only after the finalize, even if no key has changed since',
   const own = new OwnCluster({ layout: () => layout, connect: () => client });
   const counts = new KeyCounts(own, new Revisions(own, new MemberReports(own)));
   const keysAndTtls = async () => {
-    await counts.tick(Number.MAX_VALUE);
+    await counts.refresh(Number.MAX_VALUE, WAIT_MS_MAX);
     return [counts.read()[4], counts.ttlsOf(4, 0).count];
   };
   await expect.poll(keysAndTtls, { timeout: WAIT_MS_MAX }).toEqual([1, 0]);

@@ -82,10 +82,17 @@ it(
   async () => {
     const { gateways, run, callsOf } = await setUp({ hasQuota: true });
     await run(35);
+    const countKeys = async (): Promise<void> => {
+      for (const { services } of gateways) {
+        await services.keyCounts.refresh(performance.now(), 10_000);
+        expect(services.keyCounts.read()[0]).toBe(1);
+      }
+    };
+    await countKeys();
     expect(callsOf('submit')).not.toContain(0);
     vi.clearAllMocks();
-    for (const { services } of gateways) expect(services.keyCounts.read()[0]).toBe(1);
     await run(60);
+    await countKeys();
     expect([...callsOf('submit'), ...callsOf('get')]).toEqual([0, 0, 0, 0, 0, 0]);
     expect(callsOf('inspect')).toEqual([2, 4, 4]);
   },

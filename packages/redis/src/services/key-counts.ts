@@ -1,8 +1,9 @@
 /**
- * Counts the keys of each database in the background, so that INFO never waits. Only a partition that has changed is
- * counted again. The databases after 0 consist of hidden keys, so their counts stand until one of those changes.
+ * Counts the keys of each database when INFO asks for them. Only a partition that has changed is counted again. The
+ * databases after 0 consist of hidden keys, so their counts stand until one of those changes.
  *
- * State: each partition's counts and their revisions, and the time of the next count.
+ * State: each partition's counts and their revisions, the count in progress, and the end of the last count. Invariant:
+ * a pause separates two counts, however often INFO is called.
  */
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Version } from '@kvorum/common';
@@ -17,8 +18,8 @@ import type { Revisions } from './cluster/revisions.ts';
 const PAUSE_MS_MIN = 5000;
 /** The pause between counts for each key, so that counting takes little of the cluster's time. */
 const PAUSE_MS_PER_KEY = 0.5;
-/** How often other members are asked for the changes of their partitions, while nobody reads the counts. */
-const UNREAD_DELAY_MS = 60_000;
+/** While a count is slow, the last counts serve up to this age, or for two pauses if that is longer. */
+const USABLE_MS_MIN = 60_000;
 const NAMED_KEYS = keysWith(toBytes(hiddenKinds.named));
 
 interface Count {
@@ -39,9 +40,8 @@ export class KeyCounts {
   readonly #seenHidden = new Map<GroupId, Version>();
   #totals: readonly Count[] = [];
   #countsTtls = false;
-  #wasRead = false;
-  /** When the next count starts; Infinity during a count. */
-  #dueMs = 0;
+  #running: { readonly sinceMs: number; readonly ended: Promise<void> } | undefined;
+  #countedMs = -Infinity;
 
   constructor(cluster: OwnCluster, revisions: Revisions) {
     this.#cluster = cluster;
@@ -50,7 +50,6 @@ export class KeyCounts {
 
   /** Returns the number of keys, by database. Empty until the first count has ended. */
   read(): readonly number[] {
-    this.#wasRead = true;
     return this.#totals.map(({ keys }) => keys);
   }
 
@@ -61,15 +60,30 @@ export class KeyCounts {
     return { count: expiring, meanMs };
   }
 
-  async tick(nowMs: number): Promise<void> {
-    if (nowMs < this.#dueMs || !this.#cluster.hasHiddenKeys) return;
-    this.#dueMs = Infinity;
+  /**
+   * Starts a count unless the pause lasts, and waits until the count has ended or has run for `waitMs`. Returns whether
+   * the counts are recent enough to report.
+   */
+  async refresh(nowMs: number, waitMs: number): Promise<boolean> {
+    if (!this.#cluster.hasHiddenKeys) return true;
+    if (nowMs - this.#countedMs < this.#pauseMs) return true;
+    this.#running ??= { sinceMs: nowMs, ended: this.#countTotals().finally(() => (this.#running = undefined)) };
+    const { sinceMs, ended } = this.#running;
+    await waitAtMost(ended, waitMs - (nowMs - sinceMs));
+    return nowMs - this.#countedMs < Math.max(USABLE_MS_MIN, 2 * this.#pauseMs);
+  }
+
+  get #pauseMs(): number {
+    return Math.max(PAUSE_MS_MIN, PAUSE_MS_PER_KEY * sumOf(this.#totals).keys);
+  }
+
+  async #countTotals(): Promise<void> {
     await this.#countChanged().catch(ignoreOutage);
     const partitions = [...this.#counts.values()];
     this.#totals = Array.from({ length: DATABASES }, (_, at) =>
       sumOf(partitions.map((counts) => counts[at] ?? NO_KEYS)),
     );
-    this.#dueMs = performance.now() + Math.max(PAUSE_MS_MIN, PAUSE_MS_PER_KEY * sumOf(this.#totals).keys);
+    this.#countedMs = performance.now();
   }
 
   async #countChanged(): Promise<void> {
@@ -79,9 +93,7 @@ export class KeyCounts {
       this.#seen.clear();
       this.#seenHidden.clear();
     }
-    const ageMsMax = this.#wasRead ? 0 : UNREAD_DELAY_MS;
-    this.#wasRead = false;
-    await this.#revisions.refresh(ageMsMax);
+    await this.#revisions.refresh(0);
     const changed = this.#revisions.changedSince(this.#seen);
     const hidden = this.#revisions.changedSince(this.#seenHidden, 'hidden');
     await Promise.all(
@@ -125,6 +137,13 @@ export class KeyCounts {
       return parseInt(fromBytes(key).charAt(hiddenKinds.named.length), DATABASES);
     return DATABASES;
   }
+}
+
+function waitAtMost(work: Promise<void>, ms: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, Math.max(0, ms));
+    void work.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
 }
 
 function sumOf(counts: readonly Count[]): Count {

@@ -1,4 +1,4 @@
-/** INFO. It computes only the sections that are asked for, and never waits for the cluster. */
+/** INFO. It computes only the sections that are asked for, and only the key counts wait for the cluster. */
 import os from 'node:os';
 import type { Reply } from '../resp/reply.ts';
 import { memoryFields } from './info-memory.ts';
@@ -11,6 +11,8 @@ export const REDIS_VERSION = '7.0.0';
 
 const DAY_S = 24 * 60 * 60;
 const ALL_SECTIONS = ['all', 'default', 'everything'];
+/** How long INFO waits for a count of the keys. Libraries send a plain INFO when they connect, so its wait is short. */
+const COUNT_WAIT_MS = { plain: 500, named: 10_000 };
 
 /** The sections, in Redis's order. */
 const SECTIONS: Readonly<Record<string, (caller: CallerContext) => Fields>> = {
@@ -30,13 +32,25 @@ const SECTIONS: Readonly<Record<string, (caller: CallerContext) => Fields>> = {
   Keyspace: keyspaceFields,
 };
 
-/** Returns the named sections, or all of them except `omitted`. */
-export function info(caller: CallerContext, names: readonly string[], omitted?: 'Replication'): Reply {
+/** Returns the named sections, or all of them except `omitted`. Keyspace is left out while its counts are outdated. */
+export async function info(
+  caller: CallerContext,
+  names: readonly string[],
+  omitted: readonly string[] = [],
+): Promise<Reply> {
   const wanted = new Set(names.map((name) => name.toLowerCase()));
   const wantsAll = wanted.size === 0 || ALL_SECTIONS.some((name) => wanted.has(name));
-  const texts = Object.entries(SECTIONS)
-    .filter(([title]) => (wantsAll && title !== omitted) || wanted.has(title.toLowerCase()))
-    .map(([title, fieldsOf]) => formatSection(title, fieldsOf(caller)));
+  const sections = new Map(
+    Object.entries(SECTIONS).filter(
+      ([title]) => (wantsAll && !omitted.includes(title)) || wanted.has(title.toLowerCase()),
+    ),
+  );
+  if (sections.has('Keyspace') && caller.seesAllKeys) {
+    const waitMs = wanted.has('keyspace') ? COUNT_WAIT_MS.named : COUNT_WAIT_MS.plain;
+    const isRecent = await caller.shared.services.keyCounts.refresh(performance.now(), waitMs);
+    if (!isRecent) sections.delete('Keyspace');
+  }
+  const texts = Array.from(sections, ([title, fieldsOf]) => formatSection(title, fieldsOf(caller)));
   return { type: 'verbatim', text: `txt:${texts.join('\r\n')}` };
 }
 

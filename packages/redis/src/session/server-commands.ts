@@ -12,12 +12,13 @@ export const serverCommands: SessionCommands = {
 
 /**
  * ioredis drops a connection if its first INFO has another role than Sentinel gave the node. A listed replica serves
- * in either role, so it states none there.
+ * in either role, so it states none there. That INFO has no key counts either, so that it never delays a reconnect.
  */
-function sessionInfo(session: SessionContext, names: readonly string[]): Reply {
-  const hidesRole = session.awaitsReadyCheck && names.length === 0 && session.shared.services.sentinel.isReplica;
+function sessionInfo(session: SessionContext, names: readonly string[]): Promise<Reply> {
+  const isReadyCheck = session.awaitsReadyCheck && names.length === 0;
   session.awaitsReadyCheck = false;
-  return info(session, names, hidesRole ? 'Replication' : undefined);
+  if (!isReadyCheck) return info(session, names);
+  return info(session, names, session.shared.services.sentinel.isReplica ? ['Replication', 'Keyspace'] : ['Keyspace']);
 }
 
 /** CLIENT INFO. It has every field of Redis 7.0, because libraries require them. Those about its buffers are 0. */
