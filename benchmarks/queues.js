@@ -40,10 +40,11 @@ const flags = benchmark('queues', 'Measures BullMQ and lone Redis commands. Need
 const chosen = (flags.loads ?? Object.keys(loads)).map((name) => loads[name]);
 const { partitions } = flags;
 const kvorum = await kvorumStore({ partitions });
+const single = await kvorumStore({ partitions, hasSingleLeader: true });
 const other = flags.other === undefined ? undefined : await kvorumStore({ partitions, checkout: flags.other });
 const redis = await redisStore();
 const postgres = chosen.some(({ isQueue }) => isQueue) ? await postgresStore() : undefined;
-const stores = [kvorum, other, redis, postgres].filter((store) => store !== undefined);
+const stores = [kvorum, single, other, redis, postgres].filter((store) => store !== undefined);
 
 const head = ['Added jobs/s', 'Operations/s', 'p50 ms', 'CPU ms per operation', 'Node turns per operation'];
 const row = table(['Load', 'Store', ...head, 'Compared with', 'Speed ratio (quartiles)'], 2);
@@ -74,6 +75,7 @@ async function sidesOf(load) {
   if (load.isQueue) sides.push(sideOf('PostgreSQL', postgres));
   sides.push(sideOf('Kvorum', kvorum, peer));
   if (other !== undefined) sides.push(sideOf(path.basename(flags.other), other, 'Kvorum'));
+  sides.push(sideOf('Kvorum, single leader', single, other === undefined ? peer : path.basename(flags.other)));
   if (load.isQueue) sides.push(sideOf('Kvorum, with a tag', kvorum, peer, '{q}'));
   if (load !== loads.concurrent) return sides;
 

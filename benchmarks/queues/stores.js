@@ -4,14 +4,17 @@
  */
 import { createPostgresBackend } from 'bullmq';
 import { Cluster } from '../lib/cluster.js';
+import { until } from '../lib/load.js';
 import { startPostgres } from '../lib/postgres.js';
 import { cpuUsWithChildren, HOST } from '../lib/processes.js';
 import { startRedisServer } from '../lib/redis-server.js';
 
 const atPort = (port) => ({ connection: { host: HOST, port } });
 
-export async function kvorumStore({ partitions, checkout }) {
+/** With `hasSingleLeader`, the node of the first client leads every partition. */
+export async function kvorumStore({ partitions, checkout, hasSingleLeader = false }) {
   const cluster = await Cluster.start({ partitions, checkout, flags: ['--redis-port', 0] });
+  if (hasSingleLeader) await leadFromFirstNode(cluster, partitions);
   const statuses = await Promise.all(cluster.founders.map((node) => cluster.status(node)));
   return {
     pids: cluster.pids,
@@ -22,6 +25,13 @@ export async function kvorumStore({ partitions, checkout }) {
     },
     stop: () => cluster.stop(),
   };
+}
+
+async function leadFromFirstNode(cluster, partitions) {
+  const admin = await cluster.connect();
+  await admin.cluster.change({ type: 'leaders', mode: 'single', node: cluster.addresses[0] });
+  await admin.close();
+  await until('a single leader', async () => (await cluster.leaderships())[0] === partitions + 1);
 }
 
 export async function redisStore() {

@@ -39,6 +39,7 @@ export const faultDescriptions: Readonly<Record<FaultKind, string>> = {
   'permanent-loss': 'A node loses power and never restarts.',
   add: 'The operator adds a node to the cluster.',
   drain: 'The operator moves all replicas off a node and removes it.',
+  leaders: 'The operator gives all groups to a single leader, or spreads their leaders evenly again.',
   rebalance: 'The operator spreads the replicas evenly over the nodes.',
   replication: 'The operator changes the replication factor.',
   cancel: 'The operator cancels a membership change.',

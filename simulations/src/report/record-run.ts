@@ -198,6 +198,7 @@ const shownAs: Readonly<Record<NemesisKind, FaultKind | undefined>> = {
   add: 'other',
   drain: 'other',
   rebalance: 'other',
+  leaders: 'other',
   replication: 'other',
   cancel: 'other',
 };

@@ -10,6 +10,7 @@ import {
   settingsWith,
   takeMarks,
 } from '@kvorum/common';
+import { leaderOrder } from '@kvorum/common/internal';
 import type { ClientCore } from '@kvorum/client/core';
 import { defaultClientTimings } from '@kvorum/client/core';
 import { withStrictMode } from '@kvorum/consensus/internal';
@@ -109,6 +110,8 @@ export interface Scenario {
   readonly replication?: number;
   /** Whether all nodes start with the same `--seeds`. By default, the other nodes join the first one with `-s`. */
   readonly seeds?: boolean;
+  /** Whether `form` gives the cluster a single leader, as `kvorum cluster set leaders single` does. */
+  readonly hasSingleLeader?: boolean;
   /** Chooses the cluster's shape from the seed. It overrides the fields above. */
   shape?(random: RandomStream): Shape;
   /** The default duration, in simulated seconds. */
@@ -214,6 +217,7 @@ export class Run {
   readonly #agreement: Agreement;
   readonly #configurations: Configurations;
   readonly #mixed: boolean;
+  readonly #hasSingleLeader: boolean;
   readonly #complaints: string[] = [];
   readonly #verdicts: RunVerdict[] = [];
   #load: Workload | undefined;
@@ -265,6 +269,7 @@ export class Run {
     this.#agreement = new Agreement(this.world, this.roster);
     this.#configurations = new Configurations(this.world);
     this.#mixed = scenario.mixed === true;
+    this.#hasSingleLeader = scenario.hasSingleLeader === true;
   }
 
   get complaints(): readonly string[] {
@@ -337,9 +342,19 @@ export class Run {
   form(): void {
     this.world.startInOrder();
     this.requireWithin(FORMATION_MS_MAX, () => this.allHealthy(), 'the cluster did not form within 2 s');
+    if (this.#hasSingleLeader) this.setLeaders({});
     // This also connects the probing client before any fault begins.
     this.requireProgress(FORMATION_MS_MAX, 'after the formation');
     for (const spare of this.world.processes.slice(this.world.options.nodes)) this.world.start(spare);
+  }
+
+  /** Changes the setting of a healthy cluster, and waits until the leaders have moved. Undefined means `even`. */
+  setLeaders(singleLeader: Layout['singleLeader']): void {
+    const outcome = this.operator.insist({ type: 'leaders', singleLeader }, FORMATION_MS_MAX);
+    if (typeof outcome === 'string') return this.require(false, `setting the leaders was refused: ${outcome}`);
+    const hasLayout = (process: ProcessId): boolean => (this.world.node(process)?.layout?.epoch ?? 0) >= outcome.epoch;
+    this.requireWithin(FORMATION_MS_MAX, () => this.roster.members.every(hasLayout), 'a member missed the setting');
+    this.awaitLeadersAtHome();
   }
 
   /**
@@ -351,7 +366,8 @@ export class Run {
     const groups = Array.from({ length: this.world.options.partitions + 1 }, (_, group) => group);
     const isAtHome = (group: number): boolean => {
       const node = this.world.node(this.leaderOf(group));
-      return node?.group(group)?.leader === node?.layout?.groups[group]?.members[0];
+      const layout = node?.layout;
+      return node?.group(group)?.leader === (layout && leaderOrder(layout, layout.groups[group]?.members ?? [])[0]);
     };
     const probationMs = this.nemesis.deeds.length > 0 ? PROBATION_MS_MAX : 0;
     this.requireWithin(

@@ -4,6 +4,7 @@
  */
 import type { ClusterChange, Layout } from '@kvorum/common';
 import { METADATA_PROTOCOL, nodeName } from '@kvorum/common';
+import { leaderOrder } from '@kvorum/common/internal';
 import { SYNC_WINDOW_MS } from '@kvorum/server/core/internal';
 import { placementComplaints } from '../checkers/index.ts';
 import type { RoutineChange } from '../faults/operator.ts';
@@ -135,7 +136,8 @@ function misplacedReplicas({ world, roster }: Run): string[] {
 function misplacedLeaders({ world, roster }: Run): string[] {
   return roster.members.flatMap((process) =>
     roster.layout.groups
-      .filter(({ id, members }) => members[0] === roster.idOf(process) && !world.node(process)?.group(id)?.serves)
+      .filter(({ members }) => leaderOrder(roster.layout, members)[0] === roster.idOf(process))
+      .filter(({ id }) => !world.node(process)?.group(id)?.serves)
       .map(({ id }) => `placement: ${processName(process)} is the preferred leader of group ${id} and does not lead`),
   );
 }

@@ -10,7 +10,7 @@ import { ok } from '../output/report.ts';
 import { withSpinner } from '../output/spinner.ts';
 import { isCapable } from '../text/style.ts';
 import { counted } from '../text/counted.ts';
-import { planLines, progressLine, recoveryLines } from './change-text.ts';
+import { leadersWords, planLines, progressLine, recoveryLines } from './change-text.ts';
 import { confirmChange, confirmRecovery } from './confirm.ts';
 import type { ClusterCommandContext } from './run-command.ts';
 
@@ -30,10 +30,11 @@ export async function runChange(
   { yes = false, dryRun = false }: ChangeFlags,
 ): Promise<Report> {
   const { client, signal } = context;
-  const command = request.type === 'replication' ? 'set replication' : request.type;
+  const command = request.type === 'replication' || request.type === 'leaders' ? `set ${request.type}` : request.type;
   const plan = await client.cluster.plan(request, { signal });
   const json = { command, dryRun, ...plan };
-  const hasWork = plan.changed || plan.moves.length > 0 || plan.nodes.some(({ action }) => action === 'remove');
+  const isMoving = plan.moves.length > 0 || plan.nodes.some(({ action }) => action === 'remove');
+  const hasWork = plan.changed || (isMoving && request.type !== 'leaders');
   if (!hasWork) return { json, lines: [`Nothing to do: ${nothingToDo(request, plan)}.`] };
 
   showPlan(context, planLines(request, plan), plan.changed && !yes && !dryRun);
@@ -132,6 +133,8 @@ function nothingToDo(request: ChangeRequest, { nodes }: ChangePlan): string {
       return balanced(nodes);
     case 'replication':
       return `the replication factor is already ${request.factor}`;
+    case 'leaders':
+      return `the leaders are already set to ${leadersWords(request)}`;
     case 'cancel':
       return 'no change is in progress';
   }
@@ -145,6 +148,7 @@ function summary(context: ClusterCommandContext, request: ChangeRequest, { nodes
     drain: `removed ${named('remove') || 'the nodes'}; a removed node can be stopped`,
     rebalance: balanced(nodes),
     replication: `the replication factor is ${context.client.layout?.groups[0]?.members.length}`,
+    leaders: `the leaders are set to ${request.type === 'leaders' ? leadersWords(request) : ''}`,
     cancel: 'the change is cancelled; completed moves stay',
   };
   return ok(context.output, outcomes[request.type]);

@@ -19,7 +19,6 @@ import { alignColumns } from '../text/table.ts';
 const MOVES_SHOWN_MAX = 40;
 
 export function planLines(request: ChangeRequest, { nodes, moves, majorityHosts }: ChangePlan): string[] {
-  const copies = moves.reduce((sum, { from, to }) => sum + without(to, from).length, 0);
   const shift = ({ before, after }: NodePlan['replicas']): string =>
     before === after ? String(before) : `${before} -> ${after}`;
   const rows = nodes.map(({ id, address, zone = '-', replicas, leaders, action, down }) => [
@@ -31,9 +30,7 @@ export function planLines(request: ChangeRequest, { nodes, moves, majorityHosts 
     action === 'keep' ? '' : action,
   ]);
   return [
-    request.type === 'cancel'
-      ? 'Plan: stop the change in progress, and keep the moves that are complete'
-      : `Plan: ${counted(moves.length, 'move')}, ${counted(copies, 'replica')} to copy`,
+    `Plan: ${headline(request, moves)}`,
     '',
     ...alignColumns([['NODE', 'ADDRESS', 'ZONE', 'REPLICAS', 'LEADERS', 'CHANGE'], ...rows]),
     ...movesTable(['GROUP', 'MEMBERS', 'MOVE'], moves.map(moveCells)),
@@ -41,6 +38,17 @@ export function planLines(request: ChangeRequest, { nodes, moves, majorityHosts 
     ...warnings(nodes, moves).flatMap((warning) => [`Warning: ${warning}`, '']),
     ...hostWarningLines(majorityHosts),
   ];
+}
+
+function headline(request: ChangeRequest, moves: readonly GroupMove[]): string {
+  if (request.type === 'cancel') return 'stop the change in progress, and keep the moves that are complete';
+  if (request.type === 'leaders') return `set the leaders to ${leadersWords(request)}`;
+  const copies = moves.reduce((sum, { from, to }) => sum + without(to, from).length, 0);
+  return `${counted(moves.length, 'move')}, ${counted(copies, 'replica')} to copy`;
+}
+
+export function leadersWords(request: Extract<ChangeRequest, { type: 'leaders' }>): string {
+  return request.mode === 'single' && request.node !== undefined ? `single, preferring ${request.node}` : request.mode;
 }
 
 function warnings(nodes: readonly NodePlan[], moves: readonly GroupMove[]): string[] {

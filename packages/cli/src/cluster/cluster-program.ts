@@ -15,7 +15,7 @@ import type { PurgeFlags } from './history-commands.ts';
 import { runPurgeHistory } from './history-commands.ts';
 import type { ClusterCommandContext } from './run-command.ts';
 import { runScrub } from './scrub-command.ts';
-import { defineBackupInterval, defineHistory, defineQuota, REPEAT } from './setting-commands.ts';
+import { defineBackupInterval, defineHistory, defineLeaders, defineQuota, REPEAT } from './setting-commands.ts';
 import { runStatus } from './status-command.ts';
 import { collectAddresses, parseClientName } from '../arguments/flag-values.ts';
 import type { Report } from '../output/report.ts';
@@ -41,6 +41,7 @@ Examples:
   kvorum cluster clients --token-name shop --disconnect
   kvorum cluster add 10.0.0.4:45678 10.0.0.5:45678 -s 10.0.0.1:45678
   kvorum cluster set replication 5 --dry-run
+  kvorum cluster set leaders single n2
   kvorum cluster set history --age 7d --size 4GiB --keep-previous config/
   kvorum cluster set quota logs/ --size 16GiB
   kvorum cluster quota
@@ -100,12 +101,13 @@ function addCommands(program: Command, run: RunAction): void {
   changeCommand('rebalance', 'even out replicas and leaders, and spread each group over zones and hosts').action(
     (flags: ChangeFlags) => change({ type: 'rebalance' }, flags),
   );
-  const set = changeCommand('set', 'change a setting: replication, history, quota or backup-interval');
+  const set = changeCommand('set', 'change a setting: replication, leaders, history, quota or backup-interval');
   set
     .command('replication')
     .description('give every group N replicas')
     .argument('<N>', 'an odd number, at most the number of nodes', parseFactor)
     .action((factor: number) => change({ type: 'replication', factor }, set.opts()));
+  defineLeaders(set.command('leaders'), run);
   defineHistory(set.command('history'), run);
   defineQuota(set.command('quota'), run);
   defineBackupInterval(set.command('backup-interval'), run);

@@ -5,12 +5,32 @@ import { readSize } from '@kvorum/common/internal';
 import type { RunAction } from './admin-program.ts';
 import { runSetBackupInterval } from './backup-interval-command.ts';
 import type { ChangeFlags } from './change-commands.ts';
+import { runChange } from './change-commands.ts';
 import type { HistoryFlags } from './history-commands.ts';
 import { runSetHistory } from './history-commands.ts';
 import type { QuotaFlags } from './quota-commands.ts';
 import { runSetQuota } from './quota-commands.ts';
 
 export const REPEAT = 'Some partitions may have applied the command; repeat it.';
+
+export function defineLeaders(command: Command, run: RunAction): void {
+  command
+    .description('spread the leaders over all nodes, or let one healthy node lead every partition that it hosts')
+    .addArgument(
+      new Argument(
+        '<MODE>',
+        '"even" shares the load, and is the default; "single" is faster for Redis clients that wait for each reply',
+      ).choices(['even', 'single']),
+    )
+    .argument(
+      '[NODE]',
+      'with "single": the node that leads while it is healthy, as a name such as n3 or an address (default: the lowest id)',
+    )
+    .action((mode: 'even' | 'single', node: string | undefined) => {
+      const request = { type: 'leaders', mode, node } as const;
+      return run((context) => runChange(context, request, command.optsWithGlobals<ChangeFlags>()));
+    });
+}
 
 export function defineHistory(command: Command, run: RunAction): void {
   command

@@ -8,7 +8,8 @@ import type { Address, GroupId, NodeId } from '../ids.ts';
 import { readKind } from '../encoding/fields.ts';
 import { readAddress, writeAddress } from '../layout/layout-codec.ts';
 import { NODES_MAX, PARTITIONS_MAX } from '../settings/limits.ts';
-import type { Quota } from '../layout/layout.ts';
+import type { Layout, Quota } from '../layout/layout.ts';
+import { readSingleLeader, writeSingleLeader } from '../layout/leader-order.ts';
 import { readQuotas, writeQuotas } from '../layout/quotas.ts';
 
 /** @internal */
@@ -23,6 +24,8 @@ export type ClusterChange =
   | { readonly type: 'cancel' }
   /** Replaces the quotas of these prefixes. */
   | { readonly type: 'quotas'; readonly quotas: readonly Quota[] }
+  /** Replaces the layout's `singleLeader`. Without one, the leaders are spread evenly. */
+  | { readonly type: 'leaders'; readonly singleLeader: Layout['singleLeader'] }
   /** Abandons the lost nodes, and restarts each group that has no quorum from one survivor's log. */
   | {
       readonly type: 'recover';
@@ -42,7 +45,7 @@ interface GroupRestart {
   readonly learners?: readonly NodeId[];
 }
 
-const changeKinds = ['add', 'drain', 'rebalance', 'replication', 'cancel', 'recover', 'quotas'] as const;
+const changeKinds = ['add', 'drain', 'rebalance', 'replication', 'cancel', 'recover', 'quotas', 'leaders'] as const;
 
 export function writeChange(writer: Writer, change: ClusterChange): void {
   writer.u8(changeKinds.indexOf(change.type));
@@ -58,6 +61,10 @@ export function writeChange(writer: Writer, change: ClusterChange): void {
       return;
     case 'quotas':
       writeQuotas(writer, change.quotas);
+      return;
+    case 'leaders':
+      writer.bool(change.singleLeader !== undefined);
+      if (change.singleLeader !== undefined) writeSingleLeader(writer, change.singleLeader);
       return;
     case 'recover':
       writeNodes(writer.uint(change.epoch), change.lost);
@@ -83,6 +90,8 @@ export function readChange(reader: Reader): ClusterChange {
       return { type, factor: reader.uint() };
     case 'quotas':
       return { type, quotas: readQuotas(reader) };
+    case 'leaders':
+      return { type, singleLeader: reader.bool() ? readSingleLeader(reader) : undefined };
     case 'recover':
       return {
         type,

@@ -8,6 +8,7 @@ import { protocol11 } from './protocol-11.ts';
 import { protocol12 } from './protocol-12.ts';
 import { protocol13 } from './protocol-13.ts';
 import { protocol14 } from './protocol-14.ts';
+import { protocol15 } from './protocol-15.ts';
 
 /** @internal */
 export interface Dialect {
@@ -42,5 +43,6 @@ export function dialectOf(protocolVersion: number | undefined): Dialect {
   if (protocolVersion === 11) return protocol11;
   if (protocolVersion === 12) return protocol12;
   if (protocolVersion === 13) return protocol13;
-  return protocolVersion === 14 ? protocol14 : current;
+  if (protocolVersion === 14) return protocol14;
+  return protocolVersion === 15 ? protocol15 : current;
 }

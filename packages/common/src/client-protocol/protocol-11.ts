@@ -24,7 +24,7 @@ export const protocol11 = {
 
   downgradeReply: (reply: ReplyBody): ReplyBody =>
     reply.type === 'layout' && reply.layout?.removed
-      ? { ...reply, layout: { ...reply.layout, removed: undefined, quotas: undefined } }
+      ? { ...reply, layout: { ...reply.layout, removed: undefined, quotas: undefined, singleLeader: undefined } }
       : protocol12.downgradeReply(reply),
 };
 

@@ -4,6 +4,7 @@
  */
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 import { withAliases, withStoredBounds } from './key-aliases.ts';
+import { protocol14 } from './protocol-14.ts';
 
 export const protocol13 = {
   importsOwnersLast: true,
@@ -19,7 +20,7 @@ export const protocol13 = {
     if (reply.type === 'watched' && reply.parts.some((part) => 'largeCommits' in part))
       return { ...reply, parts: reply.parts.map((part) => ({ ...part, largeCommits: undefined })) };
     return reply.type === 'layout' && reply.layout?.quotas
-      ? { ...reply, layout: { ...reply.layout, quotas: undefined } }
-      : reply;
+      ? { ...reply, layout: { ...reply.layout, quotas: undefined, singleLeader: undefined } }
+      : protocol14.downgradeReply(reply);
   },
 };

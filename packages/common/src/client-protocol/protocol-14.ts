@@ -1,6 +1,7 @@
 /** The dialect of client protocol 14, spoken by release 0.5. A node that joins with it supports cluster version 5. */
-import type { ReplyBody, RequestBody } from './client-protocol.ts';
+import type { RequestBody } from './client-protocol.ts';
 import { withAliases, withStoredBounds } from './key-aliases.ts';
+import { protocol15 } from './protocol-15.ts';
 
 export const protocol14 = {
   supports: (body: RequestBody): boolean => body.type !== 'scrub',
@@ -10,5 +11,5 @@ export const protocol14 = {
 
   translateReply: withAliases,
 
-  downgradeReply: (reply: ReplyBody): ReplyBody => reply,
+  downgradeReply: protocol15.downgradeReply,
 };

@@ -18,6 +18,7 @@ import {
 } from './layout-extension.ts';
 import type { Layout, Routing } from './layout.ts';
 import { EPOCH_MAX } from './layout.ts';
+import { readSingleLeader, writeSingleLeader } from './leader-order.ts';
 import { readQuotas, writeQuotas } from './quotas.ts';
 
 const UNVERSIONED_FORMAT = 1;
@@ -27,8 +28,10 @@ const VERSIONED_FORMAT = 2;
 const EXTENDED_FORMAT = 3;
 /** Adds the removed nodes. */
 const REMOVED_FORMAT = 4;
-/** The newest format, which adds the quotas. */
-const LAYOUT_FORMAT = 5;
+/** Adds the quotas. */
+const QUOTAS_FORMAT = 5;
+/** The newest format, which adds the single leader. */
+const LAYOUT_FORMAT = 6;
 
 const routings: readonly Routing[] = ['key', 'tag'];
 
@@ -59,12 +62,14 @@ export function writeLayout(writer: Writer, layout: Layout): void {
   });
   if (format >= EXTENDED_FORMAT) writeExtension(writer, layout);
   if (format >= REMOVED_FORMAT) writeRemoved(writer, layout.removed ?? []);
-  if (format === LAYOUT_FORMAT) writeQuotas(writer, layout.quotas ?? []);
+  if (format >= QUOTAS_FORMAT) writeQuotas(writer, layout.quotas ?? []);
+  if (format === LAYOUT_FORMAT) writeSingleLeader(writer, layout.singleLeader ?? {});
 }
 
 function formatOf(layout: Layout): number {
   if (layout.clusterVersion === undefined) return UNVERSIONED_FORMAT;
-  if (layout.quotas !== undefined) return LAYOUT_FORMAT;
+  if (layout.singleLeader !== undefined) return LAYOUT_FORMAT;
+  if (layout.quotas !== undefined) return QUOTAS_FORMAT;
   if (layout.removed !== undefined) return REMOVED_FORMAT;
   return hasExtension(layout) ? EXTENDED_FORMAT : VERSIONED_FORMAT;
 }
@@ -93,7 +98,9 @@ export function readLayout(reader: Reader): Layout {
   const extended = format >= EXTENDED_FORMAT ? readExtension(reader, base) : base;
   const removed = format >= REMOVED_FORMAT ? readRemoved(reader) : [];
   const unlimited = format === REMOVED_FORMAT || removed.length > 0 ? { ...extended, removed } : extended;
-  const layout = format === LAYOUT_FORMAT ? { ...unlimited, quotas: readQuotas(reader) } : unlimited;
+  const quotas = format >= QUOTAS_FORMAT ? readQuotas(reader) : [];
+  const limited = format === QUOTAS_FORMAT || quotas.length > 0 ? { ...unlimited, quotas } : unlimited;
+  const layout = format === LAYOUT_FORMAT ? { ...limited, singleLeader: readSingleLeader(reader) } : limited;
   const problem = layoutProblem(layout);
   if (problem !== undefined) throw new DecodeError(problem);
   return layout;

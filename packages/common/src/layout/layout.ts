@@ -6,7 +6,7 @@ import type { Address, GroupId, NodeId } from '../ids.ts';
 
 export interface GroupLayout {
   readonly id: GroupId;
-  /** In order of preference as leader: the first has the highest priority in an election. */
+  /** In order of priority in an election. The first is the preferred leader, unless the layout has a `singleLeader`. */
   readonly members: readonly NodeId[];
   /** The group's replication protocol, such as "sequence-paxos". */
   readonly protocol: string;
@@ -95,6 +95,11 @@ export interface Layout {
    * cluster version 3.
    */
   readonly removed?: readonly RemovedNode[] | undefined;
+  /**
+   * Present while one node leads every group that it hosts (`kvorum cluster set leaders single`), which needs cluster
+   * version 7. `preferred` is the member that the operator has named for that, if any.
+   */
+  readonly singleLeader?: { readonly preferred?: NodeId | undefined } | undefined;
   /** The quotas, ordered by prefix. Absent if there are none, and before cluster version 5. @internal */
   readonly quotas?: readonly Quota[] | undefined;
 }

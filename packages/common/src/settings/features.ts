@@ -95,6 +95,9 @@ export const SINCE = {
   redisFormat3: 6,
   /** A count of keys can summarize their TTLs, for Redis's INFO. */
   ttlCounts: 6,
+
+  /** The layout can ask for one node to lead all its groups. */
+  singleLeader: 7,
 } as const;
 
 /** @internal */

@@ -105,7 +105,7 @@ export async function expectUpgradeFrom(old: Release, { needsFinalize = true } =
   await step(0, current);
   if (needsFinalize) {
     expect(await status(cluster, old)).toMatchObject({ upgrade: 'ready' });
-    expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 6\n' });
+    expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 7\n' });
   }
   expect(await status(cluster, old)).toMatchObject({ upgrade: 'none' });
   await check();

@@ -38,8 +38,8 @@ export const leaderBugs = [
     edits: [
       {
         at: 'PreferredLeaders.successorOf',
-        find: 'this.#isAsWellPlaced(preferred, led, nowMs) ? preferred : undefined',
-        replace: 'undefined',
+        find: 'this.#isAsWellPlaced(member, led, nowMs)',
+        replace: 'false',
       },
     ],
   },
@@ -77,8 +77,8 @@ export const leaderBugs = [
     edits: [
       {
         at: 'PreferredLeaders.successorOf',
-        find: 'this.#isAsWellPlaced(preferred, led, nowMs) ? preferred : undefined',
-        replace: 'preferred',
+        find: 'this.#isAsWellPlaced(member, led, nowMs)',
+        replace: 'true',
       },
     ],
   },

@@ -5,6 +5,7 @@
 import { performance } from 'node:perf_hooks';
 import type { ClusterChange, GroupLayout, Layout } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import { leaderOrder } from '@kvorum/common/internal';
 import { AGAIN } from '../../core/steps/retry.ts';
 import { retryAsync } from '../calls/bridge.ts';
 import { hasNode } from './change-plan.ts';
@@ -26,6 +27,8 @@ export async function awaitChange(
   accepted: Layout,
   onProgress: ChangeOptions['onProgress'],
 ): Promise<void> {
+  // The leaders move at once, also while replicas are moving for another change.
+  if (change.type === 'leaders') return awaitSettled(context, await surveyOrDetach(context));
   if (!isChanging(accepted)) return;
   const hasFailed = ({ failure }: Layout): boolean => failure !== undefined && failure !== accepted.failure;
   let answeredMs = performance.now();
@@ -65,8 +68,11 @@ function awaitSettled(context: ClusterContext, first: Survey): Promise<void> {
 }
 
 function isSettled({ layout, statuses }: Survey): boolean {
-  const isLedAsPreferred = ({ id, members: [preferred = 0] }: GroupLayout): boolean =>
-    statuses.get(preferred)?.groups.some(({ group, leading }) => group === id && leading) ?? true;
+  const isLedAsPreferred = ({ id, members }: GroupLayout): boolean => {
+    const order = leaderOrder(layout, members);
+    const preferred = layout.singleLeader === undefined ? order[0] : order.find((node) => statuses.has(node));
+    return statuses.get(preferred ?? 0)?.groups.some(({ group, leading }) => group === id && leading) ?? true;
+  };
   return [...statuses.values()].every(({ epoch }) => epoch >= layout.epoch) && layout.groups.every(isLedAsPreferred);
 }
 

@@ -3,13 +3,13 @@
  */
 import type { Layout, NodeId } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';
-import { intendedMembers, Topology } from '@kvorum/common/internal';
+import { intendedMembers, leaderOrder, Topology } from '@kvorum/common/internal';
 import type { ChangePlan, NodePlan } from './cluster.ts';
 import type { Survey } from './survey.ts';
 
 export function describePlan({ layout: before, statuses }: Survey, after: Layout): ChangePlan {
-  const present = before.groups.map(({ members }) => members);
-  const final = after.groups.map(intendedMembers);
+  const present = before.groups.map(({ members }) => leaderOrder(before, members));
+  const final = after.groups.map((group) => leaderOrder(after, intendedMembers(group)));
   const nodes = [...before.nodes.filter(({ id }) => !hasNode(after, id)), ...after.nodes]
     .sort((a, b) => a.id - b.id)
     .map(({ id, address, zone, leaving }): NodePlan => {
@@ -48,7 +48,7 @@ export function hasNode({ nodes }: Layout, node: NodeId): boolean {
 }
 
 /** A fingerprint of the cluster's target state. Unlike the epoch, it stays the same while a change proceeds. */
-function intentOf({ nodes, groups, goal }: Layout): string {
+function intentOf({ nodes, groups, goal, singleLeader }: Layout): string {
   const staying = nodes.filter(({ leaving }) => leaving === undefined).map(({ id }) => id);
-  return JSON.stringify([staying, groups.map(intendedMembers), goal?.rebalance, goal?.replication]);
+  return JSON.stringify([staying, groups.map(intendedMembers), goal?.rebalance, goal?.replication, singleLeader]);
 }

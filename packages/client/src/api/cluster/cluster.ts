@@ -3,7 +3,7 @@
  */
 import type { GroupId, NodeId, Version } from '@kvorum/common';
 
-/** A change of the cluster's size or placement. */
+/** A change of the cluster's size, placement or leaders. */
 export type ChangeRequest =
   /** Makes members of the spares at these addresses ("HOST:PORT"), and rebalances. */
   | { readonly type: 'add'; readonly addresses: readonly string[] }
@@ -15,6 +15,13 @@ export type ChangeRequest =
   | { readonly type: 'rebalance' }
   /** Gives every group this odd number of members. */
   | { readonly type: 'replication'; readonly factor: number }
+  /** Spreads the leaders of the groups over all nodes, which is the default. */
+  | { readonly type: 'leaders'; readonly mode: 'even' }
+  /**
+   * Makes one healthy node lead every group that it hosts: `node` if it can, and otherwise the one with the lowest id.
+   * A node is an id, a name ("n3") or an address. It needs cluster version 7.
+   */
+  | { readonly type: 'leaders'; readonly mode: 'single'; readonly node?: NodeId | string | undefined }
   /** Stops the change in progress. Completed moves stay. */
   | { readonly type: 'cancel' };
 

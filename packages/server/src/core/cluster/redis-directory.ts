@@ -13,13 +13,16 @@
  * 4. Some clients ask for the primary only when they connect. A former primary that its peers shun would serve them
  *    badly, so it dismisses them: once, because those that come back have no other node.
  * 5. A node that is blamed while it is saturated is excused. Its clients would only take their load to the next node.
+ * 6. With a single leader, a node that leads all its partitions has a lower penalty than any other, whatever else
+ *    speaks against it: a node that is unwell loses its partitions, and the clients follow those. An excused primary
+ *    counts as such a node, as in rule 5.
  *
  * State: the peers' reports, the last report sent, and the term with its primary. Before cluster version 6 there are no
  * reports, so each node names itself.
  */
-import type { Address, Clock, Layout, NodeId } from '@kvorum/common';
-import { NODES_MAX } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import type { Address, Clock, GroupId, Layout, NodeId } from '@kvorum/common';
+import { METADATA_GROUP, NODES_MAX } from '@kvorum/common';
+import { leaderRanking, supports } from '@kvorum/common/internal';
 import type { PeerMessage } from '../messages/peer-protocol.ts';
 import type { RedisReport } from '../messages/redis-report.ts';
 import type { Verdict } from './peers/peer-health.ts';
@@ -29,6 +32,7 @@ export interface DirectoryMember {
   readonly self: NodeId;
   readonly layout: Layout;
   readonly isNamed: boolean;
+  readonly replicas: ReadonlyMap<GroupId, { readonly leader: NodeId }>;
   readonly heartbeats: {
     incarnationOf(node: NodeId): number;
     silentForMs(node: NodeId): number;
@@ -82,6 +86,8 @@ const EXCUSED_FOR_MS = 30_000;
 const REPEAT_ROUNDS = 20;
 /** A node's penalty counts the members that it has lost, and those that blame it. A fault of its own outweighs both. */
 const FAULT_PENALTY = NODES_MAX;
+/** The penalty of a single leader is its place in the ranking. That of any other node is higher. */
+const FOLLOWER_PENALTY = NODES_MAX;
 
 export class RedisDirectory {
   readonly #host: DirectoryHost;
@@ -265,6 +271,13 @@ export class RedisDirectory {
 
   #penaltyOf(member: DirectoryMember, node: NodeId): number {
     if (node !== member.self) return this.#reports.get(node)?.penalty ?? 0;
+    if (member.layout.singleLeader === undefined) return this.#healthPenalty(member);
+    const countsAsLeader = leadsAllPartitions(member) || (this.#primary === node && this.#isExcused());
+    return countsAsLeader ? leaderRanking(member.layout).indexOf(node) : FOLLOWER_PENALTY + this.#healthPenalty(member);
+  }
+
+  #healthPenalty(member: DirectoryMember): number {
+    const node = member.self;
     let penalty = member.parts.disk.isImpaired || !member.parts.fitness.hasCaughtUp ? FAULT_PENALTY : 0;
     for (const { id, leaving } of member.layout.nodes) {
       const isBlamed = this.#reports.get(id)?.blamed.includes(node) === true && !this.#isExcused();
@@ -304,6 +317,12 @@ function isObsolete({ isNamed, layout, heartbeats }: DirectoryMember, node: Node
   if (!isNamed) return true;
   const hasRestarted = report.incarnation < heartbeats.incarnationOf(node);
   return hasRestarted || !layout.nodes.some(({ id }) => id === node);
+}
+
+/** Whether the node hosts some partitions, and leads them all. */
+function leadsAllPartitions({ self, layout, replicas }: DirectoryMember): boolean {
+  const hosted = layout.groups.filter(({ id, members }) => id !== METADATA_GROUP && members.includes(self));
+  return hosted.length > 0 && hosted.every(({ id }) => replicas.get(id)?.leader === self);
 }
 
 function hearsMajority(member: DirectoryMember): boolean {

@@ -5,7 +5,7 @@
  * Invariant: a change that has nothing left to do returns the same layout object, so repeating a command is safe.
  */
 import type { ChangeGoal, ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
-import { EPOCH_MAX, nodeName, NODES_MAX } from '@kvorum/common';
+import { EPOCH_MAX, hasLeader, nodeName, NODES_MAX } from '@kvorum/common';
 import type { Quota } from '@kvorum/common/internal';
 import { changedQuotas, intendedMembers, nodeNames, supports } from '@kvorum/common/internal';
 import { pluralize } from '../support/pluralize.ts';
@@ -40,6 +40,7 @@ const ADD_FIRST = 'add nodes first with "kvorum cluster add"';
 
 export function applyChange(layout: Layout, change: ResolvedChange, view: ChangeView, plan?: Planner): ChangeOutcome {
   if (change.type === 'quotas') return setQuotas(layout, change.quotas);
+  if (change.type === 'leaders') return setLeaders(layout, change.singleLeader);
   const unsupported = refuseUnsupported(layout);
   if (unsupported !== undefined) return unsupported;
   const isDown = sampleDown(layout, (node) => view.isDown(node));
@@ -79,6 +80,34 @@ function setQuotas(layout: Layout, changes: readonly Quota[]): ChangeOutcome {
   if ('code' in quotas) return refuse(quotas.message);
   if (JSON.stringify(quotas) === JSON.stringify(former)) return { layout };
   return { layout: { ...unlimited, epoch: layout.epoch + 1, ...(quotas.length > 0 && { quotas }) } };
+}
+
+function setLeaders(layout: Layout, singleLeader: Layout['singleLeader']): ChangeOutcome {
+  if (JSON.stringify(singleLeader) === JSON.stringify(layout.singleLeader)) return { layout };
+  if (layout.epoch >= EPOCH_MAX) return refuse('the layout has reached its last epoch', 'out-of-range');
+  const even = { ...without(layout, 'singleLeader'), epoch: layout.epoch + 1 };
+  if (singleLeader === undefined) return { layout: even };
+  return refuseSingleLeader(layout, singleLeader.preferred) ?? { layout: { ...even, singleLeader } };
+}
+
+function refuseSingleLeader(layout: Layout, preferred: NodeId | undefined): Refused | undefined {
+  const leaderless = layout.groups.find(({ protocol }) => !hasLeader(protocol));
+  if (leaderless !== undefined) {
+    return refuse(
+      `this cluster runs ${leaderless.protocol}, which has no leaders; only a cluster whose protocol has them can have a single leader`,
+      'unsupported',
+    );
+  }
+  if (!supports(layout, 'singleLeader')) {
+    return refuse(
+      'a single leader needs cluster version 7; upgrade every member, then run "kvorum cluster finalize"',
+      'unsupported-version',
+    );
+  }
+  if (preferred === undefined) return undefined;
+  if (leavingNodes(layout).has(preferred))
+    return refuse(`${nodeName(preferred)} is leaving the cluster; name a node that stays, or none`);
+  return refuseUnknown(layout, [preferred]);
 }
 
 function add(layout: Layout, spares: readonly Spare[], isDown: IsDown, plan?: Planner): ChangeOutcome {
@@ -173,7 +202,9 @@ function replace(layout: Layout, node: NodeId, spare: Spare, isDown: IsDown): Ch
   const grown = markNodes(addNode(layout, spare), 'lost', ({ id }) => id === node);
   const swap = (member: NodeId): NodeId => (member === node ? nodeIdsOf(grown).last : member);
   const groups = layout.groups.map((group) => planMove(group, intendedMembers(group).map(swap)));
-  return refuseTooMany(grown) ?? begin(layout, { ...grown, groups, goal: layout.goal ?? EVACUATE }, isDown);
+  const inherited = layout.singleLeader?.preferred === node && { singleLeader: { preferred: swap(node) } };
+  const planned = { ...grown, ...inherited, groups, goal: layout.goal ?? EVACUATE };
+  return refuseTooMany(grown) ?? begin(layout, planned, isDown);
 }
 
 /** Makes `planned` the successor of `layout`, unless one of its moves could not start. */

@@ -38,10 +38,11 @@ export function addNode(layout: Layout, { instance, address, zone }: Spare): Lay
   return removed.length === 0 ? grown : { ...grown, removed };
 }
 
-/** Removes these leaving nodes, and records why. */
+/** Removes these leaving nodes, and records why. A single leader stays in force without its preferred node. */
 export function removeNodes(layout: Layout, ids: ReadonlySet<NodeId>): Layout {
   if (ids.size === 0) return layout;
-  const shrunk = { ...layout, nodes: layout.nodes.filter(({ id }) => !ids.has(id)) };
+  const unnamed = ids.has(layout.singleLeader?.preferred ?? 0) && { singleLeader: {} };
+  const shrunk = { ...layout, ...unnamed, nodes: layout.nodes.filter(({ id }) => !ids.has(id)) };
   if (!supports(layout, 'removedNodes')) return shrunk;
   const latest = layout.nodes.flatMap(({ id, instance, leaving: reason }) =>
     ids.has(id) && reason ? { instance, reason } : [],

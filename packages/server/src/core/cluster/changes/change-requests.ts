@@ -135,9 +135,9 @@ export class ChangeRequests {
       rounds += 1;
       const mayWait = rounds <= DETECTION_ROUNDS_MAX;
       if (mayWait && this.#isDetecting()) return retry();
-      // A recovery is refused for a sign of life, which a later silence must not overrule. Quotas do not depend on
-      // suspicions.
-      const isInDoubt = mayWait && change.type !== 'recover' && change.type !== 'quotas' && this.#hasNewSuspect();
+      // A recovery is refused for a sign of life, which a later silence must not overrule. Quotas and leaders do not
+      // depend on suspicions.
+      const isInDoubt = mayWait && !['recover', 'quotas', 'leaders'].includes(change.type) && this.#hasNewSuspect();
       this.#attempt(change, dryRun, isInDoubt ? onDoubtfulResult : answer, retry, isWanted);
     };
     attempt();

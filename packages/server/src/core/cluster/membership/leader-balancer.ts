@@ -6,6 +6,7 @@
  * at the end of a heartbeat round with no transfer in flight, or at once if no group has another member.
  */
 import type { Clock, GroupId, Layout, NodeId, Timings } from '@kvorum/common';
+import { leaderOrder } from '@kvorum/common/internal';
 import type { Term } from '@kvorum/consensus';
 import type { PeerLiveness } from '../peers/liveness.ts';
 import type { PeerHealth } from '../peers/peer-health.ts';
@@ -19,6 +20,7 @@ export interface BalancerHost {
   /** In a quiet round, no replica has changed and the disk is sound. */
   readonly quietRounds: { readonly isQuiet: boolean };
   readonly healthOf: (peer: NodeId) => PeerHealth;
+  readonly layout: () => Layout;
   /** Whether any other member would be a better leader, because of this node's disk. */
   shouldHandOver(replica: GroupReplica): boolean;
 }
@@ -28,13 +30,13 @@ export class LeaderBalancer {
   readonly #host: BalancerHost;
   readonly #preferredLeaders: PreferredLeaders;
   #onHandedOver: (() => void) | undefined;
-  /** Whether this node last led a group that prefers another leader. */
+  /** Whether this node may lead a group that prefers another leader. */
   #leadsForOthers = false;
 
   constructor(clock: Clock, timings: Timings, host: BalancerHost) {
     this.#clock = clock;
     this.#host = host;
-    this.#preferredLeaders = new PreferredLeaders(host.self, timings, host.healthOf);
+    this.#preferredLeaders = new PreferredLeaders(host.self, timings, host.healthOf, host.layout);
   }
 
   /** Whether a handover has begun. */
@@ -73,11 +75,15 @@ export class LeaderBalancer {
   }
 
   onLayout(former: Layout, layout: Layout): void {
+    const isSettingNew = JSON.stringify(former.singleLeader) !== JSON.stringify(layout.singleLeader);
     for (const { id, members, configuration } of layout.groups) {
       const before = former.groups[id];
-      if (before?.members[0] !== members[0] || before?.configuration !== configuration)
+      const prefersAnother = leaderOrder(former, before?.members ?? [])[0] !== leaderOrder(layout, members)[0];
+      if (isSettingNew || prefersAnother || before?.configuration !== configuration)
         this.#preferredLeaders.onReassigned(id);
     }
+    // A new ranking changes no replica, so the next rounds may be quiet.
+    this.#leadsForOthers = true;
   }
 
   onLeaderChanged(group: GroupId, term: Term, former: Term): void {
@@ -100,7 +106,7 @@ export class LeaderBalancer {
     let isInFlight = false;
     this.#leadsForOthers = false;
     for (const replica of replicas.values()) {
-      this.#leadsForOthers ||= replica.serves && replica.members[0] !== self;
+      this.#leadsForOthers ||= replica.serves && this.#preferredLeaders.preferredMembers(replica.members).length > 0;
       const to = this.#preferredLeaders.successorOf(replica, nowMs, this.#host.shouldHandOver(replica));
       if (to !== undefined) replica.input({ type: 'transfer-leader', to });
       // The successor has not taken over yet, or this node has been elected and does not serve yet.

@@ -4,11 +4,17 @@
  * the preferred member is up, has caught up and reaches the same members, like Kafka's preferred leader election. A
  * node that is stopping transfers to any member that reaches them.
  *
- * State: when each group may last have been transferred, as far as this node can tell. Invariant: a group is
+ * With a single leader, a group prefers every member that ranks above its leader (leader-order.ts). For example, n1
+ * dies, and n2 and n3 each win some elections. n3 transfers its groups to n2, and n2 transfers all to n1 when that is
+ * healthy again. A healthy leader transfers only upwards in the ranking, so no group moves in a circle.
+ *
+ * State: when each group may last have been transferred, as far as this node can tell, and since when this node has
+ * tried to hand it over. Invariant: a group is
  * transferred at most once per `leaderTransferPauseMs`, across changes of leader, except by a node that is stopping or
  * unfit. This needs no messages: see `onOpened` and `onLeaderChanged`.
  */
-import type { GroupId, NodeId, Timings } from '@kvorum/common';
+import type { GroupId, Layout, NodeId, Timings } from '@kvorum/common';
+import { leaderOrder } from '@kvorum/common/internal';
 import type { Term } from '@kvorum/consensus';
 import type { PeerHealth } from '../peers/peer-health.ts';
 import { judgePeer } from '../peers/peer-health.ts';
@@ -20,15 +26,19 @@ export class PreferredLeaders {
   readonly #self: NodeId;
   readonly #timings: Timings;
   readonly #healthOf: (peer: NodeId) => PeerHealth;
+  readonly #layout: () => Layout;
   readonly #transferredMs = new Map<GroupId, number>();
+  /** The round in which this node, being unfit or stopping, first sought a successor for each group that it leads. */
+  readonly #handoverRounds = new Map<GroupId, number>();
   #isLeaving = false;
   /** The number of heartbeat rounds so far. */
   #rounds = 0;
 
-  constructor(self: NodeId, timings: Timings, healthOf: (peer: NodeId) => PeerHealth) {
+  constructor(self: NodeId, timings: Timings, healthOf: (peer: NodeId) => PeerHealth, layout: () => Layout) {
     this.#self = self;
     this.#timings = timings;
     this.#healthOf = healthOf;
+    this.#layout = layout;
   }
 
   /** Marks this node as stopping. From now on any suitable member may take over its groups. */
@@ -49,7 +59,7 @@ export class PreferredLeaders {
    * so it is treated like a node that was unavailable, and later gets the group back.
    */
   onAsked({ group, members }: Pick<LedGroup, 'group' | 'members'>, from: NodeId, nowMs: number): void {
-    if (from === members[0]) this.#healthOf(from).probation.onOutage(nowMs);
+    if (this.preferredMembers(members).includes(from)) this.#healthOf(from).probation.onOutage(nowMs);
     else this.onTransferred(group, nowMs);
   }
 
@@ -74,25 +84,30 @@ export class PreferredLeaders {
    * whether that was a transfer.
    */
   onLeaderChanged(group: GroupId, term: Term, former: Term, nowMs: number): void {
+    this.#handoverRounds.delete(group);
     if (former.number > 0 && former.node !== term.node) this.#healthOf(former.node).probation.onReplaced(nowMs);
     const succeeds = term.node === this.#self && term.number === former.number + 1;
     if (former.number > 0 && !succeeds) this.onTransferred(group, nowMs);
+  }
+
+  /** The members that should lead the group rather than this node, the best first. */
+  preferredMembers(members: readonly NodeId[]): readonly NodeId[] {
+    const layout = this.#layout();
+    const order = leaderOrder(layout, members);
+    if (layout.singleLeader === undefined) return order[0] === this.#self ? [] : order.slice(0, 1);
+    return order.includes(this.#self) ? order.slice(0, order.indexOf(this.#self)) : order;
   }
 
   /** The member to transfer the group to now, if any. With `isUnfit`, any suitable member may take over. */
   successorOf(led: LedGroup, nowMs: number, isUnfit = false): NodeId | undefined {
     const { group, leader, members, protocol, serves } = led;
     if (protocol.traits.leader !== 'one' || !serves || leader !== this.#self) return undefined;
-    if (this.#isLeaving || isUnfit) {
-      // Rotate through the candidates, because the leader ignores a transfer to one that lacks much of the log.
-      const able = members.filter((member) => member !== this.#self && this.#isAsWellPlaced(member, led, nowMs));
-      return able[this.#rounds % able.length];
-    }
-    const [preferred] = members;
-    if (preferred === undefined || preferred === this.#self) return undefined;
+    if (this.#isLeaving || isUnfit) return this.#anySuccessorOf(led, nowMs);
+    this.#handoverRounds.delete(group);
     if (nowMs - (this.#transferredMs.get(group) ?? -Infinity) < this.#timings.leaderTransferPauseMs) return undefined;
-    if (!judgePeer(this.#healthOf(preferred), nowMs).mayLead) return undefined;
-    return this.#isAsWellPlaced(preferred, led, nowMs) ? preferred : undefined;
+    return this.preferredMembers(members).find(
+      (member) => judgePeer(this.#healthOf(member), nowMs).mayLead && this.#isAsWellPlaced(member, led, nowMs),
+    );
   }
 
   /**
@@ -103,6 +118,19 @@ export class PreferredLeaders {
     if (leader === 0 || leader === this.#self || !judgePeer(this.#healthOf(leader), nowMs).mustStepDown) return false;
     const sound = members.filter((member) => member === this.#self || judgePeer(this.#healthOf(member), nowMs).mayLead);
     return 2 * sound.length > members.length;
+  }
+
+  /**
+   * Begins with the most preferred candidate, and tries the next in each round, because the leader ignores a transfer
+   * to a member that lacks much of the log.
+   */
+  #anySuccessorOf(led: LedGroup, nowMs: number): NodeId | undefined {
+    const firstRound = this.#handoverRounds.get(led.group) ?? this.#rounds;
+    this.#handoverRounds.set(led.group, firstRound);
+    const able = leaderOrder(this.#layout(), led.members).filter(
+      (member) => member !== this.#self && this.#isAsWellPlaced(member, led, nowMs),
+    );
+    return able[(this.#rounds - firstRound) % able.length];
   }
 
   /** Whether the candidate works, and reaches a majority that includes every working member. */

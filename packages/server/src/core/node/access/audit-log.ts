@@ -124,6 +124,11 @@ function describeChange(change: ClusterChange): string {
   if (change.type === 'drain') return `drain ${change.nodes.map(nodeName).join(' ')}`;
   if (change.type === 'recover') return `recover without ${change.lost.map(nodeName).join(' ')}`;
   if (change.type === 'quotas') return `quotas ${JSON.stringify(change.quotas)}`;
+  if (change.type === 'leaders') {
+    if (change.singleLeader === undefined) return 'leaders even';
+    const { preferred } = change.singleLeader;
+    return preferred === undefined ? 'leaders single' : `leaders single ${nodeName(preferred)}`;
+  }
   return change.type === 'replication' ? `replication ${change.factor}` : change.type;
 }
 

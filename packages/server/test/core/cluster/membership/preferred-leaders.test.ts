@@ -1,4 +1,4 @@
-import type { NodeId } from '@kvorum/common';
+import type { Layout, NodeId } from '@kvorum/common';
 import { defaultTimings } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import type { LedGroup } from '../../../../src/core/cluster/membership/preferred-leaders.ts';
@@ -28,7 +28,7 @@ const replica = (change: Partial<LedGroup> = {}): LedGroup => ({ ...led, ...chan
 type Reached = Readonly<Record<NodeId, readonly NodeId[]>>;
 const everybody: Reached = { 1: [2, 3], 3: [1, 2] };
 
-function create(reached = everybody) {
+function create(reached = everybody, singleLeader?: Layout['singleLeader']) {
   const timings = {
     ...defaultTimings,
     leaderTransferPauseMs: PAUSE_MS,
@@ -38,7 +38,16 @@ function create(reached = everybody) {
   const peers = Array.from({ length: 6 }, (_, node) =>
     Object.assign(new PeerHealth(timings), { reply: reached[node] && { reaches: reached[node] } }),
   );
-  return Object.assign(new PreferredLeaders(2, timings, (node) => peers[node]), { peers });
+  const layout = { nodes: [1, 2, 3, 4, 5].map((id) => ({ id })), singleLeader } as unknown as Layout;
+  return Object.assign(
+    new PreferredLeaders(
+      2,
+      timings,
+      (node) => peers[node],
+      () => layout,
+    ),
+    { peers },
+  );
 }
 
 describe("leadership moves to a group's first member", () => {

@@ -22,6 +22,7 @@ export function wireEvents({ ports, options }: Wiring, shared: SharedHost, earli
     liveness,
     quietRounds,
     healthOf: (peer) => heartbeats.healthOf(peer),
+    layout: () => shared.layout(),
     shouldHandOver: (replica) => disk.shouldHandOver || diskSpeed.isSlow || diskGuard.shouldHandOver(replica),
   });
   const eventLog = new GroupEventLog(ports.logger, { self, disk, suspects: (node) => heartbeats.suspects.has(node) });
