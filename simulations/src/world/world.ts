@@ -230,9 +230,14 @@ export class World {
     return this.#host(process).postponed;
   }
 
+  /** Binds callbacks to the current incarnation of a node or client. */
+  fenceOf(process: ProcessId): Fence {
+    return this.#host(process).fence();
+  }
+
   /** The clocks of a node or client. */
   clockOf(process: ProcessId): Clock {
-    return this.#host(process).fence().clock();
+    return this.fenceOf(process).clock();
   }
 
   address(process: ProcessId): Address {
