@@ -41,8 +41,8 @@ async function startQueues(nameOf: (place: number) => string) {
 it('idle gateways send almost no request, and cause no sync', async () => {
   const cluster = new SimulatedGateways();
   await cluster.time.until(cluster.redisAt(0).set('key', 'value'));
-  await cluster.time.pass(35_000, 10);
-  const { requests, syncs } = await cluster.countDuring(() => cluster.time.pass(IDLE_SECONDS * 1000, 10));
+  await cluster.time.pass(35_000);
+  const { requests, syncs } = await cluster.countDuring(() => cluster.time.pass(IDLE_SECONDS * 1000));
   expect(requests / IDLE_SECONDS).toBeLessThanOrEqual(IDLE_REQUESTS_PER_SECOND_MAX);
   expect(syncs).toBe(0);
 });
@@ -53,7 +53,7 @@ it('a plain write costs no count for INFO and no sweep, but the delete of a larg
   const redis = cluster.redisAt(0);
   const client = cluster.clientAt(0);
   const pages = () => time.until(client.count({ prefix: mapKeyToBytes(hiddenKinds.attachment) }));
-  const awaitSweeps = () => time.pass(12_000, 20);
+  const awaitSweeps = () => time.pass(12_000);
   await time.until(redis.pipeline().select(1).set('{a}', 'old').select(0).set('{a}', 'old').exec());
   await awaitSweeps();
   await time.until(redis.set('{a}2', 'new'));
@@ -71,8 +71,8 @@ it('a plain write costs no count for INFO and no sweep, but the delete of a larg
 
 it('idle workers stay within their syncs per second', async () => {
   const { cluster } = await startQueues((place) => `q${place}`);
-  await cluster.time.pass(3000, 5);
-  const { syncs } = await cluster.countDuring(() => cluster.time.pass(IDLE_SECONDS * 1000, 5));
+  await cluster.time.pass(3000);
+  const { syncs } = await cluster.countDuring(() => cluster.time.pass(IDLE_SECONDS * 1000));
   expect(syncs).toBeGreaterThan(0);
   expect(syncs / IDLE_SECONDS).toBeLessThanOrEqual(IDLE_WORKERS_SYNCS_PER_SECOND_MAX);
 });

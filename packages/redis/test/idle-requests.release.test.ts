@@ -9,7 +9,6 @@ import type { ClusterShape } from './support/simulated-gateways.ts';
 import { SimulatedGateways } from './support/simulated-gateways.ts';
 
 const REQUESTS_PER_SECOND_MAX = 2;
-const STEP_MS = 20;
 const OWNER_RECORDS = keysWith(mapKeyToBytes(hiddenKinds.owner));
 const PAGES = keysWith(mapKeyToBytes(hiddenKinds.attachment));
 const ITEMS = Array<string>(20).fill('x'.repeat(1000));
@@ -21,7 +20,7 @@ function start(shape: ClusterShape) {
   const client = cluster.clientAt(0);
   const layout = world.node(0)!.knownLayout!;
   const groupOf = (name: string) => groupOfKey(layout, mapKeyToBytes(name));
-  const pass = (seconds: number) => time.pass(seconds * 1000, STEP_MS);
+  const pass = (seconds: number) => time.pass(seconds * 1000);
   return {
     cluster,
     client,
@@ -112,7 +111,7 @@ it('a retained list survives a restart, costs almost no requests, and expires wi
   await pass(15);
   expect(await ownersBeside('list')).toBe(0);
   cluster.world.kill(0);
-  await cluster.restart(0, 6379);
+  cluster.restart(0, 6379);
   const layoutPollsPerSecondMax = 0.1;
   expect(await idleRate()).toBeLessThanOrEqual(layoutPollsPerSecondMax);
   expect(await pagesBeside('list')).toBeGreaterThan(0);

@@ -9,7 +9,7 @@ import { SimulatedGateways } from './support/simulated-gateways.ts';
 async function start(shape: ClusterShape = {}) {
   const cluster = new SimulatedGateways({ partitions: 2, ...shape });
   const { world, time } = cluster;
-  const pass = (seconds: number) => time.pass(seconds * 1000, 50);
+  const pass = (seconds: number) => time.pass(seconds * 1000);
   const ask = (process: number, ...words: string[]) => time.until(cluster.redisAt(process).call('sentinel', ...words));
   /** The distinct answers of the processes. */
   const namedBy = async (...processes: number[]) => {
@@ -160,7 +160,7 @@ it.each(sampleOf([7000, undefined], 2))(
     world.kill(first);
     expect((await ask(others[1], 'master', 'kvorum')).join()).toMatch(new RegExp(`s_down|db${others[0]}`));
     await pass(1);
-    await cluster.restart(first, port);
+    cluster.restart(first, port);
     await pass(8);
     expect(await namedBy(...(port ? cluster.ports : others))).toBe(`db${others[0]}:6379`);
     const listed = await ask(others[0], 'sentinels', 'kvorum');

@@ -1,14 +1,15 @@
 /** Real gateways and Redis clients over simulated nodes, in virtual time and without sockets. */
 import type { Socket } from 'node:net';
-import { duplexPair } from 'node:stream';
 import type { Client } from '@kvorum/client';
 import { createClientOver } from '@kvorum/client';
 import type { Dialer } from '@kvorum/common';
 import { decodeRequests, defaultSettings, isSameAddress, MetricsRegistry } from '@kvorum/common';
+import type { RedisOptions } from 'ioredis';
 import { AbstractConnector, Redis } from 'ioredis';
 import { expect, onTestFinished } from 'vitest';
 import { World } from '../../../../simulations/src/world/world.ts';
 import { RedisGateway } from '../../src/index.ts';
+import { GatewayProcess } from './gateway-process.ts';
 import { VirtualTime } from './virtual-time.ts';
 
 export interface ClusterShape {
@@ -20,44 +21,64 @@ export interface ClusterShape {
 }
 
 const FORMATION_MS = 3000;
+const REDIS_PORT = 6379;
 
+function formWorld({ nodes = 3, spares = 0, partitions = 12 }: ClusterShape): World {
+  const world = new World({ seed: 1, nodes, spares, partitions, replication: 3, turnUsMax: 500 });
+  world.startInOrder();
+  world.runFor(FORMATION_MS);
+  world.startAll();
+  world.runFor(FORMATION_MS);
+  return world;
+}
+
+/** A gateway starts, pauses and crashes with its node. */
 export class SimulatedGateways {
   /** The process of each port that was told to dismiss its clients. */
   readonly dismissals: number[] = [];
   /** The processes that have more work than they can do. */
   readonly saturated = new Set<number>();
+  /** The unexpected errors of the gateways, which fail the test. */
+  readonly errors: unknown[] = [];
   readonly world: World;
   readonly time: VirtualTime;
   readonly ports: readonly number[];
-  readonly #gateways = new Map<number, RedisGateway>();
-  readonly #errors: unknown[] = [];
+  /** How long a gateway's thread takes to answer a message, in microseconds. */
+  threadAnswerUs = (): number => 200;
+  /** The Redis port with which each process starts. */
+  readonly #portOf: Map<number, number | undefined>;
+  readonly #running = new Map<number, { gateway: RedisGateway; host: GatewayProcess }>();
   /** The syncs of all WALs, and the requests of every kind that the gateways have sent. */
   #counts = { syncs: 0, requests: 0 };
 
-  constructor({ nodes = 3, spares = 0, partitions = 12, ports }: ClusterShape = {}) {
-    const world = new World({ seed: 1, nodes, spares, partitions, replication: 3, turnUsMax: 500 });
-    world.startInOrder();
-    world.runFor(FORMATION_MS);
-    world.startAll();
-    world.runFor(FORMATION_MS);
+  /** All nodes of `world` must be up. */
+  constructor(shape: ClusterShape = {}, world = formWorld(shape)) {
     world.onPoint = (_process, what) => {
       if (what === 'log commit: written') this.#counts.syncs += 1;
     };
     this.world = world;
     this.time = new VirtualTime(world);
-    this.ports = ports ?? world.processes;
-    for (const process of this.ports) this.#gateways.set(process, this.#startGateway(process));
+    this.ports = shape.ports ?? world.processes;
+    this.#portOf = new Map(this.ports.map((process) => [process, REDIS_PORT]));
+    for (const process of this.ports) this.#onUp(process);
+    world.watch({ onUp: (process) => this.#onUp(process), onDown: (process) => void this.#onDown(process) });
     onTestFinished(async () => {
-      await this.time.until(Promise.all([...this.#gateways.values()].map((gateway) => gateway.close(0))));
-      expect(this.#errors).toEqual([]);
+      await this.stop();
+      expect(this.errors).toEqual([]);
     });
   }
 
+  /** Ends the gateways, and returns to real time. The end of the test does that too. */
+  async stop(): Promise<void> {
+    const ended = [...this.#running.keys()].map((process) => this.#onDown(process));
+    this.time.stop();
+    await Promise.all(ended);
+  }
+
   /** Starts a node that is down, with a new gateway on that port, or without one. */
-  async restart(process: number, port: number | undefined): Promise<void> {
-    await this.time.until(this.#gateways.get(process)!.close(0));
+  restart(process: number, port: number | undefined): void {
+    this.#portOf.set(process, port);
     this.world.start(process);
-    if (port !== undefined) this.#gateways.set(process, this.#startGateway(process, port));
   }
 
   async countDuring(act: () => Promise<unknown>) {
@@ -68,36 +89,44 @@ export class SimulatedGateways {
 
   /** The options with which ioredis reaches the gateway of a process. */
   connectionTo(process: number) {
-    const gateway = this.#gateways.get(process) as RedisGateway;
-    const peer = {
-      address: '127.0.0.1:1',
-      localAddress: '127.0.0.1:2',
-      takesTokens: false,
-      seesAllKeys: () => true,
-      authenticate: () => ({ id: 'anonymous', connect: () => this.clientAt(process) }),
+    const connect = (): Socket => {
+      const { gateway, host } = this.#running.get(process) ?? {};
+      if (gateway === undefined || host === undefined) throw new Error('connection refused');
+      const peer = {
+        address: '127.0.0.1:1',
+        localAddress: '127.0.0.1:2',
+        takesTokens: false,
+        seesAllKeys: () => true,
+        authenticate: () => ({ id: 'anonymous', connect: () => this.clientAt(process, host) }),
+      };
+      return host.connect((socket) => gateway.serve(socket, peer));
     };
     class Connector extends AbstractConnector {
       connect(): Promise<Socket> {
-        const [near, far] = duplexPair() as [Socket, Socket];
-        gateway.serve(far, peer);
-        this.stream = Object.assign(near, { setNoDelay: () => near, setKeepAlive: () => near });
-        return Promise.resolve(near);
+        return new Promise((resolve) => resolve((this.stream = connect())));
       }
     }
     return { Connector, maxRetriesPerRequest: null, retryStrategy: () => null };
   }
 
-  redisAt(process: number): Redis {
-    return new Redis(this.connectionTo(process));
+  redisAt(process: number, options?: Pick<RedisOptions, 'enableReadyCheck' | 'enableOfflineQueue'>): Redis {
+    return new Redis({ ...this.connectionTo(process), ...options });
   }
 
-  clientAt(process: number): Client {
-    const { world } = this;
+  /** A client on the machine of a process. It belongs to the test, unless it runs in `host`. */
+  clientAt(process: number, host?: GatewayProcess): Client {
+    const { world, time } = this;
+    const enter = (callback: () => void): void => (host ? host.enter(callback) : time.enter(undefined, callback));
     const dialer: Dialer = {
       localAddress: world.address(process),
       dial: (address, handlers) => {
-        const target = world.processes.find((each) => isSameAddress(world.address(each), address)) as number;
-        const connection = world.network.dial(process, target, handlers);
+        const target = world.processes.find((each) => isSameAddress(world.address(each), address)) ?? -1;
+        const connection = world.network.dial(process, target, {
+          onOpen: () => enter(() => handlers.onOpen()),
+          onFrame: (frame) => enter(() => handlers.onFrame(frame)),
+          onProgress: (isDelayed) => enter(() => handlers.onProgress?.(isDelayed)),
+          onClose: (reason) => enter(() => handlers.onClose(reason)),
+        });
         const { send } = connection;
         connection.send = (frame) => {
           // Each client polls for the layout, which at its own node is a call within the process.
@@ -111,7 +140,20 @@ export class SimulatedGateways {
     return createClientOver(dialer, [world.address(process)]);
   }
 
-  #startGateway(process: number, port = 6379): RedisGateway {
+  #onUp(process: number): void {
+    const port = this.#portOf.get(process);
+    if (port === undefined) return;
+    const host = new GatewayProcess(this.time, this.world.fenceOf(process));
+    host.enter(() => this.#running.set(process, { host, gateway: this.#startGateway(process, port, host) }));
+  }
+
+  async #onDown(process: number): Promise<void> {
+    const host = this.#running.get(process)?.host;
+    this.#running.delete(process);
+    await host?.end();
+  }
+
+  #startGateway(process: number, port: number, host: GatewayProcess): RedisGateway {
     const node = this.world.node(process)!;
     const report = node.report.bind(node);
     node.report = () => ({ ...report(), redisPort: port });
@@ -120,7 +162,7 @@ export class SimulatedGateways {
       isListening: () => true,
       isSaturated: () => this.saturated.has(process),
       dismissClients: () => this.dismissals.push(process),
-      onUpdate: () => gateway.onDirectoryUpdate(),
+      onUpdate: () => host.enter(() => gateway.onDirectoryUpdate()),
     });
     const gateway: RedisGateway = new RedisGateway({
       node: {
@@ -130,13 +172,13 @@ export class SimulatedGateways {
         revisionOf: (group, scope) => node.revisionOf(group, scope),
         historyLimitsOf: (group) => node.historyLimitsOf(group),
         earlierMembers: () => node.earlierMembers,
-        connect: () => this.clientAt(process),
+        connect: () => this.clientAt(process, host),
       },
       settings: defaultSettings,
       metrics: new MetricsRegistry(),
       release: '0.0.0',
-      startThread: (program) => this.time.startThread(program),
-      onError: (error) => this.#errors.push(error),
+      startThread: (program) => host.startThread(program, () => this.threadAnswerUs()),
+      onError: (error) => this.errors.push(error),
     });
     return gateway;
   }
