@@ -35,3 +35,5 @@ export { serializabilityComplaints } from './serializability.ts';
 export type { Transaction, TransactionRead, TransactionWrite } from './transaction-history.ts';
 export { hasMoreComplaints, watchComplaints } from './watch-events.ts';
 export type { DecidedChange, KeyChange, WatchedState, WatchHistory } from './watch-events.ts';
+export { serialOrderComplaints } from './serial-order.ts';
+export type { KeyValues, SerialCall } from './serial-order.ts';
