@@ -14,6 +14,7 @@ import { Holdings, unlistedAccount } from '@kvorum/common/internal';
 import { createServerClock } from './data/server-clock.ts';
 import { Executor } from './execution/scheduling/executor.ts';
 import { LargeRequests } from './execution/scheduling/large-requests.ts';
+import type { DirectReads } from './execution/transaction/direct-reads.ts';
 import { ReadBudget } from './execution/transaction/read-budget.ts';
 import { Runners } from './execution/threads/runners.ts';
 import { Residents } from './execution/transaction/residents.ts';
@@ -38,6 +39,12 @@ export interface RedisGatewayOptions {
   readonly startThread: (program: string) => Worker;
   /** A command threw an unexpected error. */
   readonly onError: (error: unknown) => void;
+}
+
+/** @internal */
+export interface RedisCaller extends Caller {
+  /** The node's direct reads, with the caller's rights. */
+  readonly directReads?: DirectReads | undefined;
 }
 
 export interface Login {
@@ -127,7 +134,7 @@ export class Shared {
   }
 
   /** Throws `busy` if too many callers are connected. */
-  logIn(caller: Caller, answerCommand: CommandAnswerer): Login {
+  logIn(caller: RedisCaller, answerCommand: CommandAnswerer): Login {
     const pooled = this.#pool.acquire(caller);
     const { client } = pooled;
     transactionPartsOf(client).awaitOutcomes(this.waitMs);
@@ -140,6 +147,7 @@ export class Shared {
           this.#budget,
           this.services,
           answerCommand,
+          caller.directReads,
         ),
         runners: this.#runners,
         residents: this.#residents,

@@ -20,7 +20,7 @@ import type {
 import type { HistoryLimits, KeyScope, NodeStatus, QuotaStatus } from '@kvorum/common/internal';
 import { formatAddress, KvorumError } from '@kvorum/common';
 import { toClientName } from '@kvorum/common/internal';
-import type { Peer } from '@kvorum/redis';
+import type { DirectReads, Peer } from '@kvorum/redis';
 import { RedisGateway } from '@kvorum/redis';
 import type { ClientRegistry } from './adapters/clients/client-registry.ts';
 import type { ClientConnection, Sockets } from './adapters/clients/connection-group.ts';
@@ -57,6 +57,7 @@ export interface RedisPortDependencies {
   readonly announceLargeRequest: () => void;
   readonly status: () => NodeStatus | undefined;
   readonly tokenOf: Node['tokenOf'];
+  readonly directReadsOf: (credential: Credential) => DirectReads | undefined;
   /** Returns the node that the gateway's clients dial through; undefined while it is starting. */
   readonly dialingNode: () => DialingNode | undefined;
 }
@@ -196,7 +197,8 @@ function certificateWarning({ flags, guard }: RedisPortDependencies): string | u
 }
 
 /** A connection counts as a client's from its first login on. Until then it has the deadline of a handshake. */
-function peerOf(node: DialingNode, { registry, tokenOf }: RedisPortDependencies, sockets: Sockets): Peer {
+function peerOf(node: DialingNode, dependencies: RedisPortDependencies, sockets: Sockets): Peer {
+  const { registry, tokenOf, directReadsOf } = dependencies;
   let connection: ClientConnection | undefined;
   const { remoteAddress = '', remotePort = 0, localAddress = '', localPort = 0 } = sockets.stream;
   return {
@@ -221,7 +223,8 @@ function peerOf(node: DialingNode, { registry, tokenOf }: RedisPortDependencies,
       const name = connection?.claim.name ?? '';
       connection = registry.admit(sockets, { credential, protocol: 'redis', name, forwardedFor: '' });
       if (connection === undefined) throw new KvorumError('limit-exceeded', 'max number of clients reached');
-      return callerOf(node, credential, `Bearer ${password}`, connection);
+      const caller = callerOf(node, credential, `Bearer ${password}`, connection);
+      return { ...caller, directReads: directReadsOf(credential) };
     },
     onNamed: (name) => {
       if (connection !== undefined) registry.admit(sockets, { ...connection.claim, name: toClientName(name) });

@@ -380,6 +380,7 @@ async function startRedis(
       layout: () => dialingNode()?.node.knownLayout,
       status: () => running.node?.report(),
       tokenOf: (credential) => dialingNode()?.node.tokenOf(credential),
+      directReadsOf: (credential) => running.node?.directReadsOf(credential),
       announceLargeRequest: () => running.node?.announceLargeRequest(),
       quotas: () => running.node?.quotas ?? [],
       revisionOf: (group, scope) => running.node?.revisionOf(group, scope),

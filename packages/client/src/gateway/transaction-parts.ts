@@ -21,7 +21,7 @@ import type { PinnedRead } from '../core/procedures/read-host.ts';
 import { readHost } from '../core/procedures/read-host.ts';
 import { Reservation } from '../core/procedures/reservation.ts';
 import type { KeyRead, ReadHost } from '../core/procedures/snapshot-read.ts';
-import { readSnapshot } from '../core/procedures/snapshot-read.ts';
+import { readSnapshot, steadyBetween } from '../core/procedures/snapshot-read.ts';
 import { extensionCheck, formOf } from '../core/procedures/transaction-form.ts';
 import { awaiting } from '../api/calls/bridge.ts';
 import type { Client } from '../api/client.ts';
@@ -109,6 +109,13 @@ export class TransactionParts {
       if (read.lease !== undefined)
         reads[place] = { ...read, expiresInMs: (await this.read(read.key, true)).expiresInMs };
     return reads;
+  }
+
+  /** Whether each key certainly stayed the same from its read in `before` to that in `after`. */
+  async areSteady(before: readonly KeyRead[], after: readonly KeyRead[]): Promise<boolean> {
+    const steps = steadyBetween(readHost(this.#context.core), before, after);
+    const steady = await runReads(this.#context, steps, NO_OPTIONS);
+    return steady.every(Boolean);
   }
 
   /** The entries under a prefix that contains a whole routing tag, and so lies in one group. */

@@ -27,6 +27,8 @@ export interface Command {
   readonly subcommands?: readonly string[];
   /** Whether it reads none of its keys. A wrong answer costs only time. */
   readonly isBlind?: (args: Arguments) => boolean;
+  /** Whether it looks at the TTL of a key. A wrong answer costs only time. */
+  readonly readsTtl?: (args: Arguments) => boolean;
   /** Returns the queries that the command will ask. */
   readonly queries?: (args: Arguments) => readonly string[];
   /**
@@ -54,6 +56,11 @@ export function reading(arity: number, run: Command['run'], keys = firstKey): Co
 
 export function writing(arity: number, run: Command['run'], keys = firstKey): Command {
   return { arity, keys, writes: true, run };
+}
+
+/** Marks a command that looks at the TTL of a key, always or with certain arguments. */
+export function withTtl(command: Command, readsTtl: (args: Arguments) => boolean = () => true): Command {
+  return { ...command, readsTtl };
 }
 
 export function argumentsOf(words: Words): Arguments {

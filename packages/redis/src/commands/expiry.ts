@@ -2,8 +2,8 @@
 import type { Draft } from '../data/draft.ts';
 import { isInt64, parseInt64 } from '../data/numbers.ts';
 import { echoed, fail } from '../resp/reply.ts';
-import type { Command, Commands } from './command.ts';
-import { reading, writing } from './command.ts';
+import type { Arguments, Command, Commands } from './command.ts';
+import { reading, withTtl, writing } from './command.ts';
 
 const units = {
   ex: { ms: 1000n, isAbsolute: false },
@@ -19,19 +19,21 @@ export function isTimeUnit(word: string): word is TimeUnit {
 }
 
 export const expiryCommands: Commands = {
-  expire: writing(-3, expire('expire', 'ex')),
-  pexpire: writing(-3, expire('pexpire', 'px')),
-  expireat: writing(-3, expire('expireat', 'exat')),
-  pexpireat: writing(-3, expire('pexpireat', 'pxat')),
-  ttl: reading(2, (draft, [key]) => expiryOf(draft, key, 1000)),
-  pttl: reading(2, (draft, [key]) => expiryOf(draft, key, 1)),
-  expiretime: reading(2, (draft, [key]) => expiryOf(draft, key, 1000, draft.host.nowMs)),
-  pexpiretime: reading(2, (draft, [key]) => expiryOf(draft, key, 1, draft.host.nowMs)),
-  persist: writing(2, (draft, [key]) => {
-    if (!draft.has(key) || draft.ttlOf(key) === Infinity) return 0;
-    draft.expire(key, 'none');
-    return 1;
-  }),
+  expire: expiring('expire', 'ex'),
+  pexpire: expiring('pexpire', 'px'),
+  expireat: expiring('expireat', 'exat'),
+  pexpireat: expiring('pexpireat', 'pxat'),
+  ttl: withTtl(reading(2, (draft, [key]) => expiryOf(draft, key, 1000))),
+  pttl: withTtl(reading(2, (draft, [key]) => expiryOf(draft, key, 1))),
+  expiretime: withTtl(reading(2, (draft, [key]) => expiryOf(draft, key, 1000, draft.host.nowMs))),
+  pexpiretime: withTtl(reading(2, (draft, [key]) => expiryOf(draft, key, 1, draft.host.nowMs))),
+  persist: withTtl(
+    writing(2, (draft, [key]) => {
+      if (!draft.has(key) || draft.ttlOf(key) === Infinity) return 0;
+      draft.expire(key, 'none');
+      return 1;
+    }),
+  ),
 };
 
 /** For the commands that refuse zero and negative times. */
@@ -56,6 +58,11 @@ const conditions = new Map<string, (next: number, current: number) => boolean>([
   ['gt', (next, current) => next > current],
   ['lt', (next, current) => next < current],
 ]);
+
+function expiring(name: string, unit: TimeUnit): Command {
+  const hasConditions = (args: Arguments): boolean => args.length > 2;
+  return withTtl(writing(-3, expire(name, unit)), hasConditions);
+}
 
 function expire(name: string, unit: TimeUnit): Command['run'] {
   return (draft, [key, time, ...words]) => {

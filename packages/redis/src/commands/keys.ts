@@ -9,7 +9,7 @@ import { VALUE_BYTES_MAX } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
 import { arityError, fail, OK, status, syntaxError } from '../resp/reply.ts';
 import type { Arguments, Commands } from './command.ts';
-import { allKeys, noKeys, reading, unknownSubcommand, writing } from './command.ts';
+import { allKeys, noKeys, reading, unknownSubcommand, withTtl, writing } from './command.ts';
 import { parseDatabase } from './databases.ts';
 import { countLongBytes } from './strings.ts';
 
@@ -36,10 +36,10 @@ export const keyCommands: Commands = {
     const value = draft.value(key);
     return status(value === undefined ? 'none' : typeOf(value));
   }),
-  rename: writing(3, rename, allKeys),
-  renamenx: writing(3, renameIfAbsent, allKeys),
-  copy: writing(-3, copy, (args) => args.slice(0, 2)),
-  move: writing(3, move),
+  rename: withTtl(writing(3, rename, allKeys)),
+  renamenx: withTtl(writing(3, renameIfAbsent, allKeys)),
+  copy: withTtl(writing(-3, copy, (args) => args.slice(0, 2))),
+  move: withTtl(writing(3, move)),
   memory: { ...reading(-2, memoryUsage, (args) => args.slice(1, 2)), subcommands: ['usage'] },
 };
 

@@ -29,6 +29,7 @@ export interface Request extends RequestContext {
   /** The keys and queries that are worth reading before it runs. */
   readonly needed: readonly string[];
   readonly writes: boolean;
+  readonly readsTtl: boolean;
   readonly bytes: number;
   /** Whether this is a retry of a blocked command. */
   isWoken?: true;
@@ -63,6 +64,7 @@ export class RequestBuilder {
   readonly #keys: string[];
   readonly #needed: string[];
   #writes = false;
+  #readsTtl = false;
   #selected: number;
 
   constructor(database: number, watched: Iterable<string> = []) {
@@ -83,13 +85,24 @@ export class RequestBuilder {
     }
     if (command.queries !== undefined) this.#needed.push(...command.queries(args));
     this.#writes ||= command.writes;
+    this.#readsTtl ||= command.readsTtl?.(args) === true;
     this.#bytes += bytesOf(words);
     this.#commands.push(words);
   }
 
   build({ protocol, database, scripts, watched }: RequestContext): Request {
-    const [commands, keys, needed, writes] = [this.#commands, this.#keys, this.#needed, this.#writes];
-    return { commands, watched, protocol, database, scripts, keys, needed, writes, bytes: this.#bytes };
+    return {
+      commands: this.#commands,
+      watched,
+      protocol,
+      database,
+      scripts,
+      keys: this.#keys,
+      needed: this.#needed,
+      writes: this.#writes,
+      readsTtl: this.#readsTtl,
+      bytes: this.#bytes,
+    };
   }
 }
 

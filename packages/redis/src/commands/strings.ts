@@ -11,7 +11,7 @@ import { inPairs } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { arityError, fail, OK, syntaxError } from '../resp/reply.ts';
 import type { Arguments, Command, Commands } from './command.ts';
-import { allKeys, reading, writing } from './command.ts';
+import { allKeys, reading, withTtl, writing } from './command.ts';
 import type { TimeUnit } from './expiry.ts';
 import { isTimeUnit, parsePositiveTtl } from './expiry.ts';
 
@@ -41,7 +41,7 @@ export const stringCommands: Commands = {
     if (value !== undefined) draft.delete(key);
     return value ?? null;
   }),
-  getex: writing(-2, getWithTtl),
+  getex: withTtl(writing(-2, getWithTtl), (args) => args.length === 2),
   mget: reading(
     -2,
     (draft, keys) =>

@@ -1,11 +1,10 @@
 /** What a session command may use of its connection. */
 import type { Client } from '@kvorum/client';
-import type { Caller } from '@kvorum/client/internal';
 import type { Step } from '../commands/request.ts';
 import type { Replies } from '../execution/failures.ts';
 import type { Store } from '../execution/transaction/store.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
-import type { Shared } from '../shared.ts';
+import type { RedisCaller, Shared } from '../shared.ts';
 import type { Multi } from './multi.ts';
 import type { OutageWait } from './outage-wait.ts';
 import type { Outlet, Subscriptions } from './subscriptions.ts';
@@ -21,7 +20,7 @@ export interface Peer {
    * Returns undefined for a wrong password, and for none where one is needed. Throws a `KvorumError` for other
    * refusals.
    */
-  authenticate(password: string | undefined): Caller | undefined;
+  authenticate(password: string | undefined): RedisCaller | undefined;
   /** Whether the caller with this password has no prefixes. */
   seesAllKeys(password: string | undefined): boolean;
   /** Whether the caller with this password may read all channels that begin with `scope`. It needs no quorum. */

@@ -8,6 +8,7 @@ import type { RedisOptions } from 'ioredis';
 import { AbstractConnector, Redis } from 'ioredis';
 import { expect, onTestFinished } from 'vitest';
 import { World } from '../../../../simulations/src/world/world.ts';
+import type { DirectReads } from '../../src/index.ts';
 import { RedisGateway } from '../../src/index.ts';
 import { GatewayProcess } from './gateway-process.ts';
 import { VirtualTime } from './virtual-time.ts';
@@ -97,7 +98,11 @@ export class SimulatedGateways {
         localAddress: '127.0.0.1:2',
         takesTokens: false,
         seesAllKeys: () => true,
-        authenticate: () => ({ id: 'anonymous', connect: () => this.clientAt(process, host) }),
+        authenticate: () => ({
+          id: 'anonymous',
+          connect: () => this.clientAt(process, host),
+          directReads: this.#directReadsAt(process, host),
+        }),
       };
       return host.connect((socket) => gateway.serve(socket, peer));
     };
@@ -138,6 +143,14 @@ export class SimulatedGateways {
       },
     };
     return createClientOver(dialer, [world.address(process)]);
+  }
+
+  #directReadsAt(process: number, host: GatewayProcess): DirectReads {
+    const reads = this.world.node(process)!.directReadsOf({ type: 'anonymous' });
+    return {
+      read: (key) => reads.read(key),
+      confirm: (read, done) => reads.confirm(read, (leads) => host.enter(() => done(leads))),
+    };
   }
 
   #onUp(process: number): void {

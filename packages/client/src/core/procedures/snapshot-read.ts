@@ -20,6 +20,8 @@ export interface KeyRead {
   readonly found: Versioned | undefined;
   readonly group: GroupId;
   readonly served: Served;
+  /** The bound of `ReadHost.removals` at the time of this read, if the read has brought it along. */
+  readonly removedVersionMax?: Version | undefined;
 }
 
 export interface KeyReader {
@@ -85,12 +87,14 @@ export function* steadyBetween(
   const pairs = before.map((read, index) => [read, after[index] as KeyRead] as const);
   const isDoubtful = (a: KeyRead, b: KeyRead): boolean =>
     a.found === undefined && b.found === undefined && a.served.revision !== b.served.revision;
-  const doubtful = new Map(pairs.filter(([a, b]) => isDoubtful(a, b)).map(([{ group, key }]) => [group, key]));
+  const unbounded = pairs.filter(([a, b]) => isDoubtful(a, b) && b.removedVersionMax === undefined);
+  const doubtful = new Map(unbounded.map(([{ group, key }]) => [group, key]));
   const bounds = doubtful.size === 0 ? [] : yield* host.removals([...doubtful.values()]);
   const boundOf = new Map([...doubtful.keys()].map((group, index) => [group, bounds[index]]));
-  return pairs.map(([a, b]) =>
-    isDoubtful(a, b) ? (boundOf.get(a.group) ?? Infinity) <= a.served.revision : a.found?.version === b.found?.version,
-  );
+  return pairs.map(([a, b]) => {
+    if (!isDoubtful(a, b)) return a.found?.version === b.found?.version;
+    return (b.removedVersionMax ?? boundOf.get(a.group) ?? Infinity) <= a.served.revision;
+  });
 }
 
 /**

@@ -145,8 +145,12 @@ export class Attempt {
     this.#claims.release();
     // Lost chunks are left out of the conflict, because reserving one would block the write that stages it again.
     changed = changed.filter((key) => idOfChunk(key) === undefined && !slackKeys.includes(key));
-    // A key that was wrongly expected to be absent is no evidence of a competing writer.
-    if (changed.every((key) => expectedAbsent.has(key))) return { type: 'conflict', changed, used, written: undefined };
+    // A key that was wrongly expected to be absent is no evidence of a competing writer. Nor is the state of a deposed
+    // leader, which is worth ruling out before scripts take their lock.
+    const wasMisled =
+      changed.every((key) => expectedAbsent.has(key)) ||
+      (this.#claims.canQueue(changed) && (await this.reader.wasDeposed()));
+    if (wasMisled) return { type: 'conflict', changed, used, written: undefined };
     // Pages and messages need no reservation: every writer of a page also writes its head, and no two transactions
     // share the key of a message.
     const written = changes.map(({ key }) => key).filter((key) => !isPageOrMessage(key));
@@ -207,7 +211,7 @@ export class Attempt {
     if (ending.type === 'failed' && hasPhrase(ending.message, 'too-many-redis-keys'))
       throw new KvorumError(ending.code, ending.message);
     // A writer has replaced a page of a job queue, and would overtake the validation too.
-    if (reader.hasStalePage && !isLarge && this.#claims.canQueue(reader.keys))
+    if (reader.hasStalePage && !isLarge && this.#claims.canQueue(reader.keys) && !(await reader.wasDeposed()))
       return { type: 'conflict', changed: reader.keys, used: [], written: [] };
     const used = ending.used ?? reader.keys;
     const wasStopped = ending.type === 'stopped';

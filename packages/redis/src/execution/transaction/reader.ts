@@ -1,6 +1,6 @@
 /**
- * The reads of one attempt of a transaction. They are made at different times, and a resident value or an expected
- * absence may be wrong. So `settle` must confirm an outcome that commits nothing.
+ * The reads of one attempt of a transaction. They are made at different times, and a direct read, a resident value or
+ * an expected absence may be stale. So `settle` must confirm an outcome that commits nothing.
  *
  * State: what was read, and the reads in flight. Invariant: a value never changes once it is known.
  */
@@ -15,10 +15,13 @@ import { headKeyOf, smallPagesOf, STAMP_BYTES } from '../../data/pages.ts';
 import { decodeLink } from '../../data/value.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
 import type { Tables } from '../../services/pubsub/subscriber-counts.ts';
+import type { DirectReads } from './direct-reads.ts';
+import { confirmLeaders, isDirect } from './direct-reads.ts';
 import type { Hold } from './read-budget.ts';
 import type { Residents } from './residents.ts';
 import type { Store } from './store.ts';
 import { READ_BYTES } from './store.ts';
+import { validate } from './validate.ts';
 
 /** How much longer than its own reads a script waits for the guessed ones. */
 const GUESS_WAIT_MS = 20;
@@ -35,6 +38,12 @@ interface NewerSnapshot {
   /** A reader with the values of the validated keys at a later instant. */
   readonly reader: Reader;
   readonly changed: string[];
+}
+
+/** The sources that save a round of reads, and whose values may be stale. */
+export interface Shortcuts {
+  readonly directReads?: DirectReads | undefined;
+  readonly residents?: Residents | undefined;
 }
 
 export class Reader {
@@ -55,11 +64,11 @@ export class Reader {
   readonly #withTtl: boolean;
   readonly #hold: Hold;
   readonly #reservation: Reservation;
-  readonly #residents: Residents | undefined;
+  readonly #shortcuts: Shortcuts;
   /** The keys that were read without their TTLs, which nothing has asked for yet. */
   readonly #keysWithoutTtl: string[] = [];
-  /** Whether any value was assumed or cached instead of read, or a TTL was read separately from its value. */
-  #mayBeStale = false;
+  /** Whether a TTL was read separately from its value. */
+  #hasSeparateTtl = false;
   /** The read of each key; undefined if there was none. */
   readonly #records = new Map<string, RecordRead | undefined>();
   readonly #loading = new Map<string, Promise<void>>();
@@ -68,20 +77,20 @@ export class Reader {
   #snapshotKeys: ReadonlySet<string> | undefined;
   #bytes = 0;
 
-  constructor(store: Store, withTtl: boolean, hold: Hold, reservation: Reservation, residents?: Residents) {
+  constructor(store: Store, withTtl: boolean, hold: Hold, reservation: Reservation, shortcuts: Shortcuts = {}) {
     this.#store = store;
     this.#withTtl = withTtl;
     this.hasReadTtls = withTtl;
     this.#hold = hold;
     this.#reservation = reservation;
-    this.#residents = residents;
+    this.#shortcuts = shortcuts;
     // The kept prefixes are supplied in advance, because a batch that had to ask for them would run twice.
     const value = store.services.keptPrefixes.current;
     if (value !== undefined) this.#setValue(KEPT_PREFIXES, { value, version: 0, expiresInMs: undefined });
   }
 
   get usesResidents(): boolean {
-    return this.#residents !== undefined;
+    return this.#shortcuts.residents !== undefined;
   }
 
   get keys(): string[] {
@@ -127,11 +136,17 @@ export class Reader {
    * reader with their values at a later instant, and the keys that have changed.
    */
   async settle(keys: readonly string[], withTtl: boolean, mayPause: boolean): Promise<NewerSnapshot | undefined> {
-    const isDoubtful = this.hasStalePage || this.#mayBeStale;
-    const earlier = isDoubtful ? undefined : keys.map((key) => this.#records.get(key) as RecordRead);
-    if (earlier !== undefined) {
-      if (isSnapshot(earlier)) return undefined;
+    const records = keys.map((key) => this.#records.get(key));
+    let earlier: RecordRead[] | undefined;
+    if (records.every(isLinearizable) && !this.hasStalePage && !this.#hasSeparateTtl) {
+      if (isSnapshot(records)) return undefined;
       if (keys.every((key) => this.#snapshotKeys?.has(key))) return undefined;
+      earlier = records;
+    } else {
+      const uses = keys.map((key, at) => ({ key, version: this.values.get(key)?.version, read: records[at] }));
+      const validation = await validate(this.#store, uses, withTtl, this.#hold);
+      if (validation.isValid) return undefined;
+      earlier = validation.reads;
     }
     const later = await this.#store.snapshot(keys, earlier, withTtl, this.#hold, mayPause);
     const changed = keys.filter((key, at) => later[at]?.found?.version !== this.values.get(key)?.version);
@@ -147,6 +162,15 @@ export class Reader {
       if (stored && parseQuery(need)?.[0] === 'page') next.#setValue(need, stored);
     }
     return { reader: next, changed };
+  }
+
+  /** Whether a direct read came from a replica that may have lost its leadership by then. */
+  async wasDeposed(): Promise<boolean> {
+    const { directReads } = this.#shortcuts;
+    if (directReads === undefined) return false;
+    const reads = [...this.#records.values()].filter(isDirect);
+    const confirmed = await confirmLeaders(directReads, reads);
+    return !reads.every(({ group }) => confirmed.has(group));
   }
 
   /** Charges chunks to the budget before they are read, because their size is known. */
@@ -203,7 +227,7 @@ export class Reader {
       const [kind, argument] = query;
       if (kind === 'ttl') {
         const { expiresInMs } = await this.#readKey(argument, true);
-        this.#mayBeStale = true;
+        this.#hasSeparateTtl = true;
         this.hasReadTtls = true;
         this.#setValue(need, { value: '', version: 0, expiresInMs });
       } else {
@@ -212,8 +236,9 @@ export class Reader {
       }
       return;
     }
-    const resident = this.#residents?.get(this.#store, need);
-    const record = resident ? undefined : await this.#readKey(need, this.#withTtl);
+    const direct = this.#shortcuts.directReads?.read(toBytes(need));
+    const resident = direct ? undefined : this.#shortcuts.residents?.get(this.#store, need);
+    const record = resident ? undefined : (direct ?? (await this.#readKey(need, this.#withTtl)));
     const stored = record ? this.#storedOf(record) : resident?.stored;
     if (this.values.has(need)) return;
     if (isGuess && this.#exceedsGuessBudget(stored?.value.length ?? 0)) return;
@@ -240,11 +265,18 @@ export class Reader {
       return JSON.stringify(reply);
     }
     const stamp = kind === 'page' ? argument.slice(0, STAMP_BYTES) : '';
-    const { found } = await this.#readKey(argument.slice(stamp.length), false);
-    const text = found && fromBytes(found.value);
-    if (text?.startsWith(stamp) === true) return text;
-    this.hasStalePage = true;
-    return undefined;
+    return this.#readPage(argument.slice(stamp.length), stamp);
+  }
+
+  /** Reads a page or a chunk. Neither changes under its stamp, so a direct read that finds it needs no validation. */
+  async #readPage(key: string, stamp: string): Promise<string | undefined> {
+    const textOf = (read: RecordRead | undefined): string | undefined => {
+      const text = read?.found && fromBytes(read.found.value);
+      return text?.startsWith(stamp) === true ? text : undefined;
+    };
+    const text = textOf(this.#shortcuts.directReads?.read(toBytes(key))) ?? textOf(await this.#readKey(key, false));
+    if (text === undefined) this.hasStalePage = true;
+    return text;
   }
 
   #readKey(key: string, withTtl: boolean): Promise<RecordRead> {
@@ -261,7 +293,6 @@ export class Reader {
   }
 
   #addKey(key: string, stored: Stored | undefined, record: RecordRead | undefined): void {
-    this.#mayBeStale ||= record === undefined;
     if (stored?.expiresInMs === 'unread' && isReadAhead(key)) this.#keysWithoutTtl.push(key);
     this.#setValue(key, stored);
     this.#records.set(key, record);
@@ -273,4 +304,8 @@ export class Reader {
     this.values.set(need, stored);
     this.arrived.push(need);
   }
+}
+
+function isLinearizable(read: RecordRead | undefined): read is RecordRead {
+  return read !== undefined && !isDirect(read);
 }

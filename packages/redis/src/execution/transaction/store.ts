@@ -17,6 +17,7 @@ import { ARGUMENT_BYTES, KEY_BYTES_MAX, LISTING_BYTES } from '../../limits.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
 import type { Services } from '../../services/services.ts';
+import type { DirectReads } from './direct-reads.ts';
 import { HotKeys } from './hot-keys.ts';
 import type { Hold, ReadBudget } from './read-budget.ts';
 
@@ -43,6 +44,7 @@ export class Store {
   readonly parts: TransactionParts;
   readonly services: Services;
   readonly answerCommand: CommandAnswerer;
+  readonly directReads: DirectReads | undefined;
   /**
    * The gates of the commands that read many keys. The nodes cannot tell this caller's connections apart, so the
    * connections wait for slots here.
@@ -65,7 +67,9 @@ export class Store {
     budget: ReadBudget,
     services: Services,
     answerCommand: CommandAnswerer,
+    directReads?: DirectReads,
   ) {
+    this.directReads = directReads;
     this.answerCommand = answerCommand;
     this.services = services;
     this.account = account;
@@ -84,8 +88,8 @@ export class Store {
   }
 
   /** Reads each key at some time during the call. Rejects with `too-large`. */
-  read(keys: readonly string[], hold: Hold): Promise<RecordRead[]> {
-    return this.#read(keys.map(toBytes), false, hold);
+  read(keys: readonly string[], hold: Hold, withTtl = false): Promise<RecordRead[]> {
+    return this.#read(keys.map(toBytes), withTtl, hold);
   }
 
   /** Reads all keys at one instant. If given, `earlier` holds a read of each key, which saves one round of reads. */

@@ -1,7 +1,8 @@
 /**
  * Runs steps as one optimistic transaction: it repeats attempts (attempt.ts) until one commits or passes validation.
  *
- * 1. The first attempt of a script uses resident values, unless its keys are known to be contended.
+ * 1. The first attempt reads directly where its node leads, unless it needs TTLs. That of a script also uses resident
+ *    values, unless its keys are known to be contended.
  * 2. After a conflict, claims.ts decides whether to retry, queue, reserve or fail.
  * 3. A stopped script gets an error, and the other steps run again.
  * 4. A read of an overdue key's TTL waits briefly for the key's removal. A client could otherwise write that TTL back
@@ -19,7 +20,7 @@ import { forEachInSlices } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { hasPhrase } from '@kvorum/common/internal';
 import type { Step } from '../../commands/request.ts';
-import { hasCommand, hasScript, isRequest } from '../../commands/request.ts';
+import { hasScript, isRequest } from '../../commands/request.ts';
 import { checkKeyCount } from '../../data/draft-host.ts';
 import type { RunLimits } from '../../limits.ts';
 import { LARGE_RETRY_MS_MAX, RETRY_MS_MAX } from '../../limits.ts';
@@ -37,8 +38,6 @@ import { Reader } from './reader.ts';
 
 type Conflict = Extract<Outcome, { type: 'conflict' }>;
 
-/** The commands that look at no TTL, and that are common enough for the cheaper read to matter. */
-const WITHOUT_TTL = /^(?:m?get|exists|ping)$/;
 const OVERDUE_WAIT_MS = 10;
 const OVERDUE_WAITS_MAX = 10;
 /** The number of conflicts after which rule 6 applies, and a stopped script gets no further time. */
@@ -164,9 +163,12 @@ class Transaction {
     const { store, residents } = this.#host;
     const { isLarge } = this.#limits;
     const isScript = hasScript(this.#steps);
-    const withTtl = !isLarge && !isScript && hasCommand(this.#steps, (name) => !WITHOUT_TTL.test(name));
-    const usesResidents = isScript && !isLarge && !isContended && this.#latestAttempt === undefined;
-    return new Reader(store, withTtl, this.#hold, this.#claims.reservation, usesResidents ? residents : undefined);
+    const withTtl = !isLarge && !isScript && this.#steps.some((step) => isRequest(step) && step.readsTtl);
+    const mayBeStale = !isLarge && this.#latestAttempt === undefined;
+    return new Reader(store, withTtl, this.#hold, this.#claims.reservation, {
+      directReads: mayBeStale && !withTtl ? store.directReads : undefined,
+      residents: mayBeStale && isScript && !isContended ? residents : undefined,
+    });
   }
 
   async #finish(done: Done): Promise<Done> {

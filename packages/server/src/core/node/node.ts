@@ -12,6 +12,7 @@ import { dataGroups, describeDamage } from '@kvorum/common/internal';
 import type { Term } from '@kvorum/consensus';
 import { AccessControl } from './access/access-control.ts';
 import { ControlPlane } from '../cluster/changes/control-plane.ts';
+import { DirectReads } from './direct-reads.ts';
 import { HostedGroups } from './member/hosted-groups.ts';
 import { AddressClaim, describeDuplicate } from './lifecycle/address-claim.ts';
 import { Bootstrap } from './lifecycle/bootstrap.ts';
@@ -287,6 +288,11 @@ export class NodeCore {
     return replica !== undefined && groups?.parts.fitness.isCaughtUp(replica) === true
       ? replica.logState?.coordination?.keysRevision(replica.logState.revision, scope)
       : undefined;
+  }
+
+  /** The reads by which a gateway of this process serves a caller without a request. @internal */
+  directReadsOf(credential: Credential): DirectReads {
+    return new DirectReads({ local: this.#local, access: this.#access }, credential);
   }
 
   /** The limits of a group's history; undefined without a replica. @internal */

@@ -19,6 +19,7 @@ import { DeprecatedGroupView } from './deprecated-group-view.ts';
 import type { DecisionGate } from './decision-gate.ts';
 import { LogReplica } from './log-replica.ts';
 import { noServices } from './node-services.ts';
+import type { CommitTest, DirectAnswer } from './reads/direct-reader.ts';
 import type {
   AppliedState,
   LogPosition,
@@ -188,6 +189,11 @@ export class GroupReplica extends DeprecatedGroupView {
   /** Undefined unless the replica has a log. @internal */
   get decisions(): DecisionGate | undefined {
     return this.#logReplica?.decisions;
+  }
+
+  /** See direct-reader.ts. The replica must lead. @internal */
+  readDirectly(key: Uint8Array, hasCommitted: CommitTest): DirectAnswer | undefined {
+    return this.#logReplica?.directReader.read(key, hasCommitted);
   }
 
   /** Whether the group ticks every second. @internal */

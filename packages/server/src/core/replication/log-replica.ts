@@ -34,6 +34,7 @@ import { noServices } from './node-services.ts';
 import { PeerHeartbeats } from './inputs/peer-heartbeats.ts';
 import { checkEntry } from './inputs/peer-input.ts';
 import { NO_TICKET, Proposals } from './proposals.ts';
+import { DirectReader } from './reads/direct-reader.ts';
 import { ReadQueue } from './reads/read-queue.ts';
 import { RedundantRounds } from './inputs/redundant-rounds.ts';
 import type { LogPosition, LogSeat, LogView, Outcome, Replica, ReplicaEffects } from './replication-protocol.ts';
@@ -50,6 +51,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   readonly applied: AppliedView<T>;
   readonly log: LogView;
   readonly decisions: DecisionGate<T>;
+  readonly directReader: DirectReader;
   /** Whether the next step ticks along with other groups, if this one has use for a tick. */
   mayTickEarly = false;
   readonly #seat: LogSeat;
@@ -109,6 +111,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.decisions = new DecisionGate(seat, this.#log, this.#state, this.#time, this.#proposals, sink);
     this.#applier = new Applier(seat, this.#log, this.#state, this.#proposals, sink);
     this.#reads = new ReadQueue(seat, this.#state, sink, this.#time.estimate);
+    this.directReader = new DirectReader(seat, this.#state, this.#time);
     this.#coldWrites = new ColdWrites(seat, this.#state, (ticket, command) => this.#queueWrite(ticket, command));
     const parts = { state: this.#state, log: this.#log, codec: this.#codec, time: this.#time };
     this.applied = new AppliedView(seat, { ...parts, applier: this.#applier, coldWrites: this.#coldWrites });
@@ -377,6 +380,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
         return;
       case 'leading':
         this.#electionRoundsLeft = 0;
+        this.directReader.onElected(this.#log.logLength);
         return;
       case 'leader-changed':
         if (event.term.node !== this.#seat.self) this.#electionRoundsLeft = 0;

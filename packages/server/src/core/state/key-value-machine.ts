@@ -213,7 +213,7 @@ export class KeyValueMachine implements StateMachine {
     return this.#tables;
   }
 
-  get intents(): Pick<IntentTable, 'size' | 'all' | 'has' | 'blockerOf' | 'lastFinishedPart'> {
+  get intents(): Pick<IntentTable, 'size' | 'all' | 'get' | 'has' | 'blockerOf' | 'lastFinishedPart'> {
     return this.#tables.intents;
   }
 

@@ -208,6 +208,11 @@ export class AccessControl {
     return link.dialect.supports(MANAGING) ? refused : { ...refused, code: 'unavailable' };
   }
 
+  /** Whether `authorize` would pass the request. A denial is not recorded. @internal */
+  allows(credential: Credential, body: RequestBody): boolean {
+    return this.#authorizer.authorize(credential, body) === undefined;
+  }
+
   /** @internal */
   tokenOf(credential: Credential): Token | undefined {
     return this.#authorizer.tokenOf(credential);

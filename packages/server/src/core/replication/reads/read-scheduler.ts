@@ -18,7 +18,7 @@
  * State: the parked reads, the recent time of each holder, and what this turn has spent. Invariant: a slice runs at
  * least one read.
  */
-import type { Clock, GetBlock, GroupReply, Query, Settings } from '@kvorum/common';
+import type { Clock, GetBlock, GroupReply, Query, Settings, Versioned } from '@kvorum/common';
 import type { Holder } from '@kvorum/common/internal';
 import { Holdings } from '@kvorum/common/internal';
 import { NO_TIME } from '../../messages/read-budget.ts';
@@ -86,7 +86,7 @@ export function isRangeQuery({ type }: Query | GetBlock): boolean {
 /** @internal */
 export class ReadScheduler {
   readonly #clock: Pick<Clock, 'monotonicMs' | 'defer'>;
-  readonly #storage: Pick<AppliedStateStorage, 'prefetch'>;
+  readonly #storage: Pick<AppliedStateStorage, 'prefetch' | 'isSlow'>;
   readonly #settings: Settings;
   readonly #groupCount: () => number;
   /** The reads that can run, weighed by their operations. */
@@ -113,7 +113,7 @@ export class ReadScheduler {
 
   constructor(
     clock: Pick<Clock, 'monotonicMs' | 'defer'>,
-    storage: Pick<AppliedStateStorage, 'prefetch'>,
+    storage: Pick<AppliedStateStorage, 'prefetch' | 'isSlow'>,
     settings: Settings,
     groupCount: () => number = () => 1,
   ) {
@@ -126,15 +126,29 @@ export class ReadScheduler {
 
   /** Rule 1. */
   run<Read>(source: ReadSource<Read>, read: Read): void {
-    const mustWait = this.#readyKeys.size > 0 || this.#isSpent(this.#settings.timings.turnSliceMs);
     const rangesWait = this.#ready.total > 0 || this.#isDiskBusy();
-    if (mustWait || (rangesWait && source.claimOf(read).isRange)) return this.park(source, read);
+    if (this.#mustKeysWait() || (rangesWait && source.claimOf(read).isRange)) return this.park(source, read);
     if (this.#coldKeys.total > FEW_COLD_KEYS) return this.#runParked(parkedOf(source, read));
     this.#attempt(source, read, this.#prefetcher);
     if (!this.#prefetcher.isLoading) return;
     const parked = parkedOf(source, read);
     this.#charge(parked.holder, 0);
     this.#awaitLoad(parked);
+  }
+
+  /**
+   * Runs the read of a key for a caller that cannot wait, and charges it to this turn. Returns undefined instead if the
+   * read would be parked (rule 1), or could be cold.
+   */
+  tryNow<Read extends { readonly found: Versioned | undefined }>(
+    read: (nowMs: number) => Read | undefined,
+  ): Read | undefined {
+    if (this.#mustKeysWait() || this.#storage.isSlow === true) return undefined;
+    const startedMs = this.#clock.monotonicMs();
+    const result = read(startedMs);
+    this.#spentMs += this.#clock.monotonicMs() - startedMs;
+    this.#spentBytes += result?.found?.value.length ?? 0;
+    return result;
   }
 
   /** Runs the read in a later slice. */
@@ -161,6 +175,10 @@ export class ReadScheduler {
   /** Stops running parked reads. Their sources answer them. */
   stop(): void {
     this.#isStopped = true;
+  }
+
+  #mustKeysWait(): boolean {
+    return this.#readyKeys.size > 0 || this.#isSpent(this.#settings.timings.turnSliceMs);
   }
 
   #isDiskBusy(): boolean {

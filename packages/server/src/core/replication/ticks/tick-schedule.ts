@@ -92,6 +92,11 @@ export class TickSchedule<T extends LogTypes> {
     return coordination.mayBeOverdueAt(horizon) ? horizon : undefined;
   }
 
+  /** The present log time, on a leader. */
+  logMs(nowMs: number): number {
+    return this.#state.applied.logMs + this.#sinceApplied(nowMs).elapsedMs;
+  }
+
   /** The present lease time, on a leader. */
   leaseMs(nowMs: number): number {
     const { elapsedMs, outageMs } = this.#sinceApplied(nowMs);

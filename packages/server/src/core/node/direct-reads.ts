@@ -1,0 +1,68 @@
+/**
+ * The direct reads of one caller of a gateway in this process: function calls that read the partitions which this node
+ * leads. replication/reads/direct-reader.ts says when a leader declines. Stateless.
+ *
+ * Invariant: a key is read only if the same `get` from the caller would be authorized and valid. Any other read is
+ * declined, and the caller's ordinary request then gets the refusal.
+ */
+import type { Credential, GroupId, GroupRequest, Served } from '@kvorum/common';
+import { groupOfKey } from '@kvorum/common';
+import type { CommitTest, DirectAnswer } from '../replication/reads/direct-reader.ts';
+import type { AccessControl } from './access/access-control.ts';
+import type { HostedGroups } from './member/hosted-groups.ts';
+
+/** @internal */
+export interface DirectRead extends DirectAnswer {
+  readonly key: Uint8Array;
+  readonly group: GroupId;
+  readonly served: Served;
+}
+
+interface Host {
+  readonly local: { readonly groups: HostedGroups | undefined };
+  readonly access: Pick<AccessControl, 'allows'>;
+}
+
+/** @internal */
+export class DirectReads {
+  readonly #host: Host;
+  readonly #credential: Credential;
+
+  constructor(host: Host, credential: Credential) {
+    this.#host = host;
+    this.#credential = credential;
+  }
+
+  /** Returns undefined unless this node leads the key's partition and can answer at once. */
+  read(key: Uint8Array): DirectRead | undefined {
+    const { groups } = this.#host.local;
+    if (groups === undefined) return undefined;
+    const group = groupOfKey(groups.layout, key);
+    const replica = groups.replicas.get(group);
+    if (replica?.serves !== true || replica.logState === undefined) return undefined;
+    const request: GroupRequest = { type: 'read', group, query: { type: 'get', key } };
+    if (!this.#host.access.allows(this.#credential, { type: 'group', forward: false, request })) return undefined;
+    if (groups.router.check(request) !== undefined) return undefined;
+    // A commit record proves the commit, even at a follower of the intent's home.
+    const hasCommitted: CommitTest = ({ home, revision }) =>
+      groups.replicas.get(home)?.logState?.coordination?.decisions.recordOf({ group, revision }) !== undefined;
+    const answer = replica.readDirectly(key, hasCommitted);
+    if (answer === undefined) return undefined;
+    const { found, removedVersionMax, isFromIntent } = answer;
+    const served = { node: groups.self, ballot: replica.term.number, revision: replica.logState.revision };
+    return { key, found, group, served, removedVersionMax, isFromIntent };
+  }
+
+  /**
+   * Has a quorum confirm that this node still leads the read's partition, under the same ballot. If it does, later
+   * direct reads include every write that was acknowledged before this call.
+   */
+  confirm({ key, group, served }: Pick<DirectRead, 'key' | 'group' | 'served'>, done: (leads: boolean) => void): void {
+    const { groups } = this.#host.local;
+    if (groups === undefined) return done(false);
+    // This linearizable query reads no key, so it waits for no disk, intent or tick.
+    groups.router.submit({ type: 'read', group, query: { type: 'removals', key } }, false, {
+      reply: (reply) => done(reply.type === 'removals' && reply.served.ballot === served.ballot),
+    });
+  }
+}
