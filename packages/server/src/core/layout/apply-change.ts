@@ -16,7 +16,17 @@ import type { ChangeOutcome, Refused } from './refusal.ts';
 import { refuse, refuseUnknown, refuseUnsupported } from './refusal.ts';
 import { cancelChange } from './roll-back.ts';
 import type { Spare } from './roster.ts';
-import { addNode, isMember, leavingNodes, markNodes, nextEpoch, nodeIdsOf, sampleDown, targetNodes } from './roster.ts';
+import {
+  addNode,
+  inheritPreference,
+  isMember,
+  leavingNodes,
+  markNodes,
+  nextEpoch,
+  nodeIdsOf,
+  sampleDown,
+  targetNodes,
+} from './roster.ts';
 import { Vacancies } from './vacancies.ts';
 
 /** A change whose addresses have been resolved to spares. */
@@ -202,8 +212,7 @@ function replace(layout: Layout, node: NodeId, spare: Spare, isDown: IsDown): Ch
   const grown = markNodes(addNode(layout, spare), 'lost', ({ id }) => id === node);
   const swap = (member: NodeId): NodeId => (member === node ? nodeIdsOf(grown).last : member);
   const groups = layout.groups.map((group) => planMove(group, intendedMembers(group).map(swap)));
-  const inherited = layout.singleLeader?.preferred === node && { singleLeader: { preferred: swap(node) } };
-  const planned = { ...grown, ...inherited, groups, goal: layout.goal ?? EVACUATE };
+  const planned = { ...inheritPreference(grown, node, swap(node)), groups, goal: layout.goal ?? EVACUATE };
   return refuseTooMany(grown) ?? begin(layout, planned, isDown);
 }
 

@@ -50,6 +50,11 @@ export function removeNodes(layout: Layout, ids: ReadonlySet<NodeId>): Layout {
   return { ...shrunk, removed: [...(layout.removed ?? []), ...latest].slice(-NODES_MAX) };
 }
 
+/** Makes a replacement the preferred single leader, if the node that it replaces was that. */
+export function inheritPreference(layout: Layout, lost: NodeId, replacement: NodeId): Layout {
+  return layout.singleLeader?.preferred === lost ? { ...layout, singleLeader: { preferred: replacement } } : layout;
+}
+
 /** Why the node with this data directory was removed; undefined if the layout has no record of that. */
 export function removalOf({ removed }: Layout, instance: string): NodeLayout['leaving'] {
   return removed?.find((former) => former.instance === instance)?.reason;

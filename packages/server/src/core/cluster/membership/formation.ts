@@ -16,6 +16,7 @@
 import type { Address, Layout, NodeId, NodeLayout, PlacementOptions, RequestBody, Timings } from '@kvorum/common';
 import { computeLayout, EPOCH_MAX, formatAddress, isSameAddress, METADATA_PROTOCOL } from '@kvorum/common';
 import { NEWEST_VERSION } from '../../layout/cluster-version.ts';
+import { inheritPreference } from '../../layout/roster.ts';
 import type { RosterEntry } from './identity.ts';
 
 export type CheckIn = Extract<RequestBody, { type: 'check-in' }>;
@@ -181,7 +182,7 @@ export function replaceNode(layout: Layout, lost: NodeId, next: Omit<NodeLayout,
     ...group,
     members: group.members.map((member) => (member === lost ? id : member)),
   }));
-  return { ...layout, epoch: layout.epoch + 1, nodes, groups };
+  return { ...inheritPreference(layout, lost, id), epoch: layout.epoch + 1, nodes, groups };
 }
 
 /**

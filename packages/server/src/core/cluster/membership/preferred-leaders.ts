@@ -9,9 +9,13 @@
  * healthy again. A healthy leader transfers only upwards in the ranking, so no group moves in a circle.
  *
  * State: when each group may last have been transferred, as far as this node can tell, and since when this node has
- * tried to hand it over. Invariant: a group is
- * transferred at most once per `leaderTransferPauseMs`, across changes of leader, except by a node that is stopping or
- * unfit. This needs no messages: see `onOpened` and `onLeaderChanged`.
+ * tried to hand it over.
+ *
+ * Invariants, except for a node that is stopping or unfit:
+ * - A group is transferred at most once per `leaderTransferPauseMs`, across changes of leader. This needs no messages:
+ *   see `onOpened` and `onLeaderChanged`.
+ * - With a single leader, that limit holds for each node's own transfers. Otherwise a failure soon after a transfer
+ *   would leave the groups scattered for the rest of the pause.
  */
 import type { GroupId, Layout, NodeId, Timings } from '@kvorum/common';
 import { leaderOrder } from '@kvorum/common/internal';
@@ -60,12 +64,12 @@ export class PreferredLeaders {
    */
   onAsked({ group, members }: Pick<LedGroup, 'group' | 'members'>, from: NodeId, nowMs: number): void {
     if (this.preferredMembers(members).includes(from)) this.#healthOf(from).probation.onOutage(nowMs);
-    else this.onTransferred(group, nowMs);
+    else this.#onOthersTransfer(group, nowMs);
   }
 
   /** Treats the group of a reopened replica as just transferred, because the replica cannot know whether it was. */
   onOpened({ group, log, term }: LedGroup, nowMs: number): void {
-    if (term.number > 0 || (log?.logLength ?? 0) > 0) this.onTransferred(group, nowMs);
+    if (term.number > 0 || (log?.logLength ?? 0) > 0) this.#onOthersTransfer(group, nowMs);
   }
 
   /** The layout prefers another leader, or the group has moved. That calls for a transfer without the usual pause. */
@@ -87,7 +91,7 @@ export class PreferredLeaders {
     this.#handoverRounds.delete(group);
     if (former.number > 0 && former.node !== term.node) this.#healthOf(former.node).probation.onReplaced(nowMs);
     const succeeds = term.node === this.#self && term.number === former.number + 1;
-    if (former.number > 0 && !succeeds) this.onTransferred(group, nowMs);
+    if (former.number > 0 && !succeeds) this.#onOthersTransfer(group, nowMs);
   }
 
   /** The members that should lead the group rather than this node, the best first. */
@@ -118,6 +122,11 @@ export class PreferredLeaders {
     if (leader === 0 || leader === this.#self || !judgePeer(this.#healthOf(leader), nowMs).mustStepDown) return false;
     const sound = members.filter((member) => member === this.#self || judgePeer(this.#healthOf(member), nowMs).mayLead);
     return 2 * sound.length > members.length;
+  }
+
+  /** Records that another node, or an earlier process of this one, may have transferred the group. */
+  #onOthersTransfer(group: GroupId, nowMs: number): void {
+    if (this.#layout().singleLeader === undefined) this.onTransferred(group, nowMs);
   }
 
   /**

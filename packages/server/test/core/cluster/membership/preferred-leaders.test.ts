@@ -130,6 +130,46 @@ it('a node that returns from an outage is given no leadership until the warm-up 
   expect(leaders.successorOf(replica(), 500 + WARM_UP_MS)).toBe(1);
 });
 
+describe('with a single leader', () => {
+  it('a group moves to the highest-ranked healthy member, whatever the order of its members', () => {
+    const ownFirst = replica({ members: [2, 3, 1] });
+    expect(create(everybody, {}).successorOf(ownFirst, 0)).toBe(1);
+    expect(create(everybody, { preferred: 3 }).successorOf(ownFirst, 0)).toBe(3);
+    expect(create({ 1: [2] }, { preferred: 3 }).successorOf(ownFirst, 0)).toBe(1);
+    expect(create(everybody, { preferred: 5 }).successorOf(ownFirst, 0)).toBe(1);
+  });
+
+  it('a group never moves down the ranking', () => {
+    expect(create(everybody, { preferred: 2 }).successorOf(replica(), 0)).toBeUndefined();
+    expect(create({ 3: [2] }, {}).successorOf(replica({ members: [3, 2, 1] }), 0)).toBeUndefined();
+  });
+
+  it('a node that stops asks the next in the ranking first, in whichever round', () => {
+    const leaders = create(everybody, { preferred: 2 });
+    leaders.onRound();
+    leaders.leave();
+    expect(leaders.successorOf(replica({ members: [2, 3, 1] }), 0)).toBe(1);
+    leaders.onRound();
+    expect(leaders.successorOf(replica({ members: [2, 3, 1] }), 0)).toBe(3);
+  });
+
+  it('a stand-in that hands a group over does not get it back at once', () => {
+    const leaders = create({ 1: [2] }, { preferred: 3 });
+    leaders.onAsked(replica({ members: [3, 2, 1] }), 1, 0);
+    expect(leaders.successorOf(replica(), WARM_UP_MS - 1)).toBeUndefined();
+    expect(leaders.successorOf(replica(), WARM_UP_MS)).toBe(1);
+  });
+
+  it("only this node's own transfers start the pause", () => {
+    const leaders = create(everybody, {});
+    leaders.onOpened(replica(), 0);
+    leaders.onAsked(replica(), 3, 0);
+    expect(leaders.successorOf(replica(), 0)).toBe(1);
+    leaders.onTransferred(1, 0);
+    expect(leaders.successorOf(replica(), PAUSE_MS - 1)).toBeUndefined();
+  });
+});
+
 describe('the probation of a node after an outage', () => {
   /** Node 1 is away for a second at each of these times. Returns the seconds until it gets group 1 after each. */
   function waits(seconds: readonly number[], lostGroups = [1, 2], replacedFirst = false): number[] {
