@@ -26,6 +26,7 @@ const measurementLabels: Readonly<Record<string, string>> = {
   'replicas equal after ms': 'time for replicas to converge after the load',
   'resumed after ms': 'time to the next commit after a network partition',
   'served by way of one node after ms': 'latency of a forwarded write after the faults',
+  'stand-in leads all after ms': 'time until one node has all the groups of a failed single leader',
   'without a write after a standstill ms': 'write outage after the leader is paused',
 };
 

@@ -187,6 +187,8 @@ export const COVERAGE_PLAN: readonly Stage[] = [
     missing: ({ marks, counts }) => [...uncounted(marks, TRANSACTION_MARKS), ...uncounted(counts, TRANSACTION_EVENTS)],
   },
   { scenarios: ['chaos-transactions'], seeds: 1, overrides: { protocol: 'raft' } },
+  { scenarios: ['single-leader'], seeds: 1, overrides: { protocol: 'raft' } },
+  { scenarios: ['single-leader'], seeds: 1, overrides: { protocol: 'multi-paxos' } },
   {
     scenarios: ['large-transactions'],
     seeds: 1,

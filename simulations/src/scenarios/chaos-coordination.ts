@@ -4,7 +4,8 @@
  * must pass, and every watcher catch up.
  *
  * In `chaos-coordination` the keys of each transaction share a tag. In `chaos-transactions` they are in any groups, and
- * a burst of transactions comes right before each fault.
+ * a burst of transactions comes right before each fault. `chaos-single-leader` does the same with a single leader, and
+ * now and then changes that setting.
  */
 import type { Limits } from '@kvorum/common';
 import { METADATA_PROTOCOL } from '@kvorum/common';
@@ -25,6 +26,7 @@ import { BURST_OPERATIONS, driftClocks, endSomeFaults, inflict, passingStrikes, 
 import { loseData, randomChange } from './chaos-elastic.ts';
 import { awaitFollowerRead, everyLevel, judgeLevels } from './levels.ts';
 import { setHistory } from './set-history.ts';
+import { randomLeaders } from './single-leader.ts';
 
 const RECOVERY_MS_MAX = 5000;
 /** Every waiting contender gets its lock within this time. */
@@ -70,7 +72,15 @@ export const chaosTransactions: Scenario = {
   run: (run) => coordinate(run, true),
 };
 
-function coordinate(run: Run, spansGroups: boolean): void {
+export const chaosSingleLeader: Scenario = {
+  ...chaosTransactions,
+  name: 'chaos-single-leader',
+  summary: 'chaos-transactions with a single leader, while the operator changes that setting now and then',
+  hasSingleLeader: true,
+  run: (run) => coordinate(run, true, { changesLeaders: true }),
+};
+
+function coordinate(run: Run, spansGroups: boolean, { changesLeaders = false } = {}): void {
   const { world, random } = run;
   const logs = new LogRecorder(world);
   driftClocks(run);
@@ -89,6 +99,7 @@ function coordinate(run: Run, spansGroups: boolean): void {
     for (let rounds = random.int(1, spansGroups ? 2 : 4); rounds > 0; rounds -= 1) {
       if (random.chance(0.3)) load.resumeStoredCursor();
       load.storeCursor();
+      if (changesLeaders && random.chance(0.3)) run.operator.request(randomLeaders(run));
       inflictSome();
     }
     run.nemesis.heal();

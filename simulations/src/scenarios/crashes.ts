@@ -12,7 +12,7 @@ const NEW_LEADER_MS_MAX = 4 * ELECTION_TIMEOUT_MS;
 /** The bound is lower when only the leader's process dies, because its peers notice that without a timeout. */
 const SEEN_LEADER_CRASH_MS_MAX = 2 * ELECTION_TIMEOUT_MS;
 /** The longest time without an acknowledged write that the death of a leader may cause, milliseconds. */
-const LEADER_CRASH_OUTAGE_MS_MAX = 1000;
+export const LEADER_CRASH_OUTAGE_MS_MAX = 1000;
 /** A commit counts as hung after ten heartbeat rounds, and an election follows. */
 const STALLED_DISK_OUTAGE_MS_MAX = 3000;
 

@@ -2,7 +2,7 @@ import type { Scenario } from '../run/run.ts';
 import { aimed } from './aimed.ts';
 import { busyMachine, distantNodes, formation, littleUnflushed, manyNodes, steadyLoad } from './calm.ts';
 import { chaos, chaosLearners } from './chaos.ts';
-import { chaosCoordination, chaosTransactions } from './chaos-coordination.ts';
+import { chaosCoordination, chaosSingleLeader, chaosTransactions } from './chaos-coordination.ts';
 import { chaosElastic, chaosQuotas } from './chaos-elastic.ts';
 import { coincidences } from './coincidences.ts';
 import { contention } from './contention.ts';
@@ -41,6 +41,7 @@ import { removedLeader } from './removed-leader.ts';
 import { routing } from './routing.ts';
 import { seeds } from './seeds.ts';
 import { fullBacklog, overload, singleFaults, slowReader } from './single-faults.ts';
+import { singleLeader } from './single-leader.ts';
 import { lowBandwidth } from './low-bandwidth.ts';
 import { massExpiry } from './mass-expiry.ts';
 import { laggingBarriers, slowBarriers, slowRounds } from './slow-barriers.ts';
@@ -76,6 +77,7 @@ export const scenarios: readonly Scenario[] = [
   slowDiskLeader,
   lossyClientLinks,
   flappingNode,
+  ...singleLeader,
   symmetricPartition,
   ...partialPartitions,
   lossAndDuplication,
@@ -100,6 +102,7 @@ export const scenarios: readonly Scenario[] = [
   chaosQuotas,
   chaosCoordination,
   chaosTransactions,
+  chaosSingleLeader,
   contention,
   largeTransactions,
   slowBarriers,

@@ -57,7 +57,7 @@ export const leaderBugs = [
       file: 'packages/server/test/core/cluster/membership/preferred-leaders.test.ts',
       title: 'after this node was started and knows of no moment before',
     },
-    edits: [{ at: 'PreferredLeaders.onOpened', find: 'this.onTransferred(group, nowMs)', replace: 'return' }],
+    edits: [{ at: 'PreferredLeaders.onOpened', find: 'this.#onOthersTransfer(group, nowMs)', replace: 'return' }],
   },
   {
     ...late,
@@ -81,6 +81,26 @@ export const leaderBugs = [
         replace: 'true',
       },
     ],
+  },
+  {
+    ...late,
+    scenario: 'single-leader',
+    name: 'no-single-stand-in',
+    wrong: 'While the single leader is down, its groups stay with the winners of their elections.',
+    edits: [
+      {
+        at: 'PreferredLeaders.preferredMembers',
+        find: 'order.indexOf(this.#self)',
+        replace: 'Math.min(1, order.indexOf(this.#self))',
+      },
+    ],
+  },
+  {
+    ...late,
+    scenario: 'single-leader-flaps',
+    name: 'single-leader-ignores-probation',
+    wrong: 'A single leader gets its groups back as soon as it answers, however often it has failed.',
+    edits: [{ at: 'PreferredLeaders.successorOf', find: '.mayLead', replace: '.isAlive' }],
   },
   {
     ...late,
