@@ -199,6 +199,30 @@ it('status shows zones, leaving nodes, moves, their blockers, the last failure a
 });
 
 it.each([
+  [undefined, false, 'leaders   even\n'],
+  [{}, false, 'leaders   single; n1 leads\n'],
+  [{}, false, /n1 is the single leader but has no Redis port.*set leaders single n3/],
+  [{ preferred: 2 }, false, 'leaders   single, preferring n2; n1 leads\n'],
+  [{ preferred: 2 }, true, '"leaders":{"mode":"single","preferred":2,"node":1}'],
+])('status shows the setting of the leaders: %j (JSON: %s)', async (singleLeader, json, expected) => {
+  const { client, streams, run } = await setUp({ json });
+  scriptNodes(client, { 1: { leading: true }, 2: {}, 3: { fields: { redisPort: 6379 } } }, { ...layout, singleLeader });
+  vi.spyOn(client.cluster, 'progress').mockResolvedValue({ inProgress: false, moves: [] });
+  expect(await run(runStatus)).toBe(0);
+  expect(streams.out).toMatch(expected);
+});
+
+it.each([
+  [{ mode: 'odd' }, 'must be "even" or "single"'],
+  [{ mode: 'even', node: 'n1' }, 'leave out the node'],
+  [{ mode: 'single', node: 'n9' }, 'n9 is not a node of this cluster'],
+  [{ mode: 'single', node: 'first one' }, 'neither a node name nor HOST:PORT'],
+])('the leaders cannot be set to %j', async (fields, message) => {
+  const client = await cluster().connect();
+  await expect(client.cluster.change({ type: 'leaders', ...fields })).rejects.toThrow(message);
+});
+
+it.each([
   [false, /warning +n3 at 127.0.0.1:7003 has a slow disk[^]*up, slow disk/],
   [true, '"faults":[{"node":3,"address":"127.0.0.1:7003","cause":"slow-disk"'],
 ])('status names a faulty node with its address and cause (JSON: %s)', async (json, expected) => {

@@ -4,6 +4,8 @@ export { nodeFaults } from './api/cluster/node-faults.ts';
 export { clockSkewText, foreseenFaults } from './api/cluster/node-warnings.ts';
 export type { Outage } from './api/cluster/outages.ts';
 export { viewOutages } from './api/cluster/outages.ts';
+export type { LeadersView } from './api/cluster/leaders-view.ts';
+export { viewLeaders } from './api/cluster/leaders-view.ts';
 export { viewQuotas } from './api/cluster/quota-view.ts';
 export type { BackupView, RevertView } from './api/cluster/recovery-view.ts';
 export { missedBackupsText, viewBackup, viewRevert } from './api/cluster/recovery-view.ts';

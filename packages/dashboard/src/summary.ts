@@ -9,6 +9,7 @@ import {
   missedBackupsText,
   stuckIntentText,
   viewBackup,
+  viewLeaders,
   viewQuotas,
   viewRevert,
   viewTransactions,
@@ -72,7 +73,8 @@ export function summarize({ own, layout, answers, events, nowMs }: Observation):
   const health = warnings.reduce(withWarning, clusterHealth(nodes, groups));
   const quotas = fullestQuotas(answers);
   const clusterVersion = clusterVersionOf(layout);
-  return { ...base, clusterId, epoch, clusterVersion, health, nodes, groups, quotas, backup, revert };
+  const leaders = viewLeaders(layout, details);
+  return { ...base, clusterId, epoch, clusterVersion, health, nodes, groups, leaders, quotas, backup, revert };
 }
 
 function damageText({ id, status }: TimedAnswer): string | undefined {

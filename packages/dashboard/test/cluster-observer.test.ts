@@ -72,6 +72,15 @@ test.each<[string, (rig: Rig) => unknown, number[]]>([
   expect((await rig.view()).groups.map((group) => group.inSync)).toEqual(inSync);
 });
 
+test('shows the setting of the leaders, and the node that leads all its partitions', async () => {
+  const rig = new Rig();
+  expect((await rig.view()).leaders).toEqual({ mode: 'even' });
+  rig.knownLayout = { ...rig.knownLayout, singleLeader: { preferred: 2 } };
+  expect((await rig.view()).leaders).toEqual({ mode: 'single', preferred: 2 });
+  rig.knownLayout.groups = rig.knownLayout.groups.map((group) => ({ ...group, members: [3, 1, 2] }));
+  expect((await rig.view()).leaders).toEqual({ mode: 'single', preferred: 2, node: 3 });
+});
+
 describe('quotas', () => {
   const quota = (prefix: string, keys: number, isEstimate = false) => ({
     prefix,

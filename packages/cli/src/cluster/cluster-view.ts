@@ -5,7 +5,7 @@
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { Client, GroupState, GroupView, NodeAnswer, QuotaUsage } from '@kvorum/client';
 import { viewGroups } from '@kvorum/client';
-import type { BackupView, NodeFault, Outage, RevertView, TransactionView } from '@kvorum/client/internal';
+import type { BackupView, LeadersView, NodeFault, Outage, RevertView, TransactionView } from '@kvorum/client/internal';
 import {
   clockSkewText,
   foreseenFaults,
@@ -14,12 +14,14 @@ import {
   stuckIntentText,
   surveyMembers,
   viewBackup,
+  viewLeaders,
   viewOutages,
   viewQuotas,
   viewRevert,
   viewTransactions,
 } from '@kvorum/client/internal';
 import { diskWarnings } from './disk-warnings.ts';
+import { leaderWarnings } from './leaders-text.ts';
 import { quotaWarnings } from './quota-warnings.ts';
 import { viewRisks } from './risks.ts';
 import { escapeControls } from '../text/terminal-text.ts';
@@ -40,6 +42,7 @@ export interface ClusterView {
   readonly versions: VersionView;
   readonly nodes: readonly NodeView[];
   readonly groups: readonly GroupView[];
+  readonly leaders: LeadersView;
   readonly transactions: TransactionView;
   readonly quotas: readonly QuotaUsage[];
   readonly faults: readonly NodeFault[];
@@ -47,8 +50,8 @@ export interface ClusterView {
   readonly backup: BackupView | undefined;
   readonly revert: RevertView | undefined;
   /**
-   * Low disk space, nearly full quotas, a stuck intent, clock skew, missed backups, foreseen faults, and the failures
-   * that the cluster would not survive or heal.
+   * Low disk space, nearly full quotas, a single leader without a Redis port, a stuck intent, clock skew, missed
+   * backups, foreseen faults, and the failures that the cluster would not survive or heal.
    */
   readonly warnings: readonly string[];
 }
@@ -73,6 +76,7 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
     answers.flatMap(({ status }) => status ?? []),
   );
   const transactions = viewTransactions(answers, groups);
+  const leaders = viewLeaders(layout, groups);
   const quotas = viewQuotas(answers);
   const faults = nodeFaults(answers);
   const backup = viewBackup(answers);
@@ -83,6 +87,7 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
     versions,
     nodes,
     groups,
+    leaders,
     transactions,
     quotas,
     faults,
@@ -92,6 +97,7 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
     warnings: [
       ...diskWarnings(answers, groups),
       ...quotaWarnings(quotas),
+      ...leaderWarnings(leaders, answers),
       ...[stuck, clockSkewText(answers), missedBackupsText(backup)].filter((warning) => warning !== undefined),
       ...foreseenFaults(answers).map(escapeControls),
       ...viewRisks(layout, answers, groups),

@@ -3,6 +3,7 @@
  * the quotas.
  */
 import type { ChangeProgress } from '@kvorum/client';
+import type { LeadersView } from '@kvorum/client/internal';
 import type { GroupId, Layout, NodeLayout } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import type { Vitals } from '@kvorum/common/internal';
@@ -17,6 +18,7 @@ import { escapeControls } from '../text/terminal-text.ts';
 import { counted } from '../text/counted.ts';
 import { progressTable } from './change-text.ts';
 import { LOW_DISK } from './disk-warnings.ts';
+import { leadersText } from './leaders-text.ts';
 import { quotaLines } from './quota-commands.ts';
 import type { ClusterCommandContext } from './run-command.ts';
 import { securityRows, viewSecurity } from './security-view.ts';
@@ -26,6 +28,7 @@ import { reportForming, reportStatus } from './status-report.ts';
 interface Placement {
   /** The size of the smallest group. */
   readonly replication: number;
+  readonly leaders: LeadersView;
   readonly members: readonly Member[];
   readonly spares: readonly Outsider[];
   /** The former members that still run and are no spares. */
@@ -80,7 +83,7 @@ export async function runStatus(context: ClusterCommandContext): Promise<Report>
   return { json: { ...summary.json, ...placement, security, quotas: view.quotas, faults: view.faults }, lines };
 }
 
-function placementOf(layout: Layout, { nodes, faults }: ClusterView, change: ChangeProgress): Placement {
+function placementOf(layout: Layout, { nodes, faults, leaders }: ClusterView, change: ChangeProgress): Placement {
   const members = nodes.map(({ id, address, status, trouble, holds, leads }): Member => {
     const { zone, leaving } = layout.nodes.find((node) => node.id === id) ?? {};
     const { residentBytes, memoryBudgetBytes: budgetBytes } = fieldsOf<Vitals>(status?.raw['vitals']);
@@ -111,6 +114,7 @@ function placementOf(layout: Layout, { nodes, faults }: ClusterView, change: Cha
   };
   return {
     replication: Math.min(...layout.groups.map((group) => group.members.length)),
+    leaders,
     members,
     spares: outsiders('spares'),
     removed: outsiders('removed'),
@@ -119,10 +123,11 @@ function placementOf(layout: Layout, { nodes, faults }: ClusterView, change: Cha
   };
 }
 
-function placementRows({ replication, members, change, recovered }: Placement, paint: Paint): string[][] {
+function placementRows({ replication, leaders, members, change, recovered }: Placement, paint: Paint): string[][] {
   const { inProgress, moves, blockedBy, failure } = change;
   const rows = [
     ['replicas', `${replication} per group`],
+    ['leaders', leadersText(leaders)],
     ...memoryRows(members),
     ['change', inProgress ? paint('yellow', `in progress, ${counted(moves.length, 'move')} left`) : 'none'],
   ];

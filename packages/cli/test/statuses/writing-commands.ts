@@ -213,6 +213,10 @@ export const writingCommands: Record<string, WritingCommand> = {
   ),
   'cluster set replication': { ...plain(change({ type: 'replication', factor: 3 }), members), options: threeNodes },
   'cluster drain': { ...plain(change({ type: 'drain', nodes: ['n2'] }), members), options: { clusterSize: 2 } },
+  'cluster set leaders': plain(change({ type: 'leaders', mode: 'single' }), async (client) => {
+    await client.cluster.progress();
+    return client.layout?.singleLeader;
+  }),
   'cluster add': {
     async prepare(cluster) {
       cluster.startNode();

@@ -54,6 +54,7 @@ export function Health({ view, failure }: Props): JSX.Element {
             <dt>Moves</dt>
             <dd>{view.groups.filter(({ move }) => move).length}</dd>
           </div>
+          {view.leaders && <Leaders {...view.leaders} />}
           {view.backup && (
             <div class={view.backup.overdue ? 'warn' : undefined}>
               <dt>Last backup</dt>
@@ -97,6 +98,19 @@ function MetadataGroup({ group }: { readonly group: GroupView }): JSX.Element {
     <div class={state === 'serving' ? undefined : 'warn'}>
       <dt>Metadata group</dt>
       <dd class="word">{state}</dd>
+    </div>
+  );
+}
+
+function Leaders({ mode, preferred, node }: NonNullable<ClusterView['leaders']>): JSX.Element {
+  const isPreferredAway = preferred !== undefined && preferred !== node;
+  return (
+    <div class={isPreferredAway ? 'warn' : undefined}>
+      <dt>Leaders</dt>
+      <dd class="word">
+        {node === undefined ? mode : `${mode}: n${node}`}
+        {isPreferredAway && <small> prefers n{preferred}</small>}
+      </dd>
     </div>
   );
 }

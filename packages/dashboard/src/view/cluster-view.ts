@@ -28,6 +28,12 @@ export interface ClusterView {
   readonly spares: readonly string[];
   /** Recent elections and moves, newest first. */
   readonly events: readonly ClusterEvent[];
+  /** The setting of the leaders. With `single`, `node` leads all its partitions, if any node does. @internal */
+  readonly leaders?: {
+    readonly mode: 'even' | 'single';
+    readonly preferred?: number | undefined;
+    readonly node?: number | undefined;
+  };
   /** The quotas, fullest first. They do not affect `health`. @internal */
   readonly quotas?: readonly QuotaView[];
   /** The age of the last complete backup, null if none is recorded. Absent if it is unknown. @internal */
