@@ -19,7 +19,8 @@ A node that is killed there stays down until it is restarted. Added nodes start 
 
   -p, --port PORT    the first of three ports (default: ${FIRST_PORT}, others if they are taken; 0 picks free ports)
   --redis-port PORT  serve the Redis protocol: the first server there (0 picks a free port), the others on free ports.
-                     All are printed, and each is a Sentinel for the master name "kvorum"
+                     All are printed, and each is a Sentinel for the master name "kvorum".
+                     In a new cluster, the first server leads all partitions, as after "kvorum cluster set leaders single"
   --no-prompt        read no input, print "Ready: URL" once the servers serve, and run until SIGTERM or Ctrl-C.
                      SIGHUP stops it only if its output goes to a terminal. npx does not forward SIGTERM to it
   -h, --help         show this help

@@ -19,6 +19,11 @@ export function oldFoldersIn(directory: string): string[] {
     .filter((folder) => existsSync(folder) && readdirSync(folder).some((name) => name === 'log' || name === 'state'));
 }
 
+/** Whether a server of any release has run in the directory. */
+export function hasCluster(directory: string): boolean {
+  return mayNeedMigration(directory) || NODE_FOLDERS.some((name) => existsSync(path.join(directory, name, 'FORMAT')));
+}
+
 export function mayNeedMigration(directory: string): boolean {
   return oldFoldersIn(directory).length > 0 || existsSync(path.join(directory, COMMITTED_FOLDER));
 }

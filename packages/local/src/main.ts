@@ -16,6 +16,7 @@ import type { ControlServer } from './control/control-server.ts';
 import { deferExit } from './defer-exit.ts';
 import type { Flags } from './flags.ts';
 import { help, parseFlags } from './flags.ts';
+import { hasCluster } from './folders.ts';
 import { LocalCluster } from './local-cluster.ts';
 import { runUnattended, serveUnattended } from './unattended.ts';
 
@@ -50,7 +51,7 @@ function modeOf({ noPrompt }: Flags): Mode {
 }
 
 const INPUT_ENDED = 'Standard input has ended, so the servers stop. With --no-prompt, they keep running.\n';
-const FINALIZE_TIMEOUT_MS = 20_000;
+const ADMIN_TIMEOUT_MS = 20_000;
 /** How long an aborted session may take to end. It may be stuck at a question, or on output that nobody reads. */
 const SESSION_END_MS = 2000;
 
@@ -66,8 +67,10 @@ async function run({ firstPort, redisPort }: Flags, mode: Mode, signal: AbortSig
   try {
     makeDirectory(directory);
     hideFromGit(directory);
+    const wantsSingleLeader = redisPort !== undefined && !hasCluster(directory);
     cluster = await LocalCluster.start(directory, { firstPort, redisPort, onNotice, signal });
     await cluster.ready();
+    if (wantsSingleLeader) await setSingleLeader(cluster, signal);
     spinner?.success(`The servers listen on ${cluster.addresses.join(', ')}; their data and logs are in ${directory}`);
     return await Promise.race([serve(cluster, mode, signal), abandonSession(signal)]);
   } catch (error) {
@@ -84,6 +87,16 @@ async function run({ firstPort, redisPort }: Flags, mode: Mode, signal: AbortSig
   }
 }
 
+/** The first server has the Redis port that the user chose, and commands are fastest at the node that leads. */
+async function setSingleLeader({ addresses }: LocalCluster, signal: AbortSignal): Promise<void> {
+  const client = await connect({ servers: addresses, tls: false });
+  try {
+    await client.cluster.change({ type: 'leaders', mode: 'single' }, { timeoutMs: ADMIN_TIMEOUT_MS, signal });
+  } finally {
+    await client.close();
+  }
+}
+
 /** Resolves when an aborted session has had its time. The program of a `lock` keeps its servers until it has ended. */
 async function abandonSession(signal: AbortSignal): Promise<number> {
   if (!signal.aborted) await once(signal, 'abort');
@@ -97,7 +110,7 @@ async function serve(cluster: LocalCluster, mode: Mode, signal: AbortSignal): Pr
   let dashboard: ControlServer | undefined;
   try {
     // All servers run this binary, so an upgrade is complete.
-    await client.cluster.finalize({ timeoutMs: FINALIZE_TIMEOUT_MS, signal });
+    await client.cluster.finalize({ timeoutMs: ADMIN_TIMEOUT_MS, signal });
     const { startControlServer } = await import('./control/control-server.ts');
     dashboard = await startControlServer(cluster, client);
     printAddresses(cluster, dashboard, mode);

@@ -4,6 +4,7 @@ import { connect } from '@kvorum/client';
 import { describe, expect, it } from 'vitest';
 import { RespClient } from '@kvorum/test-support/redis/resp-client';
 import { isLinux } from '@kvorum/test-support/servers/platform';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { PATIENCE, startLocal } from './local-run.ts';
 
 /** Starts it with an input that has ended, and waits for its announcement. */
@@ -44,6 +45,22 @@ describe.runIf(isLinux)('kvorum local --no-prompt', () => {
     expect(await text(second.child.stdout)).toBe('');
     expect(await second.ended).toEqual({ by: 1, left: [] });
     await second.says('cannot start the cluster');
+  });
+
+  it.each([
+    ['a single leader if it began with a Redis port', ['--redis-port', '0'], {}],
+    ['even leaders if it began without one', [], undefined],
+  ])('has %s', async (_, firstFlags, singleLeader) => {
+    const cwd = temporaryDirectory();
+    for (const flags of [firstFlags, ['--redis-port', '0']]) {
+      const run = startLocal({ cwd, flags: ['--no-prompt', ...flags] });
+      const client = await connect(/^Ready: (.*)$/m.exec(await run.prints(/^Ready: .*\n/m))?.[1]);
+      await client.cluster.progress();
+      expect(client.layout?.singleLeader).toEqual(singleLeader);
+      await client.close();
+      run.child.kill('SIGTERM');
+      await run.ended;
+    }
   });
 
   it('prints a Redis port for each node, and all of them serve at once', async () => {
