@@ -154,6 +154,23 @@ it.concurrent.for(['directories', 'backup'])(
   },
 );
 
+it.concurrent.for([
+  ['directories', { preferred: 2 }],
+  ['backup', undefined],
+])(
+  'has the single leader in the directories of format 10, and not in the backup: %s',
+  { tags: 'release' },
+  async ([source, singleLeader], { at }) => {
+    const expected = unpack('format-10-single-leader', at('.'));
+    const prepare = async (client: Client): Promise<void> => {
+      if (source === 'backup') await client.restore(() => createReadStream(at('backup')));
+      await client.cluster.progress();
+      expect(client.layout?.singleLeader).toEqual(singleLeader);
+    };
+    expect(valuesOf(await served(at(source === 'backup' ? 'new' : '.'), { prepare }))).toEqual(valuesOf(expected));
+  },
+);
+
 it.concurrent('restores a backup of format 1', async ({ at }) => {
   const expected = unpack('format-4', at('.'));
   const found = await served(at('new'), { prepare: (client) => client.restore(() => createReadStream(at('backup'))) });

@@ -9,5 +9,4 @@ beforeAll(async () => {
   last = await Release.of('0.6');
 });
 
-it('upgrades from the last release under load, with one rollback', () =>
-  expectUpgradeFrom(last, { needsFinalize: false }));
+it('upgrades from the last release under load, with one rollback', () => expectUpgradeFrom(last));

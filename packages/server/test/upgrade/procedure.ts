@@ -92,8 +92,8 @@ export async function expectEveryCall(cluster: Cluster, ofClient: Release, ofSer
   for (const key of ['a', 'b']) await client.delete(key);
 }
 
-/** The whole procedure under load, with one rollback. A release with today's cluster version needs no finalize. */
-export async function expectUpgradeFrom(old: Release, { needsFinalize = true } = {}) {
+/** The whole procedure under load, with one rollback. The old clients go on while the cluster gets a single leader. */
+export async function expectUpgradeFrom(old: Release) {
   const cluster = await form(old, old, old);
   await expectEveryCall(cluster, current, old);
   const expectCoordination = await coordinate(await cluster.connect({}, old));
@@ -103,10 +103,11 @@ export async function expectUpgradeFrom(old: Release, { needsFinalize = true } =
   await step(0, old);
   await step(2, current);
   await step(0, current);
-  if (needsFinalize) {
-    expect(await status(cluster, old)).toMatchObject({ upgrade: 'ready' });
-    expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 7\n' });
-  }
+  expect(await status(cluster, old)).toMatchObject({ upgrade: 'ready' });
+  const setLeaders = () => admin(cluster, 'set', 'leaders', 'single', 'n2', '--yes');
+  expect((await setLeaders()).output).toMatch(/needs cluster version 7.*kvorum cluster finalize/);
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 7\n' });
+  expect(await setLeaders()).toMatchObject({ status: 0 });
   expect(await status(cluster, old)).toMatchObject({ upgrade: 'none' });
   await check();
   await expectCoordination();
