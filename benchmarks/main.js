@@ -11,6 +11,7 @@ const COUNT_ALLOCATIONS = ['--expose-gc', '--min-semi-space-size=256', '--max-se
 const benchmarks = {
   headline: 'independent clients, beside etcd and the limit of replication (default)',
   compare: 'CPU time per operation against other checkouts, in lockstep',
+  lone: 'lone puts, lone gets and watch events, beside etcd and other checkouts',
   everyday: 'CPU time, latency, requests and fsyncs at light load, beside etcd and Redis',
   'half-core': 'backlog and locks of BullMQ, and a count, on servers that share half a core',
   scaling: 'the capacity of 3, 6 and 12 nodes, projected from the busiest node',
