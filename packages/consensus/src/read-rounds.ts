@@ -3,10 +3,11 @@
  * still the highest promised, and serves the reads that arrived before that round (ReadIndex: Ongaro, "Consensus:
  * Bridging Theory and Practice", 2014, section 6.4, carried over to ballots).
  *
- * The first read round after a heartbeat round asks all members. Until the next heartbeat round, only the fastest of
- * them that complete a majority are asked, because each message costs CPU time at both ends (the "thrifty" variant of
- * Moraru, Andersen and Kaminsky, "There Is More Consensus in Egalitarian Parliaments", 2013, section 6). The others are
- * asked too if another step runs before a majority has confirmed.
+ * A _race_ is a read round that asks all members. Later rounds ask only the fastest of them that complete a majority,
+ * because each message costs CPU time at both ends (the "thrifty" variant of Moraru, Andersen and Kaminsky, "There Is
+ * More Consensus in Egalitarian Parliaments", 2013, section 6). The others are asked too if another step runs before a
+ * majority has confirmed. A heartbeat round calls for a new race if it finds a read unconfirmed, a member silent, or
+ * the last race `ROUNDS_PER_RACE` read rounds ago.
  *
  * Invariants: round numbers are unique within the ballot; a read that arrives during a round waits for the next one; no
  * round starts before every inherited entry is decided.
@@ -24,6 +25,9 @@ interface Round {
   asked: number;
 }
 
+/** So few reads of a rarely read group can wait for a member that has become slow. */
+const ROUNDS_PER_RACE = 8;
+
 const nobody: readonly NodeId[] = [];
 
 export class ReadRounds {
@@ -33,6 +37,7 @@ export class ReadRounds {
   /** How many members a round asks at first. */
   #askedFirst: number;
   #lastRound = 0;
+  #lastRace = 0;
   #current: Round | undefined;
   #waiting: number[] = [];
 
@@ -78,21 +83,24 @@ export class ReadRounds {
     const round = this.#current;
     if (round === undefined || round.confirmed.size + 1 < this.#majority) return undefined;
     this.#current = undefined;
-    if (this.#askedFirst >= this.#majority) this.#preferFirst(round.confirmed);
+    if (this.#askedFirst >= this.#majority) this.#endRace(round);
     return round;
   }
 
-  #preferFirst(answered: ReadonlySet<NodeId>): void {
-    this.#others = [...answered, ...this.#others.filter((member) => !answered.has(member))];
+  #endRace({ number, confirmed }: Round): void {
+    this.#others = [...confirmed, ...this.#others.filter((member) => !confirmed.has(member))];
+    this.#lastRace = number;
     this.#askedFirst = this.#majority - 1;
   }
 
   /**
-   * Asks all members again, since a request may be lost or another member may be fastest now. Returns whether a round
-   * is repeated.
+   * Asks all members again if a request may be lost, or another member may be fastest now. `replies` has the members
+   * that answered the heartbeat. Returns whether a round is repeated.
    */
-  onHeartbeatRound(): boolean {
-    this.#askedFirst = this.#others.length;
+  onHeartbeatRound(replies: ReadonlyMap<NodeId, unknown>): boolean {
+    const isRaceOld = this.#lastRound - this.#lastRace >= ROUNDS_PER_RACE;
+    const isAnySilent = this.#others.some((member) => !replies.has(member));
+    if (this.#current !== undefined || isRaceOld || isAnySilent) this.#askedFirst = this.#others.length;
     if (this.#current !== undefined) this.#current.asked = 0;
     return this.#current !== undefined;
   }

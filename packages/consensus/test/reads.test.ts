@@ -69,7 +69,7 @@ describe('rule 18: a read', () => {
     expect(cluster.outcomeOf(third)).toBe('index 2');
   });
 
-  it("checks only with the previous read's fastest quorum, until the next heartbeat round", () => {
+  it("checks only with the previous read's fastest quorum, until the heartbeat round after eight reads", () => {
     const cluster = clusterWithLeader([1, 2, 3, 4, 5]);
     cluster.read(1);
     for (const id of [4, 3, 2, 5]) {
@@ -79,11 +79,25 @@ describe('rule 18: a read', () => {
     cluster.takeTrace();
     cluster.read(1);
     expect(cluster.takeTrace()).toEqual([4, 3].map((id) => `n1->n${id} read-check 1.n1 #2`));
-    cluster.deliverAll();
-    cluster.round([1]);
-    cluster.takeTrace();
+    const checksAfterRound = (): number => {
+      cluster.deliverAll();
+      cluster.round([1]);
+      cluster.takeTrace();
+      cluster.read(1);
+      return cluster.takeTrace().length;
+    };
+    expect(Array.from({ length: 9 }, checksAfterRound)).toEqual([2, 2, 2, 2, 2, 2, 2, 4, 2]);
+  });
+
+  it('checks with all members after a heartbeat round in which one was silent', () => {
+    const cluster = clusterWithLeader();
     cluster.read(1);
-    expect(cluster.takeTrace()).toHaveLength(4);
+    cluster.deliverAll();
+    cluster.cut(1, 2);
+    cluster.round([1]);
+    const ticket = cluster.read(1);
+    cluster.deliverAll();
+    expect(cluster.outcomeOf(ticket)).toBe('index 1');
   });
 
   it('checks with the remaining members if another read arrives before it is confirmed', () => {

@@ -442,7 +442,7 @@ export class Leader {
    * Retransmits the messages that may have been lost since the last heartbeat round, except over links where they may
    * still be queued.
    */
-  onHeartbeatRound(delayed?: ReadonlySet<NodeId>): void {
+  onHeartbeatRound(replies: ReadonlyMap<NodeId, unknown>, delayed?: ReadonlySet<NodeId>): void {
     if (this.#phase.type === 'preparing') {
       for (const member of this.#others) {
         if (delayed?.has(member) === true) continue;
@@ -463,7 +463,7 @@ export class Leader {
       }
       this.#prepareAgain(member);
     }
-    const repeatsReadRound = this.#reads.onHeartbeatRound();
+    const repeatsReadRound = this.#reads.onHeartbeatRound(replies);
     if (repeatsReadRound) mark('read-round-repeated');
   }
 

@@ -427,7 +427,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     if (this.#learner !== undefined) this.#sendRecalls(this.#learner);
     if (this.#role.kind === 'leader') {
       this.#role.setNewcomers(this.#newcomers);
-      this.#role.onHeartbeatRound(delayed);
+      this.#role.onHeartbeatRound(replies, delayed);
       if (hadFollowers && !this.#election.hasFollowers) this.#role.onQuorumLost();
       if (!this.#election.elected) this.#becomeFollower();
       else if (compareBallots(this.#election.ownBallot, this.#role.ballot) > 0) this.#becomeLeader();

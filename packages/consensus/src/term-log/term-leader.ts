@@ -110,7 +110,7 @@ export abstract class TermLeader {
       if (known !== undefined && progress.inFlight === 0) progress.decidedSent = known;
     }
     // The reads are retried in a new round, so that answers to the earlier one do not count.
-    if (this.#reads.onHeartbeatRound()) for (const ticket of this.#reads.drain()) this.#reads.add(ticket);
+    if (this.#reads.onHeartbeatRound(replies)) for (const ticket of this.#reads.drain()) this.#reads.add(ticket);
   }
 
   /** Ends the step: sends each member the entries that it lacks, and starts a read round. */
