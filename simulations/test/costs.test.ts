@@ -30,7 +30,7 @@ function cost(seed: number, count: number, operation: (place: number) => Operati
       });
     }
     expect(world.runUntil(() => done === operations.length, 5000)).toBe(true);
-    world.runFor(20);
+    world.runFor(200);
   };
   run([{ type: 'put', key: encodeUtf8('key-0'), value: encodeUtf8('first') }]);
   world.runFor(1000);
@@ -50,12 +50,12 @@ const get = (place: number): Operation => ({ type: 'get', key: encodeUtf8(`key-$
 
 describe.each([1, 100])('a batch of %i', (count) => {
   it.each(SEEDS)('puts costs one request, six peer frames, three commits and one reply (seed %i)', (seed) => {
-    // Each of the two followers takes an accept, its reply and a decide. All three disks commit.
+    // Each follower takes an accept, its reply and, with the heartbeat round, a decide. All three disks commit.
     expect(cost(seed, count, put)).toEqual({ requests: 1, frames: 6, commits: 3, replies: 1 });
   });
 
   it.each(SEEDS)('gets costs one request, four peer frames, no commit and one reply (seed %i)', (seed) => {
-    // The leader asks both followers to confirm its leadership.
+    // In its first read round, the leader asks both followers to confirm its leadership.
     expect(cost(seed, count, get)).toEqual({ requests: 1, frames: 4, commits: 0, replies: 1 });
   });
 });

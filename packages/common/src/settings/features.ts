@@ -98,6 +98,8 @@ export const SINCE = {
 
   /** The layout can ask for one node to lead all its groups. */
   singleLeader: 7,
+  /** A decision rides on the next frame, unless the follower has asked for it. */
+  decisionRequests: 7,
 } as const;
 
 /** @internal */

@@ -69,6 +69,7 @@ const kinds = [
   'sync-time-request',
   'sync-time-reply',
   'complaint',
+  'decision-request',
 ] as const;
 
 /** The longest key that a storage accepts. */
@@ -122,6 +123,7 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
     case 'layout-request':
     case 'disk-full':
     case 'complaint':
+    case 'decision-request':
     case 'large-request':
       return;
     case 'disk-space':
@@ -267,6 +269,7 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
     case 'layout-request':
     case 'disk-full':
     case 'complaint':
+    case 'decision-request':
     case 'large-request':
       return { type };
     case 'disk-space':

@@ -108,6 +108,8 @@ export type PeerMessage =
   | { readonly type: 'sync-time-reply'; readonly syncMs: number }
   /** The sender finds the receiver erratic. It needs cluster version 6. See complaints.ts. */
   | { readonly type: 'complaint' }
+  /** The sender awaits the receiver's decisions. It needs cluster version 7. See decision-requests.ts. */
+  | { readonly type: 'decision-request' }
   /** Asks for a heartbeat reply. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**

@@ -196,6 +196,11 @@ export class GroupReplica extends DeprecatedGroupView {
     return this.#logReplica?.directReader.read(key, hasCommitted);
   }
 
+  /** Whether this replica needs another node's decision as soon as it is made. @internal */
+  get awaitsDecision(): boolean {
+    return this.#logReplica?.awaitsDecision === true;
+  }
+
   /** Whether the group ticks every second. @internal */
   get hasNearDeadline(): boolean {
     return this.#logReplica?.hasNearDeadline === true;

@@ -324,8 +324,21 @@ export class LogReplica<T extends LogTypes> implements Replica {
    * to apply entries. For later deadlines it suffices that every heartbeat round steps the group.
    */
   #isAwaited(): boolean {
+    return this.#hasWaiters() || this.#time.hasNearDeadline;
+  }
+
+  #hasWaiters(): boolean {
     const isRead = this.#reads.hasLocalReaders || this.#reads.isWaiting;
-    return isRead || this.#proposals.pendingBytes > 0 || this.#seat.isObserved() || this.#time.hasNearDeadline;
+    return isRead || this.#proposals.pendingBytes > 0 || this.#seat.isObserved();
+  }
+
+  /** Whether a request, a watch or a change of members waits for another node to decide entries of this log. */
+  get awaitsDecision(): boolean {
+    const log = this.#log;
+    if (log.leading || log.decidedIndex === log.logLength) return false;
+    if (log.isFollowing === true && !this.#hasWaiters()) return false;
+    const { leader } = this;
+    return leader !== 0 && leader !== this.#seat.self;
   }
 
   /** Hands the queued reads and writes to the log. */

@@ -76,6 +76,7 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
     }),
   }),
   fc.record({ type: type('complaint') }),
+  fc.record({ type: type('decision-request') }),
   fc.record({ type: type('sync-time-request'), isSlow: fc.boolean(), wantsProbe: fc.boolean() }),
   fc.record({ type: type('sync-time-reply'), syncMs: fc.nat() }),
   fc.record({ type: type('sync-wave'), origin: fc.nat(), number: fc.nat(), groups: fc.array(fc.nat(12)) }),
@@ -141,7 +142,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(31);
+    expect(seen.size).toBe(32);
   });
 
   it('decode the same given earlier group heartbeats, and reuse those that are unchanged', () => {

@@ -5,7 +5,8 @@
  * State: the batch being written, the next batch, and the outgoing messages by peer. Invariant: a message that depends
  * on a write is sent after the commit that holds the write, and so after every earlier one. Heartbeats have priority:
  * they wait neither for the end of the turn nor behind queued frames, and a long turn leaves its remaining groups to
- * the next one. A frame that holds only decisions may wait for the commit in flight.
+ * the next one. A frame that holds only decisions waits for other messages: at most until the heartbeat round ends, or
+ * for the commit in flight if the peer awaits them (decision-requests.ts).
  */
 import type { Clock, Counter, GroupId, Histogram, NodeId, PeerTransport } from '@kvorum/common';
 import { Arena, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
@@ -15,6 +16,7 @@ import type { PeerCommits } from '../../cluster/peers/peer-commits.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { Outgoing, ReplicaEffects } from '../../replication/replication-protocol.ts';
 import type { LogWrite, ReplicatedLogStorage } from '../../storage/storage-ports.ts';
+import { DecisionRequests } from './decision-requests.ts';
 import { WakeUps } from './wake-ups.ts';
 
 /** The writes of one commit, in request order, and the messages and callbacks that wait for it. */
@@ -34,6 +36,8 @@ class CommitBatch {
   wasHeld = false;
   /** Whether it is committed even without writes, to time the disk. */
   isProbe = false;
+  /** Whether a turn follows it even if no group has anything to do. */
+  needsTurn = false;
 
   get isEmpty(): boolean {
     return this.writes.length === 0 && !this.isProbe;
@@ -51,8 +55,8 @@ class CommitBatch {
 /** The next frame to a peer. */
 interface Frame {
   readonly writer: Writer;
-  /** Whether the frame holds only decisions that have not yet waited for a commit. */
-  mayWait: boolean;
+  /** Whose end the frame may wait for. Only a frame that holds nothing but decisions waits. */
+  waitsFor: 'round' | 'commit' | 'turn';
 }
 
 export interface LoopPorts {
@@ -61,6 +65,8 @@ export interface LoopPorts {
   readonly storage: ReplicatedLogStorage;
   readonly replica: (group: GroupId) => GroupReplica | undefined;
   readonly peerCommits: PeerCommits;
+  /** Whether the cluster's version lets followers ask for decisions. */
+  readonly hasDecisionRequests: () => boolean;
   /** Called at the end of a turn, to send the replies that it produced. */
   readonly endTurn: () => void;
   /** The most heartbeat rounds that a commit may take before the node is unfit to lead. */
@@ -81,6 +87,7 @@ export class NodeLoop {
   onSynced: ((ms: number, rounds: number) => void) | undefined;
   readonly #ports: LoopPorts;
   readonly #wakeUps: WakeUps;
+  readonly #decisionRequests: DecisionRequests;
   #awake = new Set<GroupId>();
   #outbox = new Map<NodeId, Frame>();
   /** The memory of outgoing frames. */
@@ -97,6 +104,7 @@ export class NodeLoop {
   constructor(ports: LoopPorts) {
     this.#ports = ports;
     this.#wakeUps = new WakeUps(ports.clock, (group) => this.wake(group));
+    this.#decisionRequests = new DecisionRequests(ports.hasDecisionRequests);
   }
 
   /** Schedules a step of the group for the end of this turn of the event loop. */
@@ -114,6 +122,18 @@ export class NodeLoop {
   wakeToWrite(group: GroupId): void {
     if (this.#committing === undefined) this.wake(group);
     else this.#committing.waiting.add(group);
+  }
+
+  /** Schedules a turn for the end of the commit in flight, if there is one. @internal */
+  scheduleAfterCommit(): void {
+    if (this.#committing !== undefined) this.#committing.needsTurn = true;
+  }
+
+  /** A peer awaits this node's decisions. @internal */
+  onDecisionRequest(from: NodeId): void {
+    this.#decisionRequests.onRequest(from, this.#ports.clock.monotonicMs());
+    const frame = this.#outbox.get(from);
+    if (frame?.waitsFor === 'round') this.#hurry(frame);
   }
 
   /** Whether a commit is in flight. @internal */
@@ -157,7 +177,7 @@ export class NodeLoop {
    */
   onHeartbeatRound(): boolean {
     this.#commitRounds = this.#committing === undefined ? 0 : this.#commitRounds + 1;
-    if (this.#outbox.size > 0) this.schedule();
+    for (const frame of this.#outbox.values()) this.#hurry(frame);
     // While only a flush waits for space, the WAL still takes the deletes that free some. disk-guard.ts decides who
     // leads then.
     if (this.#ports.storage.space !== undefined && this.#commitRounds <= 1) return false;
@@ -191,7 +211,7 @@ export class NodeLoop {
     if (transport.sendUrgent === undefined || !isHeartbeat(message)) {
       const frame = this.#frameTo(to);
       writePeerMessage(frame.writer, message);
-      frame.mayWait = false;
+      this.#hurry(frame);
     } else if (!this.#stopped) {
       const writer = new Writer();
       writePeerMessage(writer, message);
@@ -207,11 +227,16 @@ export class NodeLoop {
       frame = undefined;
     }
     if (frame === undefined) {
-      frame = { writer: new Writer(), mayWait: true };
+      frame = { writer: new Writer(), waitsFor: 'round' };
       this.#outbox.set(to, frame);
     }
-    this.schedule();
     return frame;
+  }
+
+  /** Has the frame sent at the end of this turn. */
+  #hurry(frame: Frame): void {
+    frame.waitsFor = 'turn';
+    this.schedule();
   }
 
   /** Calls back once all writes that the replicas have requested so far are durable. */
@@ -265,6 +290,8 @@ export class NodeLoop {
   #collect(replica: GroupReplica, nowMs: number, share: number): void {
     const effects = replica.turn(nowMs, share);
     for (const outgoing of effects.send) this.#sendOf(replica, outgoing);
+    if (replica.awaitsDecision && this.#decisionRequests.takeRequest(replica.leader, nowMs))
+      this.send(replica.leader, { type: 'decision-request' });
     this.#next.add(replica, effects, nowMs);
     this.#wakeUps.request(replica.group, effects.wakeAtMs ?? Infinity);
     for (const outgoing of effects.sendAfterPersist) this.#next.messages.push({ replica, outgoing });
@@ -301,11 +328,11 @@ export class NodeLoop {
     const isOpen = (replica: GroupReplica): boolean => this.#ports.replica(replica.group) === replica;
     for (const { replica, outgoing } of batch.messages) if (isOpen(replica)) this.#sendOf(replica, outgoing);
     for (const [replica, receipt] of batch.receipts) if (isOpen(replica)) replica.input({ type: 'persisted', receipt });
-    for (const frame of this.#outbox.values()) frame.mayWait = false;
-    for (const group of batch.waiting) this.#awake.add(group);
+    for (const frame of this.#outbox.values()) if (frame.waitsFor === 'commit') this.#hurry(frame);
+    for (const group of batch.waiting) this.wake(group);
     for (const callback of batch.callbacks) callback();
-    // One turn handles the finished commit and all input that arrived during it.
-    this.schedule();
+    // A leader whose followers have not answered yet has nothing to do.
+    if (batch.needsTurn || batch.callbacks.length > 0 || !this.#next.isEmpty) this.schedule();
   }
 
   #secondsSince(ms: number): number {
@@ -315,13 +342,16 @@ export class NodeLoop {
   #sendOf(replica: GroupReplica, { to, message }: Outgoing): void {
     const frame = this.#frameTo(to);
     const start = beginReplicaMessage(frame.writer, replica.group);
-    if (!replica.writeMessage(frame.writer, message)) frame.mayWait = false;
+    const isDecision = replica.writeMessage(frame.writer, message);
     frame.writer.endSized(start);
+    if (!isDecision) this.#hurry(frame);
+    else if (frame.waitsFor === 'round' && this.#decisionRequests.isAwaitedBy(to, this.#ports.clock.monotonicMs()))
+      frame.waitsFor = 'commit';
   }
 
   /**
-   * Sends the frames for the peers. The end of a commit usually sends acknowledgements, so decisions wait for it,
-   * though not beyond the heartbeat round.
+   * Sends the frames for the peers. The end of a commit usually sends acknowledgements, so awaited decisions wait for
+   * it, though not beyond the heartbeat round.
    */
   #flushOutbox(): void {
     if (this.#outbox.size === 0) return;
@@ -329,7 +359,7 @@ export class NodeLoop {
     const isCommitting = this.#committing !== undefined && this.#commitRounds === 0;
     this.#outbox = new Map();
     for (const [peer, frame] of outbox) {
-      if (isCommitting && frame.mayWait) this.#outbox.set(peer, frame);
+      if (frame.waitsFor === 'round' || (frame.waitsFor === 'commit' && isCommitting)) this.#outbox.set(peer, frame);
       else this.#sendFrame(peer, frame.writer);
     }
   }

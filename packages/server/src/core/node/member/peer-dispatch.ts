@@ -7,6 +7,7 @@
 import type { GroupId, NodeId } from '@kvorum/common';
 import { DecodeError, nodeName } from '@kvorum/common';
 import type { HostOptions, HostPorts } from './host-options.ts';
+import type { NodeLoop } from './node-loop.ts';
 import type { LayoutManager } from '../../cluster/membership/layout-manager.ts';
 import type { RebuildGuard } from '../../cluster/membership/rebuild-guard.ts';
 import { decodePeerFrame } from '../../messages/peer-codec.ts';
@@ -31,6 +32,7 @@ type DispatchOptions = Pick<HostOptions, 'measures' | 'peerCommits' | 'onForgott
 
 export interface PeerHandlers {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  readonly loop: Pick<NodeLoop, 'onDecisionRequest'>;
   readonly heartbeats: Heartbeats;
   readonly liveness: PeerLiveness;
   readonly complaints: Complaints;
@@ -115,6 +117,9 @@ export class PeerDispatcher {
         return;
       case 'large-request':
         this.#handlers.heartbeats.grace.extend();
+        return;
+      case 'decision-request':
+        this.#handlers.loop.onDecisionRequest(from);
         return;
       case 'sync-wave':
         this.#handlers.waves.onAnnouncement(from, message);

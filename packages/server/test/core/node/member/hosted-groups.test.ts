@@ -68,6 +68,7 @@ class Rig {
       storage: this.logStorage,
       replica: (group) => this.groups.replicas.get(group),
       peerCommits: this.peerCommits,
+      hasDecisionRequests: () => true,
       endTurn: () => this.groups.endTurn(),
       measures,
       turnSliceMs: 10,

@@ -26,6 +26,7 @@ class Rig {
   readonly storage = new MemoryLogStorage();
   readonly groups = new Map<GroupId, { replica: GroupReplica; script: ScriptedReplica }>();
   flushes = 0;
+  hasDecisionRequests = false;
   readonly metrics = new MetricsRegistry();
   readonly loop = new NodeLoop({
     clock: this.clock,
@@ -33,6 +34,7 @@ class Rig {
     storage: this.storage,
     replica: (group) => this.groups.get(group)?.replica,
     peerCommits: new PeerCommits(new MemoryNodeRecords(), countingRandom(), murmurDigest),
+    hasDecisionRequests: () => this.hasDecisionRequests,
     endTurn: () => (this.flushes += 1),
     measures: new NodeMeasures(this.metrics, defaultLimits),
     turnSliceMs: 10,
@@ -299,6 +301,15 @@ it('a completed commit and a simultaneous wake-up are handled in one turn', () =
   expect(rig.flushes).toBe(2);
 });
 
+it.each([false, true])('a commit that leaves nothing to do is followed by a turn only on request (%s)', (isAsked) => {
+  const rig = new Rig();
+  rig.turn(1, { persist: persist(1, 1, 0) });
+  vi.spyOn(rig.groups.get(1)?.replica as GroupReplica, 'input').mockReturnValue();
+  if (isAsked) rig.loop.scheduleAfterCommit();
+  rig.finishCommit();
+  expect(rig.flushes).toBe(isAsked ? 2 : 1);
+});
+
 it('a heartbeat leaves at once, ahead of the messages of its turn', () => {
   const rig = new Rig();
   Object.assign(rig.transport, { sendUrgent: rig.transport.send.bind(rig.transport) });
@@ -341,8 +352,7 @@ it('steps a group that only has something to write once the commit in flight has
 
 describe('a decide message', () => {
   /** Group 2 has decided, while a commit of group 1 is in flight unless `isCommitting` is false. */
-  function decided(isCommitting = true) {
-    const rig = new Rig();
+  function decided(isCommitting = true, rig = new Rig()) {
     const replica = rig.groups.get(2)?.replica as GroupReplica;
     const write = replica.writeMessage.bind(replica);
     replica.writeMessage = (writer, message) => write(writer, message) || text(message as Uint8Array) === 'decide';
@@ -373,6 +383,31 @@ describe('a decide message', () => {
     rig.loop.onHeartbeatRound();
     rig.clock.settle();
     expect(rig.sent).toEqual(['2: 2.decide', '3: 2.decide']);
+  });
+
+  describe('in a cluster with decision requests', () => {
+    const newRig = () => Object.assign(new Rig(), { hasDecisionRequests: true });
+
+    it('outlasts a commit, and leaves with the next message or the heartbeat round', () => {
+      const rig = decided(true, newRig());
+      rig.finishCommit();
+      expect(rig.sent).toEqual(['2: 2.decide 1.accepted']);
+      rig.loop.onHeartbeatRound();
+      rig.clock.settle();
+      expect(rig.sent).toEqual(['2: 2.decide 1.accepted', '3: 2.decide']);
+    });
+
+    it('leaves when its peer asks, and so do later ones until the request lapses', () => {
+      const rig = decided(false, newRig());
+      rig.loop.onDecisionRequest(3);
+      rig.clock.settle();
+      expect(rig.sent).toEqual(['3: 2.decide']);
+      for (const ms of [1999, 1]) {
+        rig.clock.advance(ms);
+        rig.turn(2, { send: [to(3, 'decide')] });
+        expect(rig.sent).toEqual(['3: 2.decide', '3: 2.decide']);
+      }
+    });
   });
 
   it('waits for one commit only, even if the next begins at once', () => {

@@ -22,7 +22,7 @@ function rig() {
     disk: { isFull: false },
     replicas: { size: 4 },
     flusher: { unwrittenBytes: 0, hurry: vi.fn() },
-    loop: { uncommittedBytes: 0, wake: vi.fn() },
+    loop: { uncommittedBytes: 0, scheduleAfterCommit: vi.fn(), wake: vi.fn() },
   };
   const guard = new MemoryGuard(host);
   const admits = (command: Command, { group = 1, keptReplyBytes = 0, leaseBytes = 0 } = {}): boolean => {

@@ -1,0 +1,39 @@
+/**
+ * Decides which peers get this node's decisions at once. A frame wakes its receiver, and most followers have no use for
+ * a decision until they get more entries. Decisions therefore ride on the next frame, or wait for the heartbeat round.
+ *
+ * 1. A follower asks its leader's node for decisions when it has undecided entries, and something waits for them.
+ * 2. A request holds for `HOLDS_MS`, in all groups. The follower repeats it after half that time, if rule 1 applies.
+ * 3. In a cluster whose version has no such requests, every peer gets its decisions at once.
+ *
+ * State: when each peer last asked, and when each was last asked. Invariant: a lost request delays decisions by a
+ * heartbeat round at most.
+ */
+import type { NodeId } from '@kvorum/common';
+
+const HOLDS_MS = 2000;
+
+export class DecisionRequests {
+  readonly #isSupported: () => boolean;
+  readonly #receivedMs = new Map<NodeId, number>();
+  readonly #sentMs = new Map<NodeId, number>();
+
+  constructor(isSupported: () => boolean) {
+    this.#isSupported = isSupported;
+  }
+
+  /** Returns whether a follower that awaits a decision must ask this leader now, and assumes that it does. */
+  takeRequest(leader: NodeId, nowMs: number): boolean {
+    if (nowMs - (this.#sentMs.get(leader) ?? -Infinity) < HOLDS_MS / 2 || !this.#isSupported()) return false;
+    this.#sentMs.set(leader, nowMs);
+    return true;
+  }
+
+  onRequest(from: NodeId, nowMs: number): void {
+    this.#receivedMs.set(from, nowMs);
+  }
+
+  isAwaitedBy(peer: NodeId, nowMs: number): boolean {
+    return nowMs - (this.#receivedMs.get(peer) ?? -Infinity) < HOLDS_MS || !this.#isSupported();
+  }
+}

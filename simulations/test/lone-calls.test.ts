@@ -1,0 +1,119 @@
+/**
+ * The node turns and frames of calls that follow each other, counted in virtual time. A commit that changes a figure
+ * here must say why.
+ */
+import type { ClientCore, Operation } from '@kvorum/client/core';
+import { encodeUtf8, KvorumError } from '@kvorum/common';
+import { decodePeerFrame } from '@kvorum/server/core';
+import { expect, it } from 'vitest';
+import { World } from '../src/world/world.ts';
+
+/** So many that the turns of the heartbeat rounds disappear in the rounding. */
+const CALLS = 40;
+const KEY = encodeUtf8('key');
+const PUT: Operation = { type: 'put', key: KEY, value: KEY };
+const GET: Operation = { type: 'get', key: KEY };
+/** The messages that nodes exchange even without calls. */
+const regular = new Set(['heartbeat-request', 'heartbeat-reply', 'commits']);
+
+function start() {
+  const world = new World({ seed: 1, nodes: 3, partitions: 1, replication: 3, turnUsMax: 0, commitUs: [500, 500] });
+  world.startAll();
+  const { core } = world.client();
+  const call = (operation: Operation): void => {
+    let outcome: unknown;
+    core.submit(operation, 5000, (result) => (outcome = result));
+    expect(world.runUntil(() => outcome !== undefined, 5000)).toBe(true);
+    expect(outcome).not.toBeInstanceOf(KvorumError);
+  };
+  const turns = (): number =>
+    world.processes.reduce(
+      (sum, process) => sum + (world.metrics(process).buckets('turn_duration_seconds').at(-1) ?? 0),
+      0,
+    );
+  const costOf = (act: () => void) => {
+    const before = turns();
+    let [peerFrames, clientFrames] = [0, 0];
+    world.onPoint = (_process, what, frame) => {
+      if (what === 'reply: sent') clientFrames += 1;
+      if (what !== 'frame: sent' || frame === undefined) return;
+      if (decodePeerFrame(frame).some(({ type }) => !regular.has(type))) peerFrames += 1;
+    };
+    for (let made = 0; made < CALLS; made += 1) act();
+    const each = (count: number): number => Math.round(count / CALLS);
+    return { turns: each(turns() - before), peerFrames: each(peerFrames), clientFrames: each(clientFrames) };
+  };
+  call(PUT);
+  // The requests for decisions from the time of the cluster's formation have lapsed then.
+  world.runFor(3000);
+  return { world, core, call, costOf };
+}
+
+/** Returns a function that makes a put, and returns the time in ms from its reply to its event. */
+function watchPuts({ world, call }: ReturnType<typeof start>, core: ClientCore): () => number {
+  let isReady = false;
+  let hasEvent = false;
+  const watcher = core.watches.watch(
+    { keys: { type: 'key', bytes: KEY }, start: 'now' },
+    {
+      onReady: () => (isReady = true),
+      onItems: () => (hasEvent = true),
+      onError: (error) => expect.unreachable(error.message),
+    },
+  );
+  expect(world.runUntil(() => isReady, 5000)).toBe(true);
+  return () => {
+    while (watcher.take() !== undefined);
+    hasEvent = false;
+    call(PUT);
+    const repliedMs = world.nowMs;
+    expect(world.runUntil(() => hasEvent, 5000)).toBe(true);
+    return world.nowMs - repliedMs;
+  };
+}
+
+it('a lone put takes two turns of each node, and an accept and its answer per follower', () => {
+  const { call, costOf } = start();
+  expect(costOf(() => call(PUT))).toEqual({ turns: 6, peerFrames: 4, clientFrames: 1 });
+});
+
+it('a lone get takes two turns of the leader, and one of one follower', () => {
+  const { call, costOf } = start();
+  expect(costOf(() => call(GET))).toEqual({ turns: 3, peerFrames: 2, clientFrames: 1 });
+});
+
+it('a get asks one follower even if heartbeat rounds have passed since the last', () => {
+  const { world, call, costOf } = start();
+  const { peerFrames } = costOf(() => {
+    call(GET);
+    world.runFor(150);
+  });
+  expect(peerFrames).toBe(2);
+});
+
+it('an event from the leader adds a frame to its put, and no turn', () => {
+  const cluster = start();
+  const put = watchPuts(cluster, cluster.world.client().core);
+  expect(cluster.costOf(put)).toEqual({ turns: 6, peerFrames: 4, clientFrames: 2 });
+});
+
+it('only a follower with a watch gets its decisions at once, also for the first put after a pause', () => {
+  const cluster = start();
+  const { world, core } = cluster;
+  const follower = world.processes.find((process) => world.node(process)?.id !== core.leaderOf(1)) as number;
+  const put = watchPuts(cluster, world.clients.add(undefined, world.address(follower)).core);
+  expect(cluster.costOf(put)).toEqual({ turns: 7, peerFrames: 5, clientFrames: 2 });
+  for (const pauseMs of [900, 1510, 2030]) {
+    world.runFor(pauseMs);
+    expect(put()).toBeLessThan(2);
+  }
+});
+
+it('a follower without a reader has applied a put after two heartbeat rounds', () => {
+  const { world, call } = start();
+  const revisions = () => world.processes.map((process) => world.node(process)?.revisionOf(1, 'all') ?? NaN);
+  const before = revisions();
+  call(PUT);
+  world.runFor(200);
+  expect(revisions()).toEqual(before.map((revision) => revision + 1));
+});
