@@ -251,8 +251,12 @@ export class ChangeRing implements ChangeSink {
     return kind === GRANTED || kind === RELEASED;
   }
 
+  /**
+   * V8 boxes a number from a `Float64Array`, and `Math.trunc` makes it a small integer again. One boxed offset would
+   * change the layout of every `Writer`, and so discard the compiled code of the whole write path.
+   */
   #field(slot: number, field: number): number {
-    return this.#numbers[slot * FIELDS + field] as number;
+    return Math.trunc(this.#numbers[slot * FIELDS + field] as number);
   }
 
   #slotOf(position: number): number {
