@@ -1,16 +1,16 @@
-/** The gateway scenario with a few seeds. */
+/** The first seeds of the gateway scenario: four in CI, and twenty for a release and for the mutants. */
 import { expect, it } from 'vitest';
-import { seedsUpTo } from '@kvorum/test-support/sample';
+import { runsOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { runGatewayChaos } from './support/chaos/scenario.ts';
 
 // The seeds share one test, because a mutant names a single test.
 it('Redis clients see a serial order under faults', async () => {
-  for (const seed of seedsUpTo(4)) {
+  for (const seed of seedsUpTo(runsOf(20))) {
     const { failure } = await runGatewayChaos(seed);
     expect(failure, failure).toBeUndefined();
   }
 });
 
-it('a seed determines the replies and the trace', async () => {
+it('a seed determines the replies and the trace', { tags: 'release' }, async () => {
   expect(await runGatewayChaos(5)).toEqual(await runGatewayChaos(5));
 });

@@ -21,7 +21,7 @@ const someOf = (keys: Keys, random: RandomStream): string[] => keys.slice(0, ran
 const gets = (keys: readonly string[]): Command[] => keys.map((key) => ['get', key]);
 
 const readStrings: Request = (client, all, random) => {
-  const keys = random.chance(0.7) ? all : someOf(all, random);
+  const keys = random.chance(0.7) ? all : [all[0]];
   const reads: Operation[] = [
     single(['get', all[0]]),
     single(['mget', ...keys]),

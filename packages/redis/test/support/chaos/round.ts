@@ -14,12 +14,11 @@ import { expiries } from './loads.ts';
 import type { History } from './recorded-client.ts';
 import { RecordedClient } from './recorded-client.ts';
 
-/** The faults that strike the leader of a key. Its gateway keeps its clients, while the others elect a new leader. */
-const DEPOSING = ['isolate', 'pause', 'crash'] as const;
 const STRIKES: readonly Strike[] = [
   'crash',
   'crash-all',
   'pause',
+  'isolate',
   'cut',
   'one-way-cut',
   'slow-link',
@@ -29,7 +28,11 @@ const STRIKES: readonly Strike[] = [
   'slow-disk',
   'clock-jump',
 ];
+const PAUSE_MS_MAX = 15;
 const RECONNECT_MS = 100;
+const LATE_READERS = 4;
+/** Enough for a client to connect, or for a gateway to start on a request. */
+const MOMENT_MS = 20;
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -38,9 +41,11 @@ export class Round {
   readonly #gateways: SimulatedGateways;
   readonly #load: Load;
   readonly #random: RandomStream;
-  /** The partition of each key. No two keys share one. */
+  /** The partition of each key. The first two keys never share one. */
   readonly #groupOf: Map<string, number>;
   readonly #history: History = { calls: [], expiries: [], complaints: [] };
+  /** For each client, the end of its work. */
+  readonly #clients: Promise<void>[] = [];
   #isEnding = false;
 
   constructor(run: Run, gateways: SimulatedGateways, load: Load) {
@@ -50,9 +55,10 @@ export class Round {
     this.#random = run.world.random.stream(`workload ${load.name}`);
     const { layout } = run.roster;
     const names = this.#random.shuffle(Array.from({ length: 50 }, (_, place) => `${load.name[0]}${place}`));
-    const keyOf = new Map(names.map((name) => [groupOfKey(layout, mapKeyToBytes(name)), name]));
-    const chosen = [...keyOf].slice(0, this.#random.int(2, 3));
-    this.#groupOf = new Map(chosen.map(([group, name]) => [name, group]));
+    const keys = names.map((name) => [name, groupOfKey(layout, mapKeyToBytes(name))] as const);
+    const [first, third, ...rest] = keys;
+    const second = rest.find(([, group]) => group !== first[1])!;
+    this.#groupOf = new Map(this.#random.chance(0.5) ? [first, second] : [first, second, third]);
   }
 
   async play(): Promise<Pick<History, 'calls' | 'complaints'>> {
@@ -60,17 +66,15 @@ export class Round {
     const { time } = this.#gateways;
     const isTimed = this.#load === expiries;
     const haveLeadersStayed = isTimed ? this.#watchLeaders() : () => false;
-    const clients = world.processes.flatMap((process) => [
-      this.#drive(process, `w${process + 1}`, this.#load.write, 15),
-      this.#drive(process, `r${process + 1}`, this.#load.read, 15),
-      // A fault holds the others up at once. This client asks later, when its node's state may be stale.
-      this.#drive(process, `late${process + 1}`, this.#load.read, 800),
-    ]);
+    for (const process of world.processes) {
+      this.#clients.push(this.#drive(process, `w${process + 1}`, this.#load.write));
+      this.#clients.push(this.#drive(process, `r${process + 1}`, this.#load.read));
+    }
     await time.pass(random.int(100, 300));
     await (isTimed ? this.#delayTicks() : this.#strike());
     await time.pass(random.int(200, 400));
     this.#isEnding = true;
-    await time.until(Promise.all(clients));
+    await time.until(Promise.all(this.#clients));
     // An election loses log time, so only a lasting leader must expire keys on time.
     const { calls, complaints } = this.#history;
     const isPunctual = haveLeadersStayed();
@@ -78,29 +82,53 @@ export class Round {
     return { calls: [...calls, ...expired], complaints };
   }
 
+  /** Half of the faults strike a key's leader, whose gateway keeps its clients while the others elect a successor. */
   async #strike(): Promise<void> {
-    const { random, nemesis } = this.#run;
+    const { world, random, nemesis } = this.#run;
     const durationMs = random.int(600, 1500);
-    const [leader] = this.#leaders();
-    const fault = random.chance(0.5) ? random.pick(DEPOSING) : undefined;
-    if (fault === undefined || leader === undefined)
-      inflict(this.#run, random.pick(STRIKES), 0, 0, { processes: [], crash: () => undefined });
-    else if (fault === 'pause') nemesis.pause(leader.process, durationMs);
-    else nemesis[fault](leader.process);
-    await this.#gateways.time.pass(durationMs);
+    const victim = this.#leaders()[0]?.process ?? random.pick(world.processes);
+    await this.#startLateReaders(victim, durationMs);
+    const fault = random.pick(['crash', 'isolate', 'freeze', 'freeze', 'any', 'any', 'any', 'any'] as const);
+    if (fault === 'any') inflict(this.#run, random.pick(STRIKES), 0, 0, { processes: [], crash: () => undefined });
+    else if (fault === 'crash') nemesis.crash(victim);
+    else nemesis.isolate(victim);
+    // A leader that wakes up in isolation has not noticed its loss, and finds the late readers' requests waiting.
+    if (fault === 'freeze') nemesis.pause(victim, durationMs);
+    await this.#gateways.time.pass(durationMs + MOMENT_MS);
     nemesis.heal();
   }
 
-  /** Stalls all disks a few times, so that keys outlive their deadlines in the applied state. */
+  /** Stalls all disks twice, so that keys outlive their deadlines in the applied state. */
   async #delayTicks(): Promise<void> {
     const { world, random, nemesis } = this.#run;
     const { time } = this.#gateways;
     for (let stalls = 0; stalls < 2; stalls += 1) {
-      for (const process of world.processes) nemesis.slowDisk(process, 200);
-      await time.pass(random.int(50, 100));
+      const durationMs = random.int(150, 250);
+      await this.#startLateReaders(this.#leaders()[stalls]?.process ?? 0, durationMs);
+      for (const process of world.processes) nemesis.slowDisk(process, 500);
+      await time.pass(durationMs + MOMENT_MS);
       nemesis.heal();
-      await time.pass(random.int(300, 400));
+      await time.pass(random.int(100, 200));
     }
+  }
+
+  /**
+   * Connects clients that read once, just before the end of a fault that begins next. The other clients cannot see the
+   * stale state of that time, because the fault holds up their earlier requests.
+   */
+  async #startLateReaders(process: number, faultMs: number): Promise<void> {
+    const readOnce = async (): Promise<void> => {
+      const client = new RecordedClient(this.#gateways, process, `late${process + 1}`, this.#history);
+      await Promise.all([client.connect(), sleep(faultMs)]);
+      await this.#load.read(client, this.#shuffledKeys(), this.#random);
+      client.close();
+    };
+    this.#clients.push(...Array.from({ length: LATE_READERS }, readOnce));
+    await this.#gateways.time.pass(MOMENT_MS);
+  }
+
+  #shuffledKeys(): Keys {
+    return this.#random.shuffle([...this.#groupOf.keys()]) as unknown as Keys;
   }
 
   /** The leaders of the keys' partitions, as far as those have one. */
@@ -126,14 +154,14 @@ export class Round {
   }
 
   /** Runs one client. Its last request begins after the faults, so that a lost write shows. */
-  async #drive(process: number, name: string, request: Load['read'], pauseMsMax: number): Promise<void> {
+  async #drive(process: number, name: string, request: Load['read']): Promise<void> {
     const random = this.#random;
     const client = new RecordedClient(this.#gateways, process, name, this.#history);
     for (let isLast = false; !isLast;) {
       while (!(await client.connect())) await sleep(RECONNECT_MS);
       isLast = this.#isEnding;
-      await request(client, random.shuffle([...this.#groupOf.keys()]) as unknown as Keys, random);
-      if (!this.#isEnding) await sleep(random.int(1, pauseMsMax));
+      await request(client, this.#shuffledKeys(), random);
+      if (!this.#isEnding) await sleep(random.int(1, PAUSE_MS_MAX));
     }
     client.close();
   }
