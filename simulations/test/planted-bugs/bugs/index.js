@@ -27,6 +27,7 @@ import { boundBugs } from './bounds.js';
 import { coordinationBugs } from './coordination.js';
 import { deadlineBugs } from './deadlines.js';
 import { electionBugs } from './elections.js';
+import { gatewayBugs } from './gateway.js';
 import { historyBugs } from './history.js';
 import { stoppedByInvariants } from './invariants.js';
 import { labBugs } from './lab.js';
@@ -66,6 +67,7 @@ const written = [
   ...levelBugs,
   ...coordinationBugs,
   ...transactionBugs,
+  ...gatewayBugs,
   ...historyBugs,
   ...quotaBugs,
   ...boundBugs,
