@@ -75,7 +75,7 @@ it('confirms a leader only with a quorum', () => {
   expect(confirm()).toEqual([[false]]);
   cluster.until(() => cluster.server(1 + (leader % 3)).node.group(1)?.term.number !== read.served.ballot);
   cluster.isolate(leader, false);
-  cluster.until(() => readAt(cluster, leader, 'other') !== undefined);
+  cluster.until(() => (readAt(cluster, leader, 'other')?.served.ballot ?? 0) > read.served.ballot);
   // The node leads again, but others have led in between.
   expect(confirm()).toEqual([[false]]);
 });
