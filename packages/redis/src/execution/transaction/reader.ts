@@ -4,7 +4,6 @@
  *
  * State: what was read, and the reads in flight. Invariant: a value never changes once it is known.
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import type { RecordRead, Reservation } from '@kvorum/client/internal';
 import { isSnapshot } from '@kvorum/client/internal';
 import { CHUNK_BYTES } from '../../data/chunks.ts';
@@ -113,7 +112,14 @@ export class Reader {
     if (guesses.length === 0) return needed;
     const guessed = this.#readInRounds(guesses, (guess) => this.#guess(guess));
     await needed;
-    await Promise.race([guessed, delay(GUESS_WAIT_MS)]);
+    await new Promise<void>((resolve) => {
+      // A timer that outlived the guesses would wake the node for nothing.
+      const timer = setTimeout(resolve, GUESS_WAIT_MS);
+      void guessed.then(() => {
+        clearTimeout(timer);
+        resolve();
+      });
+    });
   }
 
   /** Records the keys as absent without reading them. Returns false if one is known to exist. */
