@@ -51,7 +51,8 @@ export async function pacedJobs(side) {
   const { rate, seconds, concurrency, timeoutMs } = PACED;
   const queue = await openQueue(side);
   const [worker] = await openWorkers(side, concurrency);
-  const completions = new EventEmitter();
+  // Each job that waits listens for an error, and a slow store has many.
+  const completions = new EventEmitter().setMaxListeners(0);
   worker.on('completed', ({ data }) => completions.emit(`${data.number}`));
   const running = worker.run();
   const runJob = (number) =>
