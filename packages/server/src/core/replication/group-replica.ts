@@ -191,6 +191,12 @@ export class GroupReplica extends DeprecatedGroupView {
     return this.#logReplica?.decisions;
   }
 
+  /** Whether this replica leads, and has no request in progress, no reservation and no watch. @internal */
+  get leadsIdly(): boolean {
+    if (!this.serves || this.#logReplica?.isObserved !== false) return false;
+    return this.#waiting.size === 0 && this.intentWaits?.isEmpty === true && this.reservations?.isEmpty === true;
+  }
+
   /** See direct-reader.ts. The replica must lead. @internal */
   readDirectly(key: Uint8Array, hasCommitted: CommitTest): DirectAnswer | undefined {
     return this.#logReplica?.directReader.read(key, hasCommitted);

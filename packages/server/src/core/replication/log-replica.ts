@@ -360,6 +360,11 @@ export class LogReplica<T extends LogTypes> implements Replica {
     }
   }
 
+  /** Whether a watch or a local reader follows the applied state. */
+  get isObserved(): boolean {
+    return this.#seat.isObserved() || this.#reads.hasLocalReaders;
+  }
+
   get hasNearDeadline(): boolean {
     return this.#time.hasNearDeadline;
   }

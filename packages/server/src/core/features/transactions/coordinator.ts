@@ -40,6 +40,7 @@ export class Coordinator {
       sendToLeader: (request, waiter) => (this.#isStopped ? waiter.reply(STOPPED) : node.sendToLeader(request, waiter)),
       shareSync: (groups) => this.#mayShareSyncs() && node.shareSync(groups),
       postponeSync: (home) => (this.#mayShareSyncs() ? node.postponeSync(home) : undefined),
+      mayDelayFinish: (group) => this.#mayShareSyncs() && node.mayDelayFinish(group),
       admit: (replica, request, waiter) =>
         this.#isStopped ? waiter.reply(STOPPED) : node.admit(replica, request, waiter),
     };
@@ -74,6 +75,12 @@ export class Coordinator {
   /** The running transactions send nothing more. Each ends when its requests in flight are answered. */
   stop(): void {
     this.#isStopped = true;
+    this.#dependencies.finisher.sendDelayed();
+  }
+
+  /** Must precede the admission of every request at this node. */
+  beforeRequest(): void {
+    this.#dependencies.finisher.sendDelayed();
   }
 
   /** Takes a `distributed` command for a group that this node leads. */

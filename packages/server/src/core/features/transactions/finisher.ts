@@ -10,11 +10,13 @@
  *    repeated.
  * 5. The intents of a wide transaction are often stale before it ends, and rules 3 and 4 would triple its finishes. So
  *    if one turn has that many finishes, each is left to do its work until it is answered or times out.
+ * 6. If this node leads all participants of a lone transaction, and nothing waits there, the finishes wait for the
+ *    node's next request, for at most `DELAY_MS_MAX`. They then share its sync, and often its entries.
  *
  * State: the fates to send, the commit records to forget, and the requests of rules 3 to 5 in flight. All of it is
  * volatile.
  */
-import type { GroupId, GroupReply, Version } from '@kvorum/common';
+import type { CancelTimer, GroupId, GroupReply, Version } from '@kvorum/common';
 import { NO_KEY } from '@kvorum/common';
 import type { Fates, IntentId, TwoPhaseCommand } from '@kvorum/common/internal';
 import { INTENTS_PER_GROUP_MAX, NARROW, PARTS_HOME } from '@kvorum/common/internal';
@@ -37,11 +39,17 @@ export const FORGET_ROUNDS = 15;
 const FORGET_RECORDS = 256;
 /** From this round on, they are forgotten along with the next finishes, which saves their sync. */
 const FORGET_ALONG_ROUNDS = 10;
+/** Enough for a client on the same network to get its reply, and to send its next transaction. */
+const DELAY_MS_MAX = 10;
 
 export class Finisher {
   readonly #host: TransactionHost;
   readonly #fates: Fate[] = [];
   readonly #onSent: (() => void)[] = [];
+  /** Whether the fates leave at the end of this turn. */
+  #isDue = false;
+  /** Defined while the fates wait under rule 6. */
+  #cancelDelay: CancelTimer | undefined;
   /** The commit records whose intent is applied, by its name. */
   readonly #applied = new Map<string, HomeRecord>();
   #roundsUnforgotten = 0;
@@ -104,19 +112,42 @@ export class Finisher {
     if (this.#roundsUnforgotten >= FORGET_ROUNDS || this.#applied.size >= FORGET_RECORDS) this.#forget();
   }
 
-  /** Rule 1. */
+  /** Rules 1 and 6. */
   #queue(fate: Fate): void {
-    if (this.#fates.push(fate) > 1) return;
-    this.#host.clock.defer(() => {
-      const batches = batchesOf(this.#fates.splice(0), ({ group }) => group);
-      const homes = this.#roundsUnforgotten >= FORGET_ALONG_ROUNDS ? this.#forget() : [];
-      this.#host.shareSync([...new Set([...batches.map(([{ group }]) => group), ...homes])]);
-      for (const batch of batches) {
-        if (batches.length < NARROW.partitionsMax) this.#finishAll(batch[0].group, batch);
-        else this.#finishWide(batch[0].group, batch);
-      }
-      for (const done of this.#onSent.splice(0)) done();
-    });
+    this.#fates.push(fate);
+    if (this.#isDue) return;
+    const { clock } = this.#host;
+    if (this.#host.mayDelayFinish(fate.group)) {
+      this.#cancelDelay ??= clock.setTimer(DELAY_MS_MAX, () => this.sendDelayed());
+      return;
+    }
+    this.#endDelay();
+    this.#isDue = true;
+    clock.defer(() => this.#sendFates());
+  }
+
+  /** Sends the finishes that wait under rule 6, ahead of whatever this node sends to their groups next. */
+  sendDelayed(): void {
+    if (this.#cancelDelay === undefined) return;
+    this.#endDelay();
+    this.#sendFates();
+  }
+
+  #endDelay(): void {
+    this.#cancelDelay?.();
+    this.#cancelDelay = undefined;
+  }
+
+  #sendFates(): void {
+    this.#isDue = false;
+    const batches = batchesOf(this.#fates.splice(0), ({ group }) => group);
+    const homes = this.#roundsUnforgotten >= FORGET_ALONG_ROUNDS ? this.#forget() : [];
+    this.#host.shareSync([...new Set([...batches.map(([{ group }]) => group), ...homes])]);
+    for (const batch of batches) {
+      if (batches.length < NARROW.partitionsMax) this.#finishAll(batch[0].group, batch);
+      else this.#finishWide(batch[0].group, batch);
+    }
+    for (const done of this.#onSent.splice(0)) done();
   }
 
   /** Rule 5. */

@@ -3,7 +3,7 @@ import type { Clock, GroupId, GroupRequest, Layout } from '@kvorum/common';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 
 export interface TransactionHost {
-  readonly clock: Pick<Clock, 'defer' | 'monotonicMs'>;
+  readonly clock: Pick<Clock, 'defer' | 'monotonicMs' | 'setTimer'>;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   layout(): Layout;
   /** The memory that the parts of a large transaction may take. */
@@ -22,6 +22,8 @@ export interface TransactionHost {
    * releases the follower if none has come.
    */
   postponeSync(home: GroupReplica): (() => void) | undefined;
+  /** Whether this node leads the group, and no request or watch at any replica could wait for an intent. */
+  mayDelayFinish(group: GroupId): boolean;
   /** Hands the request to this node's replica, and never forwards it. */
   admit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void;
 }

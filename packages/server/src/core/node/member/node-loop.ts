@@ -129,6 +129,11 @@ export class NodeLoop {
     if (this.#committing !== undefined) this.#committing.needsTurn = true;
   }
 
+  /** Whether a reader or a watch at the peer awaits this node's decisions. @internal */
+  isAwaitedBy(peer: NodeId): boolean {
+    return this.#decisionRequests.isAwaitedBy(peer, this.#ports.clock.monotonicMs());
+  }
+
   /** A peer awaits this node's decisions. @internal */
   onDecisionRequest(from: NodeId): void {
     this.#decisionRequests.onRequest(from, this.#ports.clock.monotonicMs());
@@ -345,8 +350,7 @@ export class NodeLoop {
     const isDecision = replica.writeMessage(frame.writer, message);
     frame.writer.endSized(start);
     if (!isDecision) this.#hurry(frame);
-    else if (frame.waitsFor === 'round' && this.#decisionRequests.isAwaitedBy(to, this.#ports.clock.monotonicMs()))
-      frame.waitsFor = 'commit';
+    else if (frame.waitsFor === 'round' && this.isAwaitedBy(to)) frame.waitsFor = 'commit';
   }
 
   /**

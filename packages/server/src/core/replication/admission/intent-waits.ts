@@ -75,6 +75,10 @@ export class IntentWaits {
     return this.#revisions[STALE_ROUNDS] ?? 0;
   }
 
+  get isEmpty(): boolean {
+    return this.#waits.length === 0;
+  }
+
   get requests(): GroupRequest[] {
     return this.#waits.map(({ request }) => request);
   }

@@ -211,6 +211,7 @@ export class LoneGroups {
         replicas: this.replicas,
         layout: () => this.layout,
         shareSync: () => undefined,
+        mayDelayFinish: () => false,
         partBytesMax: () => 64 * 1024,
         announceLargeRequest: () => undefined,
         sendToLeader: (request, waiter) =>

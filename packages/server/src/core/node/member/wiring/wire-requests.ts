@@ -46,8 +46,10 @@ export function wireRequests({ ports, options, loop, upcalls }: Wiring, shared: 
     loop,
   });
 
-  const admit: RouterHost['admit'] = (replica, request, waiter, type) =>
+  const admit: RouterHost['admit'] = (replica, request, waiter, type) => {
+    transactions.beforeRequest();
     admitRequest(stages, replica, request, waiter, type);
+  };
   const waves = new SyncWaves(shared, incarnation * IDS_PER_INCARNATION);
   const transactions = new Coordinator(
     {
@@ -55,6 +57,12 @@ export function wireRequests({ ports, options, loop, upcalls }: Wiring, shared: 
       admit,
       shareSync: (groups) => waves.start(groups),
       postponeSync: (home) => waves.giveNotice(home),
+      mayDelayFinish: (group) => {
+        const replica = replicas.get(group);
+        return (
+          replica?.leadsIdly === true && !replica.hosts.some((host) => host !== options.self && loop.isAwaitedBy(host))
+        );
+      },
       partBytesMax: () => budgets.partBytesMax,
       announceLargeRequest: () => liveness.announceLargeRequest(),
     },
