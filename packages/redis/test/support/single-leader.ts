@@ -6,7 +6,8 @@ import { SimulatedGateways } from './simulated-gateways.ts';
 /** `keys` has one key of each partition. */
 export function startSingleLeader(partitions: number) {
   const scenario = { name: 'single', summary: '', seconds: 0, nodes: 3, partitions, hasSingleLeader: true };
-  const run = new Run({ ...scenario, run: () => undefined }, { seed: 1, seconds: 0 });
+  const pace = { turnUsMax: 0, commitUs: [500, 500] } as const;
+  const run = new Run({ ...scenario, ...pace, run: () => undefined }, { seed: 1, seconds: 0 });
   run.form();
   const names = Array.from({ length: 20 * partitions }, (_, place) => `q:${place}`);
   const keyOfGroup = new Map(names.map((name) => [groupOfKey(run.roster.layout, mapKeyToBytes(name)), name]));
