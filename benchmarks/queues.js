@@ -7,11 +7,20 @@ import { benchmark, builtCheckout, names, positiveInteger } from './lib/flags.js
 import { untilQuiet } from './lib/processes.js';
 import { alternate, medians, ratios } from './lib/statistics.js';
 import { showSpread, table } from './lib/table.js';
-import { addJobs, backlog, loneConsumer, loneEval, loneHset, pacedJobs } from './queues/loads.js';
+import {
+  addJobs,
+  backlog,
+  crowdOfHsets,
+  loneConsumer,
+  loneEval,
+  loneHset,
+  loneSet,
+  pacedJobs,
+} from './queues/loads.js';
 import { kvorumStore, postgresStore, redisStore } from './queues/stores.js';
 
-const SERIAL_JOBS = 200;
-const WARM_UP_TURNS = 2;
+const SERIAL_JOBS = 500;
+const WARM_UP_TURNS = 3;
 
 const loads = {
   concurrent: { title: 'Concurrent jobs', isQueue: true, run: (side) => backlog(side, flags) },
@@ -21,32 +30,41 @@ const loads = {
     run: (side) => backlog(side, { jobs: SERIAL_JOBS, concurrency: 1 }),
   },
   paced: { title: '10 jobs a second', isQueue: true, run: pacedJobs },
+  set: { title: 'Lone SET', run: loneSet },
   hset: { title: 'Lone HSET', run: loneHset },
   eval: { title: 'Lone EVAL', run: loneEval },
   consumer: { title: 'Lone XREADGROUP and XACK', run: loneConsumer },
+  crowd: { title: 'HSETs of many connections', run: crowdOfHsets },
 };
 
 const flags = benchmark('queues', 'Measures BullMQ and lone Redis commands. Needs redis-server and PostgreSQL.')
   .option('--loads <names>', `the loads to run, of ${Object.keys(loads).join(', ')}`, names(Object.keys(loads)))
+  .option('--single-leader', "give this checkout's cluster a single leader, and connect to that node")
   .option('--other <checkout>', 'a built checkout of Kvorum to measure beside this one', builtCheckout)
   .option('--concurrency <n>', 'of each worker of the concurrent load', positiveInteger, 100)
   .option('--jobs <n>', 'in a turn of the concurrent load', positiveInteger, 5000)
   .option('--backlog <n>', 'jobs that wait in the long queue of the concurrent load', positiveInteger, 100_000)
   .option('--partitions <n>', 'of the cluster', positiveInteger, 12)
-  .option('--turns <n>', 'of each side, after two to warm up', positiveInteger, 5)
+  .option('--turns <n>', 'of each side, after three to warm up', positiveInteger, 5)
   .parse()
   .opts();
 
 const chosen = (flags.loads ?? Object.keys(loads)).map((name) => loads[name]);
 const { partitions } = flags;
-const kvorum = await kvorumStore({ partitions });
-const single = await kvorumStore({ partitions, hasSingleLeader: true });
+const kvorum = await kvorumStore({ partitions, hasSingleLeader: flags.singleLeader });
 const other = flags.other === undefined ? undefined : await kvorumStore({ partitions, checkout: flags.other });
 const redis = await redisStore();
 const postgres = chosen.some(({ isQueue }) => isQueue) ? await postgresStore() : undefined;
-const stores = [kvorum, single, other, redis, postgres].filter((store) => store !== undefined);
+const stores = [kvorum, other, redis, postgres].filter((store) => store !== undefined);
 
-const head = ['Added jobs/s', 'Operations/s', 'p50 ms', 'CPU ms per operation', 'Node turns per operation'];
+const head = [
+  'Added jobs/s',
+  'Operations/s',
+  'p50 ms',
+  'CPU ms per operation',
+  'Of the busiest main thread',
+  'Node turns per operation',
+];
 const row = table(['Load', 'Store', ...head, 'Compared with', 'Speed ratio (quartiles)'], 2);
 for (const load of chosen) {
   const sides = await sidesOf(load);
@@ -59,10 +77,10 @@ for (const load of chosen) {
   await alternate(sides, WARM_UP_TURNS, measure);
   const turns = await alternate(sides, flags.turns, measure);
   for (const [index, { title, base = '' }] of sides.entries()) {
-    const { added, perSecond, medianMs, cpuMs, nodeTurns } = medians(turns[index]);
+    const { added, perSecond, medianMs, cpuMs, busiestMs, nodeTurns } = medians(turns[index]);
     const ofBase = turns[sides.findIndex((side) => side.title === base)];
     const ratio = ofBase ? showSpread(ratios(turns[index], ofBase, 'speed')) : '';
-    row(load.title, title, added, perSecond, medianMs, cpuMs, nodeTurns, base, ratio);
+    row(load.title, title, added, perSecond, medianMs, cpuMs, busiestMs, nodeTurns, base, ratio);
   }
 }
 await Promise.all(stores.map(({ stop }) => stop()));
@@ -75,7 +93,6 @@ async function sidesOf(load) {
   if (load.isQueue) sides.push(sideOf('PostgreSQL', postgres));
   sides.push(sideOf('Kvorum', kvorum, peer));
   if (other !== undefined) sides.push(sideOf(path.basename(flags.other), other, 'Kvorum'));
-  sides.push(sideOf('Kvorum, single leader', single, other === undefined ? peer : path.basename(flags.other)));
   if (load.isQueue) sides.push(sideOf('Kvorum, with a tag', kvorum, peer, '{q}'));
   if (load !== loads.concurrent) return sides;
 

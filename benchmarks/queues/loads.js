@@ -11,6 +11,9 @@ const JOB = { name: 'mail', data: { to: 'user@example.com', text: 'x'.repeat(100
 const BULK_JOBS = 500;
 const PACED = { rate: 10, seconds: 4, concurrency: 5, timeoutMs: 60_000 };
 const LONE_CALLS = 2000;
+const CROWD = { connections: 96, calls: 20_000, keys: 10_000 };
+/** So many keys that a lone command meets every partition, whichever node leads it. */
+const LONE_KEYS = 100;
 const INCREMENT = "return redis.call('HINCRBY', KEYS[1], 'count', 1)";
 
 /** Returns the number of jobs added per second. */
@@ -70,12 +73,17 @@ export async function pacedJobs(side) {
   return figures;
 }
 
+/** A SET reads nothing, so no command that writes can be faster. */
+export function loneSet(side) {
+  return lone(side, async (redis) => () => redis.set(randomKey('text', LONE_KEYS), Math.random()));
+}
+
 export function loneHset(side) {
-  return lone(side, async (redis) => () => redis.hset('hash', 'field', Math.random()));
+  return lone(side, async (redis) => () => redis.hset(randomKey('hash', LONE_KEYS), 'field', Math.random()));
 }
 
 export function loneEval(side) {
-  return lone(side, async (redis) => () => redis.eval(INCREMENT, 1, 'counters'));
+  return lone(side, async (redis) => () => redis.eval(INCREMENT, 1, randomKey('counters', LONE_KEYS)));
 }
 
 /** An operation reads one entry of a stream, and acknowledges it. */
@@ -89,6 +97,28 @@ export function loneConsumer(side) {
       await redis.xack('stream', 'group', id);
     };
   });
+}
+
+/** Many connections send HSETs, and each waits for its reply. */
+export async function crowdOfHsets(side) {
+  const { connections, calls, keys } = CROWD;
+  const { bestClients } = side.store;
+  const open = (_, place) => new Redis({ ...bestClients[place % bestClients.length].connection, lazyConnect: true });
+  const crowd = Array.from({ length: connections }, open);
+  await Promise.all(crowd.map((redis) => redis.connect()));
+  let started = 0;
+  const keepSending = async (redis) => {
+    while (started++ < calls) await redis.hset(randomKey('crowd', keys), 'field', Math.random());
+  };
+  const figures = await withCosts(side, calls, async () => ({
+    perSecond: (1000 * calls) / (await millisecondsOf(() => Promise.all(crowd.map(keepSending)))),
+  }));
+  await Promise.all(crowd.map((redis) => redis.quit()));
+  return figures;
+}
+
+function randomKey(prefix, count) {
+  return `${prefix}:${Math.floor(Math.random() * count)}`;
 }
 
 /** One connection waits for each reply. `prepare` resolves to the operation. */
@@ -110,9 +140,11 @@ async function withCosts({ store }, operations, run) {
   const before = await store.usage();
   const figures = await run();
   const after = await store.usage();
+  const mainUs = after.mainUs?.map((us, node) => us - before.mainUs[node]);
   return {
     ...figures,
     cpuMs: (after.cpuUs - before.cpuUs) / 1000 / operations,
+    busiestMs: mainUs === undefined ? undefined : Math.max(...mainUs) / 1000 / operations,
     nodeTurns: (after.turns - before.turns) / operations,
   };
 }

@@ -1,12 +1,13 @@
 /**
  * The stores that the queue benchmark compares. `clients` has BullMQ's arguments for each server that takes clients,
- * and `usage` returns what the servers have spent so far.
+ * `bestClients` has those over which many connections should spread, and `usage` returns what the servers have spent so
+ * far.
  */
 import { createPostgresBackend } from 'bullmq';
 import { Cluster } from '../lib/cluster.js';
 import { until } from '../lib/load.js';
 import { startPostgres } from '../lib/postgres.js';
-import { cpuUsWithChildren, HOST } from '../lib/processes.js';
+import { cpuUsWithChildren, HOST, usageOf } from '../lib/processes.js';
 import { startRedisServer } from '../lib/redis-server.js';
 
 const atPort = (port) => ({ connection: { host: HOST, port } });
@@ -16,12 +17,15 @@ export async function kvorumStore({ partitions, checkout, hasSingleLeader = fals
   const cluster = await Cluster.start({ partitions, checkout, flags: ['--redis-port', 0] });
   if (hasSingleLeader) await leadFromFirstNode(cluster, partitions);
   const statuses = await Promise.all(cluster.founders.map((node) => cluster.status(node)));
+  const clients = statuses.map(({ redisPort }) => atPort(redisPort));
   return {
     pids: cluster.pids,
-    clients: statuses.map(({ redisPort }) => atPort(redisPort)),
+    clients,
+    bestClients: hasSingleLeader ? clients.slice(0, 1) : clients,
     async usage() {
       const metric = await cluster.metrics();
-      return { cpuUs: cpuUsWithChildren(cluster.pids), turns: metric('turn_duration_seconds_count') };
+      const mainUs = cluster.pids.map((pid) => usageOf(pid).mainUs);
+      return { cpuUs: cpuUsWithChildren(cluster.pids), mainUs, turns: metric('turn_duration_seconds_count') };
     },
     stop: () => cluster.stop(),
   };
@@ -36,7 +40,8 @@ async function leadFromFirstNode(cluster, partitions) {
 
 export async function redisStore() {
   const { port, pids, stop } = await startRedisServer();
-  return { pids, clients: [atPort(port)], usage: async () => ({ cpuUs: cpuUsWithChildren(pids) }), stop };
+  const clients = [atPort(port)];
+  return { pids, clients, bestClients: clients, usage: async () => ({ cpuUs: cpuUsWithChildren(pids) }), stop };
 }
 
 export async function postgresStore() {
