@@ -56,11 +56,11 @@ it('a job from a backlog takes at most 16 turns', async () => {
   expect(await turnsPer(nextJob)).toBeLessThanOrEqual(16);
 });
 
-it('a job that finds its worker waiting takes at most 95 turns', async () => {
+it('a job that finds its worker waiting takes at most 88 turns', async () => {
   const { turnsPer, startWorker } = start();
   const { queue, worker } = startWorker(5);
   void worker.run();
   const interval = () => new Promise((resolve) => setTimeout(resolve, JOB_INTERVAL_MS));
   const runJob = () => Promise.all([once(worker, 'completed'), queue.add('job', {}), interval()]);
-  expect(await turnsPer(runJob)).toBeLessThanOrEqual(95);
+  expect(await turnsPer(runJob)).toBeLessThanOrEqual(88);
 });

@@ -1,6 +1,9 @@
 /** Mutants of the Redis gateway's transactions, and of the direct reads that they use. */
 
-const chaos = { file: 'packages/redis/test/chaos.ci.test.ts', title: 'Redis clients see a serial order under faults' };
+const chaos = {
+  file: 'packages/redis/test/gateway-chaos.ci.test.ts',
+  title: 'Redis clients see a serial order under faults',
+};
 const atNode = (title) => ({ file: 'packages/server/test/core/node/direct-reads.test.ts', title });
 const atGateway = (title) => ({ file: 'packages/redis/test/direct-reads.test.ts', title });
 

@@ -22,7 +22,9 @@ export interface DirectReads {
   confirm(read: DirectRead, done: (leads: boolean) => void): void;
 }
 
-/** How long a confirmation may take. A leader whose disk hangs never answers, and an ordinary read finds its successor. */
+/**
+ * How long a confirmation may take. A leader whose disk hangs never answers, and an ordinary read finds its successor.
+ */
 const CONFIRMATION_MS_MAX = 500;
 
 export function isDirect(read: RecordRead | undefined): read is DirectRead {

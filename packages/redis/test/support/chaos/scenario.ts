@@ -59,6 +59,6 @@ function describeFailure({ options: { seed }, nemesis }: Run, complaints: readon
   const faults = nemesis.deeds.map(
     ({ atMs, kind, processes, text }) => `fault at ${atMs} ms: ${kind}, ${processes.map(processName).join()}: ${text}`,
   );
-  const replay = `replay with: SEEDS=${seed} npx vitest run redis/test/chaos.release`;
+  const replay = `replay with: SEEDS=${seed} npx vitest run gateway-chaos.release`;
   return [`seed ${seed}, ${complaints.join('\n')}`, ...faults, replay].join('\n');
 }
