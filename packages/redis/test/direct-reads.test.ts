@@ -1,5 +1,7 @@
 /** A gateway reads the partitions that its node leads by a function call, and lets no reply rest on a stale read. */
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, expect, it, vi } from 'vitest';
+import { Attempt } from '../src/execution/transaction/attempt.ts';
 import { Residents } from '../src/execution/transaction/residents.ts';
 import { ScriptLock } from '../src/execution/transaction/script-lock.ts';
 import { startSingleLeader } from './support/single-leader.ts';
@@ -65,4 +67,36 @@ it('answers nothing from the state of a deposed leader, and takes no script lock
   expect([Array(4).fill('2'), Array(4).fill('3')]).toContainEqual(values);
   expect(counted).toBe(3);
   expect(lock).not.toHaveBeenCalled();
+});
+
+it('gives a write a higher version than everything that its caller has read directly', async () => {
+  const { cluster, redis, leader, keys, time } = await start();
+  const [busy, quiet] = keys;
+  const native = cluster.clientAt(leader);
+  await time.until(Promise.all(Array.from({ length: 100 }, () => native.put(busy, 'text'))));
+  await time.until(redis.strlen(busy));
+  await time.until(redis.set(quiet, 'later'));
+  const [read, written] = await time.until(native.getMany([busy, quiet]));
+  expect(written.version).toBeGreaterThan(read.version);
+});
+
+it('reads a key that keeps changing in at most two attempts', async () => {
+  const { cluster, redis, leader, time } = await start();
+  const native = cluster.clientAt(leader);
+  let isReading = true;
+  const keepWriting = async () => {
+    while (isReading) await native.put('hot', 'text');
+  };
+  const writers = Array.from({ length: 8 }, (_, place) => delay(place).then(keepWriting));
+  await time.pass(20);
+  const run = vi.spyOn(Attempt.prototype, 'run');
+  const attempts = [];
+  for (let reads = 0; reads < 50; reads += 1) {
+    run.mockClear();
+    expect(await time.until(redis.eval("return redis.call('strlen', KEYS[1])", 1, 'hot'))).toBe(4);
+    attempts.push(run.mock.calls.length);
+  }
+  isReading = false;
+  await time.until(Promise.all(writers));
+  expect(Math.max(...attempts)).toBe(2);
 });

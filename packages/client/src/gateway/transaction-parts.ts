@@ -201,6 +201,11 @@ export class TransactionParts {
     this.#context.core.awaitOutcomes(waitMs);
   }
 
+  /** Makes every later write of the client get a version above `revision`. */
+  goBeyond(revision: Version): void {
+    this.#context.core.goBeyond(revision);
+  }
+
   stopAwaiting(matches: WriteFilter): void {
     this.#context.core.stopAwaiting(matches);
   }

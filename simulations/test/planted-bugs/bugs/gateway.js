@@ -85,14 +85,14 @@ export const gatewayBugs = [
     'A direct read returns the old value of a key that an intent writes.',
     'DirectReader.read',
     'intent === undefined',
-    'intent === undefined || !hasCommitted(intent)',
+    'intent === undefined || decisionOf(intent) === undefined',
   ),
   mutant(
     'direct-read-of-undecided-intent',
     'A direct read returns the write of an intent that may still abort.',
     'DirectReader.read',
-    'hasCommitted(intent)',
-    'true',
+    'decisionOf(intent)',
+    'intent.base',
   ),
   mutant(
     'direct-read-of-overdue-key',
@@ -140,5 +140,13 @@ export const gatewayBugs = [
     '!reads.every(({ group }) => confirmed.has(group))',
     'false',
     atGateway('takes no script lock because of it'),
+  ),
+  mutant(
+    'direct-read-outside-session',
+    'A write may get a lower version than a key that its caller has read directly.',
+    'inSessionOf',
+    'parts.goBeyond(read.latestRevision)',
+    'parts.goBeyond(0)',
+    atGateway('gives a write a higher version than everything that its caller has read directly'),
   ),
 ];

@@ -2,13 +2,15 @@
  * The port through which a gateway reads the partitions that its node leads, by a function call. A _direct read_ takes
  * no round of messages, but is stale if the node has been deposed and does not know it yet. Stateless.
  */
-import type { RecordRead } from '@kvorum/client/internal';
-import type { GroupId } from '@kvorum/common';
+import type { RecordRead, TransactionParts } from '@kvorum/client/internal';
+import type { GroupId, Version } from '@kvorum/common';
 
 /** @internal */
 export interface DirectRead extends RecordRead {
   /** Whether the value is the write of a committed intent, which `served.revision` does not include yet. */
   readonly isFromIntent: boolean;
+  /** The highest revision, in any partition, that the value depends on. */
+  readonly latestRevision: Version;
 }
 
 /** The direct reads of one caller, with that caller's rights. @internal */
@@ -29,6 +31,18 @@ const CONFIRMATION_MS_MAX = 500;
 
 export function isDirect(read: RecordRead | undefined): read is DirectRead {
   return read !== undefined && 'isFromIntent' in read;
+}
+
+/** Makes the reads part of the client's session, so that its later writes follow them in the causal order. */
+export function inSessionOf(parts: TransactionParts, directReads: DirectReads): DirectReads {
+  return {
+    read(key) {
+      const read = directReads.read(key);
+      if (read !== undefined) parts.goBeyond(read.latestRevision);
+      return read;
+    },
+    confirm: (read, done) => directReads.confirm(read, done),
+  };
 }
 
 /** Confirms the leaders of all reads in one round. Resolves with the partitions that the node still leads. */

@@ -142,11 +142,12 @@ export class Reader {
    * reader with their values at a later instant, and the keys that have changed.
    */
   async settle(keys: readonly string[], withTtl: boolean, mayPause: boolean): Promise<NewerSnapshot | undefined> {
+    const isWhole = !this.hasStalePage && !this.#hasSeparateTtl;
+    if (isWhole && keys.every((key) => this.#snapshotKeys?.has(key))) return undefined;
     const records = keys.map((key) => this.#records.get(key));
     let earlier: RecordRead[] | undefined;
-    if (records.every(isLinearizable) && !this.hasStalePage && !this.#hasSeparateTtl) {
+    if (isWhole && records.every(isLinearizable)) {
       if (isSnapshot(records)) return undefined;
-      if (keys.every((key) => this.#snapshotKeys?.has(key))) return undefined;
       earlier = records;
     } else {
       const uses = keys.map((key, at) => ({ key, version: this.values.get(key)?.version, read: records[at] }));

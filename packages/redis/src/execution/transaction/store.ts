@@ -18,6 +18,7 @@ import type { Reply } from '../../resp/reply.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
 import type { Services } from '../../services/services.ts';
 import type { DirectReads } from './direct-reads.ts';
+import { inSessionOf } from './direct-reads.ts';
 import { HotKeys } from './hot-keys.ts';
 import type { Hold, ReadBudget } from './read-budget.ts';
 
@@ -69,13 +70,13 @@ export class Store {
     answerCommand: CommandAnswerer,
     directReads?: DirectReads,
   ) {
-    this.directReads = directReads;
     this.answerCommand = answerCommand;
     this.services = services;
     this.account = account;
     this.budget = budget;
     this.client = client;
     this.parts = transactionPartsOf(client);
+    this.directReads = directReads && inSessionOf(this.parts, directReads);
   }
 
   /** Whether a quota has lately refused one of the caller's transactions. */

@@ -5,17 +5,20 @@
  * Invariant: a key is read only if the same `get` from the caller would be authorized and valid. Any other read is
  * declined, and the caller's ordinary request then gets the refusal.
  */
-import type { Credential, GroupId, GroupRequest, Served } from '@kvorum/common';
+import type { Credential, GroupId, GroupRequest, Served, Version } from '@kvorum/common';
 import { groupOfKey } from '@kvorum/common';
-import type { CommitTest, DirectAnswer } from '../replication/reads/direct-reader.ts';
+import type { DecisionLookUp, DirectAnswer } from '../replication/reads/direct-reader.ts';
 import type { AccessControl } from './access/access-control.ts';
 import type { HostedGroups } from './member/hosted-groups.ts';
 
 /** @internal */
-export interface DirectRead extends DirectAnswer {
+export interface DirectRead extends Omit<DirectAnswer, 'decidedAt'> {
   readonly key: Uint8Array;
   readonly group: GroupId;
+  readonly isFromIntent: boolean;
   readonly served: Served;
+  /** The highest revision, in any group, that the answer depends on. */
+  readonly latestRevision: Version;
 }
 
 interface Host {
@@ -44,13 +47,14 @@ export class DirectReads {
     if (!this.#host.access.allows(this.#credential, { type: 'group', forward: false, request })) return undefined;
     if (groups.router.check(request) !== undefined) return undefined;
     // A commit record proves the commit, even at a follower of the intent's home.
-    const hasCommitted: CommitTest = ({ home, revision }) =>
-      groups.replicas.get(home)?.logState?.coordination?.decisions.recordOf({ group, revision }) !== undefined;
-    const answer = replica.readDirectly(key, hasCommitted);
+    const decisionOf: DecisionLookUp = ({ home, revision }) =>
+      groups.replicas.get(home)?.logState?.coordination?.decisions.recordOf({ group, revision })?.decidedAt;
+    const answer = replica.readDirectly(key, decisionOf);
     if (answer === undefined) return undefined;
-    const { found, removedVersionMax, isFromIntent } = answer;
+    const { found, removedVersionMax, decidedAt } = answer;
     const served = { node: groups.self, ballot: replica.term.number, revision: replica.logState.revision };
-    return { key, found, group, served, removedVersionMax, isFromIntent };
+    const latestRevision = Math.max(served.revision, decidedAt ?? 0);
+    return { key, found, group, served, removedVersionMax, isFromIntent: decidedAt !== undefined, latestRevision };
   }
 
   /**

@@ -19,7 +19,7 @@ import { DeprecatedGroupView } from './deprecated-group-view.ts';
 import type { DecisionGate } from './decision-gate.ts';
 import { LogReplica } from './log-replica.ts';
 import { noServices } from './node-services.ts';
-import type { CommitTest, DirectAnswer } from './reads/direct-reader.ts';
+import type { DecisionLookUp, DirectAnswer } from './reads/direct-reader.ts';
 import type {
   AppliedState,
   LogPosition,
@@ -198,8 +198,8 @@ export class GroupReplica extends DeprecatedGroupView {
   }
 
   /** See direct-reader.ts. The replica must lead. @internal */
-  readDirectly(key: Uint8Array, hasCommitted: CommitTest): DirectAnswer | undefined {
-    return this.#logReplica?.directReader.read(key, hasCommitted);
+  readDirectly(key: Uint8Array, decisionOf: DecisionLookUp): DirectAnswer | undefined {
+    return this.#logReplica?.directReader.read(key, decisionOf);
   }
 
   /** Whether this replica needs another node's decision as soon as it is made. @internal */

@@ -26,11 +26,12 @@ export interface DirectAnswer {
   readonly found: Versioned | undefined;
   /** For an absent key: no key that the group has removed had a higher version. */
   readonly removedVersionMax: Version | undefined;
-  /** Whether the answer is the write of a committed intent, which the group's revision does not include yet. */
-  readonly isFromIntent: boolean;
+  /** If the answer is the write of an intent, which the group has not applied yet: the revision of its commit. */
+  readonly decidedAt?: Version;
 }
 
-export type CommitTest = (intent: Intent) => boolean;
+/** Returns the revision at which the intent's home has committed it; undefined unless that is known. */
+export type DecisionLookUp = (intent: Intent) => Version | undefined;
 
 export class DirectReader {
   readonly #seat: LogSeat;
@@ -49,13 +50,16 @@ export class DirectReader {
   }
 
   /** Returns undefined if the reader declines. The replica must lead. */
-  read(key: Uint8Array, hasCommitted: CommitTest): DirectAnswer | undefined {
+  read(key: Uint8Array, decisionOf: DecisionLookUp): DirectAnswer | undefined {
     const { coordination, applied, isBeingReplaced } = this.#state;
     if (coordination === undefined || isBeingReplaced || applied.index < this.#electedAtIndex) return undefined;
     return this.#seat.readScheduler?.tryNow((nowMs) => {
       const intent = writerOf(key, coordination);
       if (intent === undefined) return this.#readStored(key, nowMs);
-      return hasCommitted(intent) ? this.#readIntent(key, intent, nowMs) : undefined;
+      const decidedAt = decisionOf(intent);
+      if (decidedAt === undefined) return undefined;
+      const answer = this.#readIntent(key, intent, nowMs);
+      return answer && { ...answer, decidedAt };
     });
   }
 
@@ -66,8 +70,8 @@ export class DirectReader {
     const answer = this.#state.query({ type: 'get', key }, now);
     invariant(answer.type === 'value', 'a get is answered with a value');
     if (now.needsTick === true) return undefined;
-    if (answer.found !== undefined) return present(answer.found, false);
-    return { found: undefined, removedVersionMax: this.#removedVersionMax(key), isFromIntent: false };
+    if (answer.found !== undefined) return present(answer.found);
+    return { found: undefined, removedVersionMax: this.#removedVersionMax(key) };
   }
 
   #readIntent(key: Uint8Array, { revision, writes }: Intent, nowMs: number): DirectAnswer | undefined {
@@ -77,12 +81,12 @@ export class DirectReader {
     if (record === undefined) {
       // The group has not counted this removal yet.
       const removedVersionMax = Math.max(revision, this.#removedVersionMax(key));
-      return { found: undefined, removedVersionMax, isFromIntent: true };
+      return { found: undefined, removedVersionMax };
     }
     // An intent keeps a touch without its value, and its keys do not expire before it finishes.
     const isTouch = record.version !== revision;
     const mayBeDue = record.lease !== undefined || (record.deadlineMs ?? Infinity) <= this.#time.logMs(nowMs);
-    return isTouch || mayBeDue ? undefined : present(record, true);
+    return isTouch || mayBeDue ? undefined : present(record);
   }
 
   #removedVersionMax(key: Uint8Array): Version {
@@ -99,6 +103,6 @@ function writerOf(key: Uint8Array, { intents }: CoordinationView): Intent | unde
 }
 
 /** Copies the value, because the caller keeps it beyond this turn. */
-function present({ version, value }: Versioned, isFromIntent: boolean): DirectAnswer {
-  return { found: { version, value: copyBytes(value) }, removedVersionMax: undefined, isFromIntent };
+function present({ version, value }: Versioned): DirectAnswer {
+  return { found: { version, value: copyBytes(value) }, removedVersionMax: undefined };
 }
