@@ -1,7 +1,9 @@
 /** The fields and sections of INFO. */
 import os from 'node:os';
+import { transactionPartsOf } from '@kvorum/client/internal';
+import { KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
-import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { KeyCounts } from '../src/services/key-counts.ts';
@@ -153,4 +155,20 @@ it('TTLs are counted only after the finalize, even if no key has changed since',
   await expect.poll(keysAndTtls, { timeout: WAIT_MS_MAX }).toEqual([1, 0]);
   layout = { ...layout, clusterVersion: 6 };
   expect(await keysAndTtls()).toEqual([1, 1]);
+});
+
+it("a first count trusts no revision of the node's own replicas, and is reported only once it is complete", async () => {
+  const fresh = await startTestCluster({ nodes: 1, partitions: 4 });
+  onTestFinished(() => fresh.close());
+  const client = await fresh.connect();
+  await Promise.all([...'abcdefgh'].map((key) => client.put(key, 'value')));
+  const own = new OwnCluster({ layout: () => client.layout, revisionOf: () => 0, connect: () => client });
+  const counts = new KeyCounts(own, new Revisions(own, new MemberReports(own)));
+  const parts = Object.getPrototypeOf(transactionPartsOf(client));
+  vi.spyOn(parts, 'countWithTtlsIn').mockImplementationOnce(() => {
+    throw new KvorumError('unavailable', 'the partition has no quorum');
+  });
+  expect(await counts.refresh(performance.now(), WAIT_MS_MAX)).toBe(false);
+  expect(await counts.refresh(performance.now() + 5000, WAIT_MS_MAX)).toBe(true);
+  expect(counts.read()[0]).toBe(8);
 });

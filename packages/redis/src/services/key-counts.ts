@@ -62,15 +62,20 @@ export class KeyCounts {
 
   /**
    * Starts a count unless the pause lasts, and waits until the count has ended or has run for `waitMs`. Returns whether
-   * the counts are recent enough to report.
+   * the counts are complete, and recent enough to report.
    */
   async refresh(nowMs: number, waitMs: number): Promise<boolean> {
     if (!this.#cluster.hasHiddenKeys) return true;
-    if (nowMs - this.#countedMs < this.#pauseMs) return true;
+    if (nowMs - this.#countedMs < this.#pauseMs) return this.#isComplete();
     this.#running ??= { sinceMs: nowMs, ended: this.#countTotals().finally(() => (this.#running = undefined)) };
     const { sinceMs, ended } = this.#running;
     await waitAtMost(ended, waitMs - (nowMs - sinceMs));
-    return nowMs - this.#countedMs < Math.max(USABLE_MS_MIN, 2 * this.#pauseMs);
+    return this.#isComplete() && nowMs - this.#countedMs < Math.max(USABLE_MS_MIN, 2 * this.#pauseMs);
+  }
+
+  /** Whether every partition has been counted. One that is unavailable keeps its last counts. */
+  #isComplete(): boolean {
+    return this.#cluster.groups.every((group) => this.#counts.has(group));
   }
 
   get #pauseMs(): number {
@@ -96,6 +101,10 @@ export class KeyCounts {
     await this.#revisions.refresh(0);
     const changed = this.#revisions.changedSince(this.#seen);
     const hidden = this.#revisions.changedSince(this.#seenHidden, 'hidden');
+    // The node's own replica may lag, so it cannot prove that a partition is empty.
+    for (const group of this.#cluster.groups) {
+      if (!this.#counts.has(group) && !changed.has(group)) changed.set(group, 0);
+    }
     await Promise.all(
       [...changed].map(([group, revision]) => this.#count(group, revision, hidden.get(group)).catch(ignoreOutage)),
     );

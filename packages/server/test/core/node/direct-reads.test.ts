@@ -13,6 +13,7 @@ import {
   token,
 } from '@kvorum/test-support/core/secured-cluster';
 import { b, put } from '@kvorum/test-support/core/values';
+import { CorruptRecord } from '../../../src/core/index.ts';
 
 const admin = token('admin');
 
@@ -49,6 +50,15 @@ it('declines at a follower, for an invalid key, and while the disk reads slowly'
   expect(readAt(cluster, leader, 'absent')).toMatchObject({ found: undefined, removedVersionMax: expect.any(Number) });
   Object.assign(cluster.server(leader).stateStorage, { isSlow: true });
   expect(readAt(cluster, leader, 'other')).toBeUndefined();
+});
+
+it('leaves a damaged record to the ordinary read', () => {
+  const { cluster, leader } = start();
+  const get = vi.spyOn(cluster.server(leader).stateStorage, 'get').mockImplementation(() => {
+    throw new CorruptRecord('a block has a wrong checksum');
+  });
+  expect(readAt(cluster, leader, 'stored')).toBeUndefined();
+  expect(get).toHaveBeenCalled();
 });
 
 it("declines once the turn's bytes are spent, until the next turn", () => {

@@ -7,10 +7,11 @@
  * 2. The disk is slow, other reads are parked, or the turn's time or bytes are spent.
  * 3. The key is due to expire, and no tick has removed it yet.
  * 4. An intent writes the key. The exception is an intent that is known to have committed: its write is the answer.
+ * 5. The storage fails. The ordinary read then fails within the node's loop, where damage stops the node.
  *
  * State: the length of the log at the latest election.
  */
-import type { Version, Versioned } from '@kvorum/common';
+import type { Answer, Version, Versioned } from '@kvorum/common';
 import { copyBytes, equalBytes } from '@kvorum/common';
 import type { LogTypes } from '@kvorum/consensus';
 import { invariant } from '@kvorum/consensus';
@@ -67,7 +68,13 @@ export class DirectReader {
     const { logMs, leaseMs } = this.#state.applied;
     const horizon = this.#time.readHorizon(nowMs);
     const now: QueryTime = horizon === undefined ? { logMs, leaseMs } : { logMs, leaseMs, horizon };
-    const answer = this.#state.query({ type: 'get', key }, now);
+    let answer: Answer;
+    try {
+      answer = this.#state.query({ type: 'get', key }, now);
+    } catch {
+      // Rule 5.
+      return undefined;
+    }
     invariant(answer.type === 'value', 'a get is answered with a value');
     if (now.needsTick === true) return undefined;
     if (answer.found !== undefined) return present(answer.found);
