@@ -25,7 +25,7 @@ interface Round {
   asked: number;
 }
 
-/** So few reads of a rarely read group can wait for a member that has become slow. */
+/** About this many read rounds of a rarely read group can wait for a member that has become slow. */
 const ROUNDS_PER_RACE = 8;
 
 const nobody: readonly NodeId[] = [];

@@ -2,8 +2,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, expect, it, vi } from 'vitest';
 import { Attempt } from '../src/execution/transaction/attempt.ts';
+import { Reader } from '../src/execution/transaction/reader.ts';
 import { Residents } from '../src/execution/transaction/residents.ts';
 import { ScriptLock } from '../src/execution/transaction/script-lock.ts';
+import { checkResultBytes } from '../src/resp/encode-reply.ts';
 import { startSingleLeader } from './support/single-leader.ts';
 
 const COUNT = "local n for _, key in ipairs(KEYS) do n = redis.call('incr', key) end return n";
@@ -67,6 +69,24 @@ it('answers nothing from the state of a deposed leader, and takes no script lock
   expect([Array(4).fill('2'), Array(4).fill('3')]).toContainEqual(values);
   expect(counted).toBe(3);
   expect(lock).not.toHaveBeenCalled();
+});
+
+it('does not refuse a request for the size of what a deposed leader has read', async () => {
+  const { run, cluster, redis, leader, keys, count, time } = await start();
+  run.nemesis.isolate(leader);
+  run.world.pause(leader);
+  await time.until(count(cluster.redisAt((leader + 1) % 3)));
+  const { load } = Reader.prototype;
+  vi.spyOn(Reader.prototype, 'load').mockImplementation(async function (...needs) {
+    await load.apply(this, needs);
+    // As if the old values exceeded the budget for reads.
+    if (this.values.get(keys[0])?.value === '1') checkResultBytes(Infinity);
+  });
+  const pending = redis.mget(...keys);
+  run.world.resume(leader);
+  await time.pass(50);
+  run.nemesis.heal();
+  expect(await time.until(pending)).toEqual(Array(4).fill('2'));
 });
 
 it('gives a write a higher version than everything that its caller has read directly', async () => {

@@ -12,6 +12,7 @@
  * 6. If it is still too large, it fails as `Oversized`, and runs again as a large request. So does one with many keys
  *    that runs out of time or memory, or keeps conflicting.
  * 7. An attempt that a quota has refused runs again, unless it has already found out whether it may use the slack.
+ * 8. An attempt that has read too much from a deposed leader runs again, because such a refusal is not validated.
  *
  * Invariant: the steps run again only after an attempt that certainly wrote nothing.
  */
@@ -137,8 +138,9 @@ class Transaction {
     return attempt.run(expected, this.#deadlineMs).catch((cause: unknown) => this.#onFailure(attempt, cause));
   }
 
-  /** Revises an attempt that has failed, by rule 5 or 7. Rethrows if neither applies. */
+  /** Revises an attempt that has failed, by rule 5, 7 or 8. Rethrows if none applies. */
   async #onFailure(attempt: Attempt, cause: unknown): Promise<Outcome> {
+    if (isTooLarge(cause) && (await attempt.reader.wasDeposed())) return { type: 'revised', steps: this.#steps };
     if (!isOverQuota(cause)) return this.#makeSmaller(attempt, cause);
     this.#host.store.noteQuotaRefusal();
     if (attempt.isAtQuota) throw cause;

@@ -75,6 +75,7 @@ export class Coordinator {
   /** The running transactions send nothing more. Each ends when its requests in flight are answered. */
   stop(): void {
     this.#isStopped = true;
+    // This ends the delay, and sends nothing. The next leaders repeat the finishes.
     this.#dependencies.finisher.sendDelayed();
   }
 

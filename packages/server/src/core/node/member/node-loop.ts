@@ -55,7 +55,7 @@ class CommitBatch {
 /** The next frame to a peer. */
 interface Frame {
   readonly writer: Writer;
-  /** Whose end the frame may wait for. Only a frame that holds nothing but decisions waits. */
+  /** The frame is sent at the end of this heartbeat round, commit or turn. Only decisions wait beyond the turn. */
   waitsFor: 'round' | 'commit' | 'turn';
 }
 
