@@ -5,7 +5,7 @@ const chaos = {
   title: 'Redis clients see a serial order under faults',
 };
 const atNode = (title) => ({ file: 'packages/server/test/core/node/direct-reads.test.ts', title });
-const atGateway = (title) => ({ file: 'packages/redis/test/direct-reads.test.ts', title });
+const atGateway = (title) => ({ file: 'packages/redis/test/direct-reads.ci.test.ts', title });
 
 function mutant(name, wrong, at, find, replace, test = chaos) {
   return { name, area: 'gateway', wrong, breaks: 'safety', test, edits: [{ at, find, replace }] };
