@@ -162,10 +162,8 @@ function begin(run: Run): { readonly leader: NodeId; readonly standIn: NodeId } 
   const preferred = random.chance(0.5) ? random.int(1, world.options.nodes) : undefined;
   run.setLeaders({ preferred });
   run.startLoad({ clients: 4, keys: 8, pauseMs: [0, 1000] });
-  // The nodes that have just transferred their groups would not do so again within this time.
-  world.runFor(leaderTransferPauseMs);
   const leader = preferred ?? 1;
-  requireLeader(run, leader, 0, 'after the setting');
+  requireLeader(run, leader, leaderTransferPauseMs, 'after the setting');
   return { leader, standIn: leader === 1 ? 2 : 1 };
 }
 

@@ -47,7 +47,7 @@ export const leaderBugs = [
     ...late,
     name: 'leaders-to-and-fro',
     wrong: 'A group is given back as often as its node returns.',
-    edits: [{ at: 'PreferredLeaders.successorOf', find: '< this.#timings.leaderTransferPauseMs', replace: '< 0' }],
+    edits: [{ at: 'PreferredLeaders.#isPaused', find: '< this.#timings.leaderTransferPauseMs', replace: '< 0' }],
   },
   {
     ...late,

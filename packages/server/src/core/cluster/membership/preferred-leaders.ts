@@ -14,8 +14,9 @@
  * Invariants, except for a node that is stopping or unfit:
  * - A group is transferred at most once per `leaderTransferPauseMs`, across changes of leader. This needs no messages:
  *   see `onOpened` and `onLeaderChanged`.
- * - With a single leader, that limit holds for each node's own transfers. Otherwise a failure soon after a transfer
- *   would leave the groups scattered for the rest of the pause.
+ * - With a single leader, that limit holds for each node's own transfers, and only until a higher-ranked member fails.
+ *   Otherwise a failure soon after a transfer would leave the groups scattered for the rest of the pause. Probation
+ *   limits how often the groups return to the member that failed.
  */
 import type { GroupId, Layout, NodeId, Timings } from '@kvorum/common';
 import { leaderOrder } from '@kvorum/common/internal';
@@ -108,7 +109,7 @@ export class PreferredLeaders {
     if (protocol.traits.leader !== 'one' || !serves || leader !== this.#self) return undefined;
     if (this.#isLeaving || isUnfit) return this.#anySuccessorOf(led, nowMs);
     this.#handoverRounds.delete(group);
-    if (nowMs - (this.#transferredMs.get(group) ?? -Infinity) < this.#timings.leaderTransferPauseMs) return undefined;
+    if (this.#isPaused(led, nowMs)) return undefined;
     return this.preferredMembers(members).find(
       (member) => judgePeer(this.#healthOf(member), nowMs).mayLead && this.#isAsWellPlaced(member, led, nowMs),
     );
@@ -122,6 +123,15 @@ export class PreferredLeaders {
     if (leader === 0 || leader === this.#self || !judgePeer(this.#healthOf(leader), nowMs).mustStepDown) return false;
     const sound = members.filter((member) => member === this.#self || judgePeer(this.#healthOf(member), nowMs).mayLead);
     return 2 * sound.length > members.length;
+  }
+
+  #isPaused({ group, members }: LedGroup, nowMs: number): boolean {
+    const transferredMs = this.#transferredMs.get(group) ?? -Infinity;
+    const isRecent = nowMs - transferredMs < this.#timings.leaderTransferPauseMs;
+    if (!isRecent || this.#layout().singleLeader === undefined) return isRecent;
+    return !this.preferredMembers(members).some((member) =>
+      this.#healthOf(member).probation.hasFailedSince(transferredMs),
+    );
   }
 
   /** Records that another node, or an earlier process of this one, may have transferred the group. */

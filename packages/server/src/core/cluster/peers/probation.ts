@@ -30,6 +30,10 @@ export class Probation {
     return this.#isAfterOutage(nowMs) || nowMs - this.#doubtMs < this.#timings.leaderWarmUpMs;
   }
 
+  hasFailedSince(sinceMs: number): boolean {
+    return this.#failures > 0 && this.#failedMs > sinceMs;
+  }
+
   onOutage(nowMs: number): void {
     const isNewOutage = !this.#isAfterOutage(nowMs);
     if (isNewOutage) this.#isOutageCounted = false;

@@ -168,6 +168,28 @@ describe('with a single leader', () => {
     leaders.onTransferred(1, 0);
     expect(leaders.successorOf(replica(), PAUSE_MS - 1)).toBeUndefined();
   });
+
+  /** Node 3 fails, and this node wins the election. */
+  function failAt(leaders: ReturnType<typeof create>, nowMs: number): void {
+    leaders.peers[3].probation.onOutage(nowMs);
+    leaders.onLeaderChanged(1, { number: 4, node: 2 }, { number: 3, node: 3 }, nowMs);
+  }
+
+  it('a failure of the leader ends the pause, for the stand-in and for the return', () => {
+    const leaders = create(everybody, { preferred: 3 });
+    leaders.onTransferred(1, 0);
+    failAt(leaders, 1000);
+    expect(leaders.successorOf(replica(), 1000)).toBe(1);
+    expect(leaders.successorOf(replica(), 1000 + WARM_UP_MS)).toBe(3);
+  });
+
+  it('a failure before the transfer does not end the pause', () => {
+    const leaders = create(everybody, { preferred: 3 });
+    failAt(leaders, 1000);
+    leaders.onTransferred(1, 1100);
+    leaders.peers[3].probation.onOutage(1200);
+    expect(leaders.successorOf(replica(), 1100 + PAUSE_MS - 1)).toBeUndefined();
+  });
 });
 
 describe('the probation of a node after an outage', () => {
