@@ -8,8 +8,9 @@ import type { ChangePlan, NodePlan } from './cluster.ts';
 import type { Survey } from './survey.ts';
 
 export function describePlan({ layout: before, statuses }: Survey, after: Layout): ChangePlan {
-  const present = before.groups.map(({ members }) => leaderOrder(before, members));
-  const final = after.groups.map((group) => leaderOrder(after, intendedMembers(group)));
+  const isDown = (id: NodeId): boolean => hasNode(before, id) && !statuses.has(id);
+  const present = before.groups.map(({ members }) => likelyLeaderOrder(before, members, isDown));
+  const final = after.groups.map((group) => likelyLeaderOrder(after, intendedMembers(group), isDown));
   const nodes = [...before.nodes.filter(({ id }) => !hasNode(after, id)), ...after.nodes]
     .sort((a, b) => a.id - b.id)
     .map(({ id, address, zone, leaving }): NodePlan => {
@@ -23,7 +24,7 @@ export function describePlan({ layout: before, statuses }: Survey, after: Layout
         address: formatAddress(address),
         zone,
         action: stays ? (hasNode(before, id) ? 'keep' : 'add') : 'remove',
-        down: hasNode(before, id) && !statuses.has(id),
+        down: isDown(id),
         replicas: count((members) => members.includes(id)),
         leaders: count((members) => members[0] === id),
       };
@@ -45,6 +46,17 @@ export function majorityHostsOf({ nodes, groups }: Layout): Pick<ChangePlan, 'ma
 
 export function hasNode({ nodes }: Layout, node: NodeId): boolean {
   return nodes.some(({ id }) => id === node);
+}
+
+/** With a single leader, the next member in the ranking stands in for one that is down. */
+function likelyLeaderOrder(
+  layout: Layout,
+  members: readonly NodeId[],
+  isDown: (id: NodeId) => boolean,
+): readonly NodeId[] {
+  const order = leaderOrder(layout, members);
+  if (layout.singleLeader === undefined) return order;
+  return [...order.filter((id) => !isDown(id)), ...order.filter(isDown)];
 }
 
 /** A fingerprint of the cluster's target state. Unlike the epoch, it stays the same while a change proceeds. */

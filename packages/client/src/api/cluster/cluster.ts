@@ -61,7 +61,7 @@ export interface NodePlan {
   readonly down: boolean;
   /** The number of groups that have a replica on the node. */
   readonly replicas: { readonly before: number; readonly after: number };
-  /** The number of groups that prefer the node as leader. */
+  /** The number of groups that prefer the node as leader. With a single leader, they skip nodes that are down. */
   readonly leaders: { readonly before: number; readonly after: number };
 }
 
