@@ -10,7 +10,7 @@ import { mark } from '../../support/marks.ts';
 import type { PeerMessage } from '../../messages/peer-protocol.ts';
 import { GracePeriod } from './grace-period.ts';
 import { LateReplies } from './late-replies.ts';
-import { hasOutage, PeerHealth } from './peer-health.ts';
+import { PeerHealth, updateProbation } from './peer-health.ts';
 
 type HeartbeatReply = Extract<PeerMessage, { type: 'heartbeat-reply' }>;
 
@@ -270,7 +270,7 @@ export class Heartbeats {
     const answers = new Map<NodeId, HeartbeatReply>();
     for (const [peer, health] of this.#peers) {
       const { reply, backlog, probation } = health;
-      if (hasOutage(health, nowMs)) probation.onOutage(nowMs);
+      updateProbation(health, nowMs);
       if (backlog.isDelayed && reply?.round !== this.#round) probation.onDoubt(nowMs);
       if (reply !== undefined && isAlive(peer)) answers.set(peer, reply);
     }

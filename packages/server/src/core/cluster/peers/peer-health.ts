@@ -28,6 +28,8 @@ export class PeerHealth {
   suspectedMs: number | undefined;
   /** Whether its address has refused a connection, and it has not answered since. */
   hasEnded = false;
+  /** Whether this process has ever seen it fit to lead. */
+  hasBeenWell = false;
   /** The arrival times of its recent late replies, oldest first (late-replies.ts). */
   readonly lateMs: number[] = [];
   /** The silence before its link's last progress. */
@@ -72,9 +74,19 @@ export function judgePeer(peer: Readonly<PeerHealth>, nowMs: number): Verdict {
 }
 
 /** Whether the peer is unfit to lead now. Its probation starts when that ends. */
-export function hasOutage(peer: Readonly<PeerHealth>, nowMs: number): boolean {
+function hasOutage(peer: Readonly<PeerHealth>, nowMs: number): boolean {
   const declinesToLead = peer.reply?.reaches.length === 0;
   return peer.suspectedMs !== undefined || declinesToLead || impairmentOf(peer, nowMs) !== undefined;
+}
+
+/**
+ * To be called in each heartbeat round. The time before a peer is first seen well is no outage: in a new cluster it may
+ * hand over a group just afterwards, which would count as a failure.
+ */
+export function updateProbation(peer: PeerHealth, nowMs: number): void {
+  if (!hasOutage(peer, nowMs)) peer.hasBeenWell ||= peer.reply !== undefined;
+  else if (peer.hasBeenWell) peer.probation.onOutage(nowMs);
+  else peer.probation.onDoubt(nowMs);
 }
 
 /** What the status says about a peer's health, besides the suspicion. */

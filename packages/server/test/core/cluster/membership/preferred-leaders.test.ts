@@ -3,7 +3,7 @@ import { defaultTimings } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import type { LedGroup } from '../../../../src/core/cluster/membership/preferred-leaders.ts';
 import { PreferredLeaders } from '../../../../src/core/cluster/membership/preferred-leaders.ts';
-import { PeerHealth } from '../../../../src/core/cluster/peers/peer-health.ts';
+import { PeerHealth, updateProbation } from '../../../../src/core/cluster/peers/peer-health.ts';
 import type { ReplicationProtocol } from '../../../../src/core/index.ts';
 import { protocols } from '../../../../src/core/index.ts';
 
@@ -128,6 +128,25 @@ it('a node that returns from an outage is given no leadership until the warm-up 
   leaders.peers[1].probation.onOutage(500);
   expect(leaders.successorOf(replica(), 500 + WARM_UP_MS - 1)).toBeUndefined();
   expect(leaders.successorOf(replica(), 500 + WARM_UP_MS)).toBe(1);
+});
+
+it("a group that changes hands just after a peer's start does not lengthen the peer's first probation", () => {
+  const leaders = create();
+  const peer = leaders.peers[1];
+  const answerAt = (nowMs: number, reaches: readonly NodeId[]): void => {
+    Object.assign(peer, { reply: { reaches } });
+    updateProbation(peer, nowMs);
+  };
+  answerAt(0, []);
+  answerAt(100, [2, 3]);
+  peer.probation.onReplaced(200);
+  expect(leaders.successorOf(replica(), WARM_UP_MS - 1)).toBeUndefined();
+
+  answerAt(5000, []);
+  peer.probation.onReplaced(5000);
+  answerAt(5100, [2, 3]);
+  expect(peer.probation.hasFailedSince(200)).toBe(true);
+  expect(leaders.successorOf(replica(), 5000 + WARM_UP_MS)).toBe(1);
 });
 
 describe('with a single leader', () => {
