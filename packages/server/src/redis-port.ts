@@ -52,6 +52,7 @@ export interface RedisPortDependencies {
   readonly layout: () => Layout | undefined;
   readonly quotas: () => readonly QuotaStatus[];
   readonly revisionOf: (group: GroupId, scope: KeyScope) => Version | undefined;
+  readonly hasUnappliedWrites: (group: GroupId) => boolean;
   readonly historyLimitsOf: (group: GroupId) => HistoryLimits | undefined;
   readonly earlierMembers: () => readonly NodeLayout[];
   readonly announceLargeRequest: () => void;
@@ -100,6 +101,7 @@ export async function openRedisPort(at: Address, dependencies: RedisPortDependen
       layout: dependencies.layout,
       quotas: dependencies.quotas,
       revisionOf: dependencies.revisionOf,
+      hasUnappliedWrites: dependencies.hasUnappliedWrites,
       historyLimitsOf: dependencies.historyLimitsOf,
       earlierMembers: dependencies.earlierMembers,
       isRejoining,

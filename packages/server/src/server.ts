@@ -384,6 +384,7 @@ async function startRedis(
       announceLargeRequest: () => running.node?.announceLargeRequest(),
       quotas: () => running.node?.quotas ?? [],
       revisionOf: (group, scope) => running.node?.revisionOf(group, scope),
+      hasUnappliedWrites: (group) => running.node?.hasUnappliedWrites(group) === true,
       historyLimitsOf: (group) => running.node?.historyLimitsOf(group),
       earlierMembers: () => running.node?.earlierMembers ?? [],
     },

@@ -101,9 +101,11 @@ export class KeyCounts {
     await this.#revisions.refresh(0);
     const changed = this.#revisions.changedSince(this.#seen);
     const hidden = this.#revisions.changedSince(this.#seenHidden, 'hidden');
-    // The node's own replica may lag, so it cannot prove that a partition is empty.
+    // The node's own replica may lag. It cannot prove that a partition is empty, or unchanged while it holds writes.
     for (const group of this.#cluster.groups) {
-      if (!this.#counts.has(group) && !changed.has(group)) changed.set(group, 0);
+      if (this.#counts.has(group) && !this.#cluster.hasUnappliedWrites(group)) continue;
+      if (!changed.has(group)) changed.set(group, 0);
+      if (!hidden.has(group)) hidden.set(group, 0);
     }
     await Promise.all(
       [...changed].map(([group, revision]) => this.#count(group, revision, hidden.get(group)).catch(ignoreOutage)),

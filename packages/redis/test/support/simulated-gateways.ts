@@ -183,6 +183,7 @@ export class SimulatedGateways {
         layout: () => node.knownLayout,
         quotas: () => node.quotas,
         revisionOf: (group, scope) => node.revisionOf(group, scope),
+        hasUnappliedWrites: (group) => node.hasUnappliedWrites(group),
         historyLimitsOf: (group) => node.historyLimitsOf(group),
         earlierMembers: () => node.earlierMembers,
         connect: () => this.clientAt(process, host),

@@ -43,6 +43,8 @@ export interface GatewayNode {
   layout(): Layout | undefined;
   /** A revision after which no key of the scope has changed; undefined without a replica that is caught up. */
   revisionOf?(group: GroupId, scope: KeyScope): Version | undefined;
+  /** Whether the node's replica holds writes that `revisionOf` does not show yet. They may be acknowledged. */
+  hasUnappliedWrites?(group: GroupId): boolean;
   historyLimitsOf?(group: GroupId): HistoryLimits | undefined;
   /** The members before this node in the layout, without the suspected ones. All members come before a spare. */
   earlierMembers?(): readonly NodeLayout[];
@@ -95,6 +97,10 @@ export class OwnCluster {
 
   localRevisionOf(group: GroupId, scope: KeyScope): Version | undefined {
     return this.#node.revisionOf?.(group, scope);
+  }
+
+  hasUnappliedWrites(group: GroupId): boolean {
+    return this.#node.hasUnappliedWrites?.(group) === true;
   }
 
   /** Undefined without a replica that is caught up. */

@@ -291,6 +291,13 @@ export class NodeCore {
       : undefined;
   }
 
+  /** Whether this node's replica holds entries or intents that it has not applied yet. @internal */
+  hasUnappliedWrites(group: GroupId): boolean {
+    const { log, logState } = this.#local.groups?.replicas.get(group) ?? {};
+    if (log === undefined || logState === undefined) return false;
+    return logState.index < log.logLength || (logState.coordination?.intents.size ?? 0) > 0;
+  }
+
   /** The reads by which a gateway of this process serves a caller without a request. @internal */
   directReadsOf(credential: Credential): DirectReads {
     return new DirectReads({ local: this.#local, access: this.#access }, credential);
