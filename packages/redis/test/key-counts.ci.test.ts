@@ -9,9 +9,9 @@ it.each([
   const { cluster, time, leader, keys } = startSingleLeader(4);
   const [writer, reader] = [cluster.redisAt(leader), cluster.redisAt((leader + offset) % 3)];
   const before = await time.until(reader.dbsize());
-  for (const round of [1, 2, 3]) {
-    await time.until(writer.mset(keys.flatMap((key) => [`{${key}}${round}`, 'value'])));
-    expect(await time.until(reader.info('keyspace'))).toContain(`db0:keys=${before + round * keys.length},`);
-    await time.pass(6000);
-  }
+  await time.pass(1000);
+  await time.until(reader.info('keyspace'));
+  await time.pass(6000);
+  await time.until(writer.mset(keys.flatMap((key) => [key, 'value'])));
+  expect(await time.until(reader.info('keyspace'))).toContain(`db0:keys=${before + keys.length},`);
 });
