@@ -117,3 +117,38 @@ it('a follower without a reader has applied a put after two heartbeat rounds', (
   world.runFor(200);
   expect(revisions()).toEqual(before.map((revision) => revision + 1));
 });
+
+/** Makes the calls, and returns by how many revisions a follower was behind the leader at most. */
+function greatestLag({ world, call }: ReturnType<typeof start>, operations: readonly Operation[]): number {
+  const lags = operations.map((operation) => {
+    call(operation);
+    const revisions = world.processes.map((process) => world.node(process)?.revisionOf(1, 'all') ?? NaN);
+    return Math.max(...revisions) - Math.min(...revisions);
+  });
+  return Math.max(...lags);
+}
+
+function putWithTtl(name: string, ttlMs: number): Operation {
+  const key = encodeUtf8(name);
+  return {
+    type: 'atomic',
+    key,
+    checks: [],
+    operations: [{ type: 'put', key, value: key, expiry: { type: 'ttl', ttlMs } }],
+  };
+}
+
+it.each([
+  { ttlMs: 30_000, lag: 32 },
+  { ttlMs: 1500, lag: 1 },
+])('beside a TTL of $ttlMs ms, a follower is up to $lag puts behind', ({ ttlMs, lag }) => {
+  const cluster = start();
+  cluster.call(putWithTtl('lock', ttlMs));
+  cluster.world.runFor(200);
+  expect(greatestLag(cluster, Array(100).fill(PUT))).toBe(lag);
+});
+
+it('a follower applies large puts after 64 KiB', () => {
+  const put = { type: 'put', key: KEY, value: new Uint8Array(16 * 1024) };
+  expect(greatestLag(start(), Array(40).fill(put))).toBeLessThanOrEqual(5);
+});

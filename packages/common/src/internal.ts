@@ -23,6 +23,7 @@ export {
   toClientName,
   unlistedAccount,
 } from './access/clients.ts';
+export { extended } from './structures/extended.ts';
 export type { Holder } from './structures/holdings.ts';
 export { Holdings } from './structures/holdings.ts';
 export { editDistance } from './text/closest-name.ts';

@@ -364,7 +364,9 @@ function readExtendedList<Field>(
   const length = reader.uint();
   if (length === EXTENDED) return [readField(reader), reader.list(lengthMax, readItem)];
   if (length > lengthMax) throw new DecodeError(`a list of ${length} items is too long`);
-  return [undefined, Array.from({ length }, () => readItem(reader))];
+  const items: number[] = [];
+  while (items.length < length) items.push(readItem(reader));
+  return [undefined, items];
 }
 
 function readDecisions(reader: Reader): Decision[] {

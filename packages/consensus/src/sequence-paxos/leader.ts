@@ -18,7 +18,7 @@ import type { Entry } from '../entry.ts';
 import { invariant } from '../invariant.ts';
 import { differs } from '../log.ts';
 import type { Message } from './messages.ts';
-import { majorityOf } from '../quorum.ts';
+import { majorityOf, sortDescending } from '../quorum.ts';
 import type { Refusal } from '../replicated-log.ts';
 import type { ReplicaState } from './replica-state.ts';
 import type { RoleDependencies } from './role.ts';
@@ -402,7 +402,7 @@ export class Leader {
       const member = this.#phase.progress.get(voter);
       accepted.push(member?.stage === 'accepting' ? member.acceptedIndex : 0);
     }
-    accepted.sort((a, b) => b - a);
+    sortDescending(accepted);
     this.#chosenIndex = accepted[this.#majority - 1] as number;
     this.#state.decide(Math.min(this.#chosenIndex, this.#decidableIndex(this.#phase)));
   }

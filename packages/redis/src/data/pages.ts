@@ -267,10 +267,13 @@ export class Pages implements NodeSource {
 
   /** Writes the changed nodes below this one, and returns the nodes that take its place. */
   #settle(node: Node, isDense: boolean): Node[] {
-    if (node.height > 0)
-      node.items = (node.items as Node[]).flatMap((child) =>
-        child.stamp === '' ? this.#settle(child, isDense).map(this.#write) : child,
-      );
+    if (node.height === 0) return split(node, isDense);
+    const children: Node[] = [];
+    for (const child of node.items as Node[]) {
+      if (child.stamp !== '') children.push(child);
+      else for (const part of this.#settle(child, isDense)) children.push(this.#write(part));
+    }
+    node.items = children;
     return split(node, isDense);
   }
 

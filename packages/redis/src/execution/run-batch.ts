@@ -4,6 +4,7 @@
  */
 import type { ErrorCode } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import { extended } from '@kvorum/common/internal';
 import type { Arguments } from '../commands/command.ts';
 import { argumentsOf } from '../commands/command.ts';
 import type { Request, Step } from '../commands/request.ts';
@@ -94,7 +95,7 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
     if (!batch.isLarge) checkKeyCount(allElements / ELEMENTS_PER_KEY, batch.keysMax);
     if (runner.read === undefined && elements > ELEMENTS_ON_LOOP_MAX) throw TOO_SLOW;
   };
-  const draft = new Draft({ ...batch, pageCache: runner.pageCache, fetch, expectWork });
+  const draft = new Draft(extended(batch, { pageCache: runner.pageCache, fetch, expectWork }));
   const replies: string[] = [];
   let replyBytes = 0;
   /** Runs a step and stores its reply. Returns false if the time is up. */

@@ -119,8 +119,8 @@ export const sessionBugs = [
     edits: [
       {
         at: 'LogReplica.step',
-        find: 'if (!canApplyLater)',
-        replace: 'this.#state.nowMs = Math.floor(nowMs); if (!canApplyLater)',
+        find: 'if (!isDeferred)',
+        replace: 'this.#state.nowMs = Math.floor(nowMs); if (!isDeferred)',
       },
       {
         at: 'GroupState.#timeAfter',

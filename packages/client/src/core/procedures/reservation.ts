@@ -12,7 +12,7 @@
 import type { AtomicCommand, GroupId, Layout } from '@kvorum/common';
 import { bytesToMapKey, groupOfKey, KvorumError } from '@kvorum/common';
 import type { ReserveCommand } from '@kvorum/common/internal';
-import { groupsOfSteps, NARROW, RESERVATION_MS, RESERVED_KEYS_MAX, supports } from '@kvorum/common/internal';
+import { extended, groupsOfSteps, NARROW, RESERVATION_MS, RESERVED_KEYS_MAX, supports } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routing/routes.ts';
 import type { Operation } from '../state/task.ts';
 import { hasLargeTransactions } from './large-transaction.ts';
@@ -108,7 +108,7 @@ export class Reservation {
 
   /** Returns the operation tagged with the current reservation, if there is one. */
   within<Each extends Operation>(operation: Each): Each {
-    return this.#id === undefined ? operation : { ...operation, reservation: this.#id };
+    return this.#id === undefined ? operation : extended(operation, { reservation: this.#id });
   }
 
   /**

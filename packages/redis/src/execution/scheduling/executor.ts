@@ -121,7 +121,8 @@ export class Executor {
 
   async #run(initialJobs: readonly Job[], takeMore?: () => Job[]): Promise<void> {
     const jobs = [...initialJobs];
-    const steps = jobs.flatMap((job) => job.steps);
+    const steps: Step[] = [];
+    for (const job of jobs) steps.push(...job.steps);
     const grow = (): void => {
       // Only a lone job may grow, because the steps of a job must be adjacent in the batch.
       if (jobs.length === 1) {

@@ -18,8 +18,7 @@ import {
   writeGroupRequest,
   writeLayout,
 } from '@kvorum/common';
-import { AUTHOR_BYTES_MAX } from '@kvorum/common/internal';
-import { extended } from '../support/extended.ts';
+import { AUTHOR_BYTES_MAX, extended } from '@kvorum/common/internal';
 import type { GroupHeartbeat } from './heartbeat-protocol.ts';
 import { readGroupHeartbeats, writeGroupHeartbeats } from './heartbeat-protocol.ts';
 import type { CommitCount, PeerMessage, PeerMessageOf } from './peer-protocol.ts';

@@ -6,12 +6,11 @@
  */
 import type { GroupReply, GroupRequest, Layout, PeerTransport, ReplyBody, RequestBody } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
-import { supports } from '@kvorum/common/internal';
+import { extended, supports } from '@kvorum/common/internal';
 import type { AccessControl } from './access/access-control.ts';
 import { keepsPagesOwned, UNOWNED } from './access/owned-pages.ts';
 import { hasOperation } from './access/prefixes.ts';
 import { seesQuota, withVisibleQuotas } from './access/visible-quotas.ts';
-import { extended } from '../support/extended.ts';
 import type { JoinRequestHost } from './lifecycle/join-requests.ts';
 import { answerJoinRequest } from './lifecycle/join-requests.ts';
 import type { ClientDirectory } from './node-options.ts';

@@ -7,11 +7,11 @@
  */
 import type { GroupId, GroupLayout, GroupRequest, LogFields, NodeId, Version, Writer } from '@kvorum/common';
 import { hostsOf, isRead, NumberMap } from '@kvorum/common';
+import { extended } from '@kvorum/common/internal';
 import type { LogTypes, Term } from '@kvorum/consensus';
 import { passIntentWaits, passReservations } from './admission/admit-request.ts';
 import { IntentWaits } from './admission/intent-waits.ts';
 import { Reservations } from './admission/reservations.ts';
-import { extended } from '../support/extended.ts';
 import { noAnswer } from '../messages/replies.ts';
 import type { LogState } from './applied-view.ts';
 import { AppliedView } from './applied-view.ts';

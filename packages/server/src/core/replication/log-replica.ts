@@ -10,9 +10,8 @@
  */
 import type { GroupLayout, GroupReply, GroupRequest, LogFields, NodeId, Served, Writer } from '@kvorum/common';
 import { Arena, decodeAll, DecodeError, operationsIn } from '@kvorum/common';
-import { encodeAll } from '@kvorum/common/internal';
+import { encodeAll, extended } from '@kvorum/common/internal';
 import type { Effects, Input, LogCodec, LogEvent, LogTypes, ReplicatedLog, Term } from '@kvorum/consensus';
-import { extended } from '../support/extended.ts';
 import { mark } from '../support/marks.ts';
 import type { ReplySink } from '../messages/replies.ts';
 import { refusal } from '../messages/replies.ts';
@@ -99,7 +98,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#log = openLog(protocol, seat, this.#state);
     this.#time = new TickSchedule(seat, this.#log, this.#state);
     this.#proposals = new Proposals(settings.limits, metrics, this.#arena, this.#time.expiryPacer);
-    this.deferral = new Deferral(this.#log, this.#codec, () => this.#isAwaited());
+    this.deferral = new Deferral(this.#log, this.#codec, () => this.#hasWaiters() || this.#time.hasImminentDeadline);
     this.#heartbeats = new PeerHeartbeats(this.#codec);
     this.#rounds = new RedundantRounds(settings.timings, {
       isSteady: () => this.#isSteady(),
@@ -212,8 +211,8 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#takeInputs(inputs, nowMs);
     if (!this.#isParking()) this.#propose(nowMs);
     const effects = this.#stepLog(nowMs);
-    const canApplyLater = !this.#isApplying() && this.deferral.canApplyLater(inputs, this.#state.applied.index);
-    if (!canApplyLater) this.#apply(nowMs, share);
+    const isDeferred = !this.#isApplying() && this.deferral.defersApply(inputs, this.#state.applied.index);
+    if (!isDeferred) this.#apply(nowMs, share);
     this.#answer(nowMs);
     return this.#endStep(inputs, effects, nowMs);
   }
@@ -255,7 +254,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
 
   /**
    * Prepares the next step. The order is free, except that `RedundantRounds` needs the effects. `Deferral` must note
-   * its role no earlier than this phase: the role depends on who still waits, and `canApplyLater` reads the old one.
+   * its role no earlier than this phase: the role depends on who still waits, and `defersApply` reads the old one.
    */
   #endStep(inputs: readonly ReplicaInput[], effects: Effects<T>, nowMs: number): ReplicaEffects {
     this.mayTickEarly = false;
@@ -299,6 +298,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const mayWait = !this.#proposals.isAwaited && !this.#reads.isWaiting && !this.#isApplying();
     if (mayWait && workBudget.postpones(group, this.#log.applicableIndex - applied.index)) return;
     if (!this.#applier.apply(nowMs, share)) return;
+    this.deferral.onApplied();
     this.#events.push({ type: 'applied' });
     const workBytes = this.#state.totalWorkBytes - totalWorkBytes;
     if (workBytes > 0) workBudget.charge(workBytes, workBytes * this.#applier.msPerByte);
@@ -319,14 +319,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return !this.#isCandidate() && this.#successor === 0 && !countsRounds && this.#log.isSteady === true;
   }
 
-  /**
-   * Whether a reader, a watch, a near deadline or a proposal from before a leadership transfer waits for this follower
-   * to apply entries. For later deadlines it suffices that every heartbeat round steps the group.
-   */
-  #isAwaited(): boolean {
-    return this.#hasWaiters() || this.#time.hasNearDeadline;
-  }
-
+  /** Whether a reader, a watch or a proposal from before a leadership transfer waits for this follower. */
   #hasWaiters(): boolean {
     const isRead = this.#reads.hasLocalReaders || this.#reads.isWaiting;
     return isRead || this.#proposals.pendingBytes > 0 || this.#seat.isObserved();

@@ -8,7 +8,7 @@
  */
 import type { GroupId, GroupReply, GroupRequest, LocalRead, Version } from '@kvorum/common';
 import { isReadReply } from '@kvorum/common';
-import { extended } from '../support/extended.ts';
+import { extended } from '@kvorum/common/internal';
 import type { Instant } from '../support/instant.ts';
 import { elapsedMsAtMost, instantOf } from '../support/instant.ts';
 import { noAnswer } from '../messages/replies.ts';

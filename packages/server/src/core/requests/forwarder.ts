@@ -9,8 +9,7 @@
  */
 import type { GroupId, GroupReply, GroupRequest, NodeId } from '@kvorum/common';
 import { isRead, nodeName } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
-import { extended } from '../support/extended.ts';
+import { extended, supports } from '@kvorum/common/internal';
 import { mark } from '../support/marks.ts';
 import type { PeerMessage } from '../messages/peer-protocol.ts';
 import { noAnswer } from '../messages/replies.ts';

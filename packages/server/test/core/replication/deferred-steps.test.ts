@@ -116,11 +116,13 @@ it('lets followers apply at the next heartbeat round at the latest', () => {
   expect(MEMBERS.map((node) => at(node).applied)).toEqual([1, 1, 1]);
 });
 
-it('keeps a follower within a few entries of a busy leader', () => {
-  for (let entries = 1; entries <= 50; entries += 1) {
+it('lets the follower of a busy leader apply 32 entries at a time', () => {
+  const applied = new Set();
+  for (let entries = 1; entries <= 100; entries += 1) {
     write();
-    expect(at(2).applied).toBeGreaterThanOrEqual(entries - 8);
+    applied.add(at(2).applied);
   }
+  expect([...applied]).toEqual([0, 32, 64, 96]);
 });
 
 it('applies a write at once on a follower that has a watch', () => {

@@ -49,8 +49,7 @@ import type {
   TransactionOutcome,
   Verdict,
 } from '@kvorum/common/internal';
-import { NARROW, reasonOf, supports } from '@kvorum/common/internal';
-import { extended } from '../../support/extended.ts';
+import { extended, NARROW, reasonOf, supports } from '@kvorum/common/internal';
 import { mark } from '../../support/marks.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import { nodeRequest, soleOutcome } from '../../messages/sole-command.ts';
@@ -290,7 +289,7 @@ export class Coordination {
     );
     const timeMs = this.#home.logState?.coordination?.decisions.recordOf(intent)?.timeMs;
     if (isListed === true && verdict?.outcome.type === 'committed')
-      finisher.commit(this.#home.group, { ...intent, decidedAt: verdict.outcome.version, timeMs });
+      finisher.commit(this.#home.group, extended(intent, { decidedAt: verdict.outcome.version, timeMs }));
     else finisher.abort(intent);
   }
 

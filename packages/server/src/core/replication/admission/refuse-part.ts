@@ -1,7 +1,7 @@
 /** Refuses some commands of a batch, and lets the others run. Stateless. */
 import type { ExecuteRequest, Problem } from '@kvorum/common';
 import { decodeCommands, encodeCommands } from '@kvorum/common';
-import { extended } from '../../support/extended.ts';
+import { extended } from '@kvorum/common/internal';
 import type { Waiter } from '../../messages/waiter.ts';
 
 /**

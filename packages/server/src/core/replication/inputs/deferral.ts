@@ -8,19 +8,21 @@
  * 3. An `accepted` or a sync that decides nothing, and a `decide` at a follower, join the next step.
  * 4. Any other input is stepped in its turn.
  *
- * A write thus takes two steps of the leader and one of each follower. A follower also applies several entries
- * together. It delays no entry while it has a watch or a near deadline, has just served a local read, or belongs to the
- * metadata group.
+ * A write thus takes two steps of the leader and one of each follower. A follower also applies many entries together,
+ * so that its acknowledgements seldom wait for that work. It delays no entry while it has a watch, has just served a
+ * local read, or belongs to the metadata group. Nor does it while keys are about to expire, because the leader spreads
+ * that work over many entries to keep turns short.
  *
- * State: the replica's role after its last step. Invariant: whatever changes the role causes a step, a new watch too,
- * so a follower judges an input without visiting its log.
+ * State: the replica's role after its last step, and the bytes that it has received since it last applied entries.
+ * Invariant: whatever changes the role causes a step, a new watch too, so a follower judges an input without visiting
+ * its log.
  */
 import { DecodeError, Reader } from '@kvorum/common';
 import type { LogCodec, LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import type { ReplicaInput, Urgency } from '../replication-protocol.ts';
 
-/** The number of entries that a follower accumulates before it applies them, while nothing waits for them. */
-const APPLIED_TOGETHER = 8;
+/** What a follower accumulates at most before it applies the entries, while nothing waits for them. */
+const APPLIED_TOGETHER = { entries: 32, bytes: 64 * 1024 };
 
 type RequestInput = Extract<ReplicaInput, { type: 'request' }>;
 type MessageInput = Extract<ReplicaInput, { type: 'message' }>;
@@ -30,6 +32,7 @@ export class Deferral<T extends LogTypes> {
   readonly #codec: LogCodec<T>;
   readonly #isAwaited: () => boolean;
   #role: 'leader' | 'unobserved-follower' | 'observed-follower' | 'other' = 'other';
+  #unappliedBytes = 0;
 
   /** `isAwaited` tells whether anything on this node waits for the replica to apply entries. */
   constructor(log: ReplicatedLog<T>, codec: LogCodec<T>, isAwaited: () => boolean) {
@@ -53,14 +56,20 @@ export class Deferral<T extends LogTypes> {
     return this.#log.applicableIndex === this.#log.decidedIndex;
   }
 
-  /** Applying several entries at a time finds the group's state in the CPU cache. */
-  canApplyLater(inputs: readonly ReplicaInput[], appliedIndex: number): boolean {
-    return (
-      this.#role === 'unobserved-follower' &&
-      this.#log.applicableIndex - appliedIndex < APPLIED_TOGETHER &&
-      inputs.every(({ type }) => type === 'message' || type === 'persisted') &&
-      this.#isUnobservedFollower()
-    );
+  /** Counts the inputs of a step, and returns whether the step may leave its decided entries unapplied. */
+  defersApply(inputs: readonly ReplicaInput[], appliedIndex: number): boolean {
+    if (this.#role !== 'unobserved-follower') return false;
+    for (const input of inputs) {
+      if (input.type === 'message') this.#unappliedBytes += input.body.length;
+      else if (input.type !== 'persisted') return false;
+    }
+    const entries = this.#log.applicableIndex - appliedIndex;
+    const isFull = entries >= APPLIED_TOGETHER.entries || this.#unappliedBytes >= APPLIED_TOGETHER.bytes;
+    return !isFull && this.#isUnobservedFollower();
+  }
+
+  onApplied(): void {
+    this.#unappliedBytes = 0;
   }
 
   urgencyOf(input: ReplicaInput): Urgency {

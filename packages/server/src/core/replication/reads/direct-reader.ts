@@ -13,6 +13,7 @@
  */
 import type { Answer, Version, Versioned } from '@kvorum/common';
 import { copyBytes, equalBytes } from '@kvorum/common';
+import { extended } from '@kvorum/common/internal';
 import type { LogTypes } from '@kvorum/consensus';
 import { invariant } from '@kvorum/consensus';
 import type { GroupState } from '../../state/group-state.ts';
@@ -60,7 +61,7 @@ export class DirectReader {
       const decidedAt = decisionOf(intent);
       if (decidedAt === undefined) return undefined;
       const answer = this.#readIntent(key, intent, nowMs);
-      return answer && { ...answer, decidedAt };
+      return answer && extended(answer, { decidedAt });
     });
   }
 

@@ -22,6 +22,7 @@ import type {
   Versioned,
 } from '@kvorum/common';
 import { GetCursor, NumberMap } from '@kvorum/common';
+import { extended } from '@kvorum/common/internal';
 import { invariant } from '@kvorum/consensus';
 import { mark } from '../../support/marks.ts';
 import { OVER_BUDGET, payloadBytes } from '../../messages/read-budget.ts';
@@ -316,7 +317,7 @@ export class ReadQueue {
   #replyTo(query: Query | GetBlock, served: Served, now: QueryTime): ReadReply {
     if (query.type !== 'gets') {
       const answer = this.#state.query(query, now);
-      return answer.type === 'value' ? { type: 'value', found: answer.found, served } : { ...answer, served };
+      return answer.type === 'value' ? { type: 'value', found: answer.found, served } : extended(answer, { served });
     }
     const found: (Versioned | undefined)[] = [];
     let bytes = 0;

@@ -15,7 +15,7 @@ import { entriesAfter } from '../log-view.ts';
 import type { NodeServices } from '../node-services.ts';
 import { noTime } from '../proposals.ts';
 import type { LogSeat } from '../replication-protocol.ts';
-import { hasNearDeadline, readHorizon, silenceMsMax, tickInMs, tickNeed } from './ticker.ts';
+import { hasImminentDeadline, hasNearDeadline, readHorizon, silenceMsMax, tickInMs, tickNeed } from './ticker.ts';
 import type { TickNeed } from './ticker.ts';
 import { TimeEstimate } from './time-estimate.ts';
 
@@ -82,6 +82,11 @@ export class TickSchedule<T extends LogTypes> {
 
   get hasNearDeadline(): boolean {
     return hasNearDeadline(this.#state.machine, this.#state.applied);
+  }
+
+  /** @internal */
+  get hasImminentDeadline(): boolean {
+    return hasImminentDeadline(this.#state.machine, this.#state.applied);
   }
 
   /** The horizon of a read that arrives now; undefined unless a deadline may lie between the applied time and it. */

@@ -87,6 +87,11 @@ export function hasNearDeadline(machine: StateMachine, applied: LogTime): boolea
   return (machine.dueInMs?.(applied) ?? Infinity) <= NEAR_MS;
 }
 
+/** Whether a deadline may pass before the second tick from the applied entry. */
+export function hasImminentDeadline(machine: StateMachine, applied: LogTime): boolean {
+  return (machine.dueInMs?.(applied) ?? Infinity) <= 2 * NEAR_INTERVAL_MS;
+}
+
 function intervalMs(dueInMs: number): number {
   return dueInMs <= NEAR_MS ? NEAR_INTERVAL_MS : FAR_INTERVAL_MS;
 }

@@ -16,7 +16,7 @@ export function mergeOutcomes(
   if (shares.some(({ type }) => type === 'rejected')) return { type: 'rejected', failed: failedChecks(shares, owners) };
   if (failures[0] !== undefined) return failures[0];
   const remaining = shares.map((share) => (share.type === 'committed' ? share.results : []).values());
-  const results = owners.operations.flatMap((owner) => remaining[owner]?.next().value ?? []);
+  const results = owners.operations.map((owner) => remaining[owner]?.next().value).filter((each) => each !== undefined);
   const committed = { type: 'committed', version, results } as const;
   return valueBytesOf(committed) > TRANSACTION_BYTES_MAX ? { type: 'failed', code: 'too-large' } : committed;
 }

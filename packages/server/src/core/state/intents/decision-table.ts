@@ -35,9 +35,9 @@ export interface CommitRecord extends IntentId {
 
 /** What the participant's history needs of these records. Undefined if none has a time. */
 export function decisionsOf(records: readonly CommitRecord[]): Decision[] | undefined {
-  const decisions = records.flatMap(({ revision, decidedAt, timeMs }) =>
-    timeMs === undefined ? [] : { revision, decidedAt, timeMs },
-  );
+  const decisions = records
+    .map(({ revision, decidedAt, timeMs }) => (timeMs === undefined ? undefined : { revision, decidedAt, timeMs }))
+    .filter((decision) => decision !== undefined);
   return decisions.length === 0 ? undefined : decisions;
 }
 

@@ -7,6 +7,7 @@
  */
 import type { PageEntry, Reader, Version, Writer } from '@kvorum/common';
 import { DecodeError } from '@kvorum/common';
+import { extended } from '@kvorum/common/internal';
 import { beginUnsealed, bodyStartOf, readSealed } from '../../storage/sealed-record.ts';
 
 /** What ends a key: a deadline, a lease, or neither. */
@@ -33,7 +34,7 @@ const FLAGS = HAS_DEADLINE | HAS_LEASE | HAS_TTL;
 /** The fields of the lifetime alone, so that nothing keeps a record's value through them. Undefined if it has none. */
 export function lifetimeIn({ deadlineMs, lease, ttlMs }: Lifetime): Lifetime | undefined {
   const end = deadlineMs !== undefined ? { deadlineMs } : lease !== undefined ? { lease } : undefined;
-  return ttlMs === undefined ? end : { ...end, ttlMs };
+  return ttlMs === undefined ? end : extended(end ?? {}, { ttlMs });
 }
 
 /** The lifetime of a new version that keeps the key's TTL or lease. */
