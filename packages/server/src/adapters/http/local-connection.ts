@@ -2,8 +2,8 @@
  * A client connection to the node of this process, without a socket. The node authenticates and authorises it like any
  * other.
  *
- * State: the frames in flight in each direction. Invariants: frames arrive in order and in a later turn of the event
- * loop; each end learns of the close once, and receives nothing after that.
+ * State: the frames in flight in each direction. Invariants: frames arrive in order, and never during the call that
+ * sends them; each end learns of the close once, and receives nothing after that.
  */
 import type { Connection, ConnectionHandlers, Credential, ErrorCode, NodeId } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
@@ -29,7 +29,7 @@ class Pipe {
 
   send(frame: Uint8Array): void {
     this.bytes += frame.length;
-    if (this.#frames.push(frame) === 1) setImmediate(() => this.#flush());
+    if (this.#frames.push(frame) === 1) queueMicrotask(() => this.#flush());
   }
 
   #flush(): void {
