@@ -45,6 +45,15 @@ it('sends only the commit of a write, and no request for an outcome that writes 
   expect(await ask(() => redis.hget('paged', 'field-7'))).toEqual({ reply: '7', requests: 0 });
 });
 
+it('keeps resident values only where a read is not direct', async () => {
+  const { cluster, leader, count, time } = await start();
+  const keep = vi.spyOn(Residents.prototype, 'keep');
+  await time.until(count());
+  expect(keep).not.toHaveBeenCalled();
+  await time.until(count(cluster.redisAt((leader + 1) % 3)));
+  expect(keep).toHaveBeenCalledOnce();
+});
+
 it('takes the ordinary path for a TTL, and while the disk reads slowly', async () => {
   const { run, redis, leader, ask, time } = await start();
   await time.until(redis.hset('hash', 'field', 1));

@@ -18,6 +18,7 @@ import type { Script } from '../../commands/scripts.ts';
 import type { Reads } from '../../data/draft-host.ts';
 import type { Draft } from '../../data/draft.ts';
 import { isReadAhead, parseQuery } from '../../data/names.ts';
+import { parseNumberedKey, raiseNumber } from '../numbered-keys.ts';
 
 interface Template {
   /** Literal text, and the indexes of arguments. */
@@ -60,8 +61,6 @@ const OBSERVED_RUNS_MAX = 2;
 const PLACEHOLDERS_MAX = 2;
 /** The position of the first key among the arguments of EVAL, after the script and the number of keys. */
 const FIRST_KEY = 2;
-/** Splits a key into its last number and the text on each side. */
-const NUMBERED_KEY = /^(.*\D|)(\d{1,15})(\D*)$/s;
 
 export class ReadAhead {
   /** The templates of each script's last observed run, by their JSON. */
@@ -142,19 +141,16 @@ export class ReadAhead {
 
   /** Returns the keys of rule 2: those with the next numbers. */
   #nextInSeries(need: string, steps: readonly Step[], index: number, series: Map<string, Series>): string[] {
-    const [, head = '', digits, tail = ''] = NUMBERED_KEY.exec(need) ?? [];
-    if (digits === undefined) return [];
-    const name = `${head}#${tail}`;
-    const number = Number(digits);
+    const numbered = parseNumberedKey(need);
+    if (numbered === undefined) return [];
+    const name = `${numbered.head}#${numbered.tail}`;
+    const number = Number(numbered.digits);
     const lastNumber = this.#lastNumbers.get(name) ?? Infinity;
     const isRising = number > lastNumber && number - lastNumber <= RISE_MAX;
     const window = isRising ? nextWindow(series.get(name), steps, index) : 0;
     this.#lastNumbers.set(name, number);
     series.set(name, { window, step: steps[index] });
-    return Array.from({ length: window }, (_, at) => {
-      const nextDigits = String(number + 1 + at).padStart(digits.length, '0');
-      return head + nextDigits + tail;
-    });
+    return Array.from({ length: window }, (_, at) => raiseNumber(numbered, 1 + at));
   }
 }
 

@@ -6,6 +6,7 @@
 import type { Worker } from 'node:worker_threads';
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
+import { extended } from '@kvorum/common/internal';
 import { hasScript } from '../../commands/request.ts';
 import type { DraftHost } from '../../data/draft-host.ts';
 import type { RunLimits } from '../../limits.ts';
@@ -43,11 +44,11 @@ export class Runners {
 
   async run(
     account: ClientAccount,
-    input: Omit<Batch, 'reads' | keyof RunLimits>,
+    input: Omit<Batch, keyof RunLimits>,
     reader: Reader,
     deadlineMs: number,
   ): Promise<Ending> {
-    const batch = { ...input, ...this.limits, reads: reader.values };
+    const batch = extended(input, this.limits);
     const needsThread = batch.isLarge ? !arePlain(batch.steps) : hasScript(batch.steps);
     let thread = needsThread ? this.#scriptThread : undefined;
     for (let runs = 1; ; runs += 1) {

@@ -103,10 +103,18 @@ export class Attempt {
       // whereas the draft fails only the command that uses the key.
       if (!awaitsLongNames(need, knownLayout)) needs.add(need);
     });
-    await this.reader.load([...needs], this.#claims.lock.lastPages);
+    const guesses = [...this.#claims.lock.lastPages, ...store.keySeries.guess(this.#steps)];
+    await this.reader.load([...needs], guesses);
     const layout = store.services.cluster.shape ?? (await store.services.cluster.ready());
-    const { isAtQuota } = this;
-    const batch = { steps: this.#steps, nowMs: Date.now(), clock, layout, staged: this.staging?.names, isAtQuota };
+    const batch = {
+      steps: this.#steps,
+      reads: this.reader.values,
+      nowMs: Date.now(),
+      clock,
+      layout,
+      staged: this.staging?.names,
+      isAtQuota: this.isAtQuota,
+    };
     const ending = await runners.run(store.account, batch, this.reader, deadlineMs).catch((cause: unknown) => {
       if (cause instanceof KvorumError && cause.code === 'busy' && performance.now() > deadlineMs)
         this.throwIfManyKeys();
@@ -175,6 +183,7 @@ export class Attempt {
     const { reservation, lock, mayYield } = this.#claims;
     const onCommitted = (committed: Committed): void => {
       lock.onCommitted(changes);
+      store.keySeries.learn(this.#steps, done.used, values);
       if (!this.reader.usesResidents) return;
       const keys = this.reader.keys.filter((key) => !expectedAbsent.has(key));
       residents.keep(store, values, keys, changes, committed);

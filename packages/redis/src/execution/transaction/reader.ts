@@ -68,6 +68,7 @@ export class Reader {
   readonly #keysWithoutTtl: string[] = [];
   /** Whether a TTL was read separately from its value. */
   #hasSeparateTtl = false;
+  #hasIndirectRead = false;
   /** The read of each key; undefined if there was none. */
   readonly #records = new Map<string, RecordRead | undefined>();
   readonly #loading = new Map<string, Promise<void>>();
@@ -88,8 +89,9 @@ export class Reader {
     if (value !== undefined) this.#setValue(KEPT_PREFIXES, { value, version: 0, expiresInMs: undefined });
   }
 
+  /** Whether resident values have saved reads, or would have. A direct read leaves nothing to save. */
   get usesResidents(): boolean {
-    return this.#shortcuts.residents !== undefined;
+    return this.#shortcuts.residents !== undefined && this.#hasIndirectRead;
   }
 
   get keys(): string[] {
@@ -195,7 +197,7 @@ export class Reader {
     const { readsAtOnce } = this.#store.budget;
     for (let at = 0; at < needs.length; at += readsAtOnce) {
       const round = needs.slice(at, at + readsAtOnce);
-      const pending = round.flatMap((need) => read(need) ?? []);
+      const pending = round.map(read).filter((reading) => reading !== undefined);
       await Promise.all(pending);
     }
   }
@@ -244,6 +246,7 @@ export class Reader {
       return;
     }
     const direct = this.#shortcuts.directReads?.read(toBytes(need));
+    this.#hasIndirectRead ||= direct === undefined;
     const resident = direct ? undefined : this.#shortcuts.residents?.get(this.#store, need);
     const record = resident ? undefined : (direct ?? (await this.#readKey(need, this.#withTtl)));
     const stored = record ? this.#storedOf(record) : resident?.stored;

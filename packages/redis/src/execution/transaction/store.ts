@@ -1,5 +1,6 @@
 /**
- * The cluster as the gateway's transactions use it, with one caller's rights. State: the keys that have had conflicts.
+ * The cluster as the gateway's transactions use it, with one caller's rights. State: the keys that have had conflicts,
+ * and those that its scripts have used.
  */
 import type { Client } from '@kvorum/client';
 import type { KeyStep, RecordRead, Reservation, TransactionParts } from '@kvorum/client/internal';
@@ -20,6 +21,7 @@ import type { Services } from '../../services/services.ts';
 import type { DirectReads } from './direct-reads.ts';
 import { inSessionOf } from './direct-reads.ts';
 import { HotKeys } from './hot-keys.ts';
+import { KeySeries } from './key-series.ts';
 import type { Hold, ReadBudget } from './read-budget.ts';
 
 /** The approximate memory of a read, excluding its value. */
@@ -56,6 +58,7 @@ export class Store {
     scan: new Gate(LISTINGS_MAX, 'SCAN commands'),
   };
   readonly hotKeys = new HotKeys();
+  readonly keySeries = new KeySeries();
   /** The keys whose scripts take the script lock. */
   readonly lockedKeys = new LRUCache<string, true>({ max: LOCKED_KEYS_MAX, ttl: LOCKING_MS });
   /** `ScriptLock.lastPages`, by lock. */
