@@ -19,7 +19,8 @@ import {
 } from './queues/loads.js';
 import { kvorumStore, postgresStore, redisStore } from './queues/stores.js';
 
-const SERIAL_JOBS = 500;
+/** With fewer jobs, the JIT compiler would still be at work after the turns that warm up. */
+const SERIAL_JOBS = 2000;
 const WARM_UP_TURNS = 3;
 
 const loads = {

@@ -10,7 +10,7 @@ import { closedLoop, millisecondsOf, paced, summarize, withoutFailures } from '.
 const JOB = { name: 'mail', data: { to: 'user@example.com', text: 'x'.repeat(100) }, opts: { removeOnComplete: true } };
 const BULK_JOBS = 500;
 const PACED = { rate: 10, seconds: 4, concurrency: 5, timeoutMs: 60_000 };
-const LONE_CALLS = 2000;
+const LONE_CALLS = 5000;
 const CROWD = { connections: 96, calls: 20_000, keys: 10_000 };
 /** So many keys that a lone command meets every partition, whichever node leads it. */
 const LONE_KEYS = 100;
