@@ -1,6 +1,6 @@
 /**
  * Clients of the gateways of three real servers. A rate limiter on one key is exact, and histories that are recorded
- * while each node is killed and restarted pass the checkers.
+ * while each node is killed and restarted pass the checkers, with either setting of the leaders.
  */
 import { RateLimiterRedis, RateLimiterRes } from 'rate-limiter-flexible';
 import { beforeAll, expect, it } from 'vitest';
@@ -9,7 +9,7 @@ import { ioredisAt, TTL_S } from '@kvorum/test-support/redis/library';
 import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
 import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
-import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { print } from '@kvorum/test-support/servers/print';
 
 const PLACES = [0, 1, 2];
@@ -77,16 +77,29 @@ it('a rate limiter on three gateways is exact and shares commits', { timeout: 12
   expect(commits / calls).toBeLessThan(COMMITS_PER_CALL_MAX);
 });
 
-it.each(seedsUpTo(ROUNDS))('records correct histories under kills, round %i', { timeout: 300_000 }, async (round) => {
-  const { cluster, start } = servers;
-  const { progress, check } = await startHistories(testBench(), servers, round);
-  await progress();
-  for (const place of PLACES) {
-    await cluster.node(place).kill();
+const rounds = seedsUpTo(2 * ROUNDS).map((round) => ({ round, mode: round % 2 === 1 ? 'even' : 'single' }));
+
+it.each(rounds)(
+  'records correct histories under kills, $mode, round $round',
+  { timeout: 300_000 },
+  async ({ round, mode }) => {
+    const { cluster, start } = servers;
+    const admin = await cluster.connect();
+    await admin.cluster.change({ type: 'leaders', mode });
+    await admin.close();
+    await until(`${mode} leaders`, WAIT_MS_MAX, async () => {
+      const leaders = await Promise.all(seedsUpTo(PARTITIONS).map((group) => cluster.leaderOf(group)));
+      return (new Set(leaders).size === 1) === (mode === 'single');
+    });
+    const { progress, check } = await startHistories(testBench(), servers, round);
     await progress();
-    start(place);
-    await cluster.healthy();
-    await progress();
-  }
-  await check();
-});
+    for (const place of PLACES) {
+      await cluster.node(place).kill();
+      await progress();
+      start(place);
+      await cluster.healthy();
+      await progress();
+    }
+    await check();
+  },
+);
