@@ -5,7 +5,7 @@ import { startSingleLeader } from './support/single-leader.ts';
 
 const TAKE_JOB = `
   local id = redis.call('lpop', KEYS[1])
-  return redis.call('get', 'job:' .. id .. ':data')`;
+  return id and redis.call('get', 'job:' .. id .. ':data')`;
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -35,4 +35,17 @@ it.each([
 it('a guessed key may be absent', async () => {
   const { data } = await takeJobs(['1', '2', '3', '4'], ['1', '2', '4']);
   expect(data).toEqual(['data 1', 'data 2', null, 'data 4']);
+});
+
+it('guesses a key once, and for each queue separately', async () => {
+  const { cluster, time, leader } = startSingleLeader(4);
+  const redis = cluster.redisAt(leader);
+  await time.until(redis.mset(['1', '2', '51', '52'].flatMap((id) => [`job:${id}:data`, id])));
+  await time.until(Promise.all([redis.rpush('low', 1, 2), redis.rpush('high', 51, 52)]));
+  const sha = await time.until(redis.script('LOAD', TAKE_JOB));
+  const take = (queue: string) => time.until(redis.evalsha(sha, 1, queue));
+  for (const queue of ['low', 'high', 'low', 'high']) await take(queue);
+  const load = vi.spyOn(Reader.prototype, 'load');
+  for (const queue of ['low', 'low', 'high', 'high']) expect(await take(queue)).toBeNull();
+  expect(load.mock.calls.map(([, guesses]) => guesses)).toEqual([['job:3:data'], [], ['job:53:data'], []]);
 });

@@ -103,7 +103,7 @@ export class Attempt {
       // whereas the draft fails only the command that uses the key.
       if (!awaitsLongNames(need, knownLayout)) needs.add(need);
     });
-    const guesses = [...this.#claims.lock.lastPages, ...store.keySeries.guess(this.#steps)];
+    const guesses = [...this.#claims.lock.lastPages, ...store.keySeries.takeGuesses(this.#steps)];
     await this.reader.load([...needs], guesses);
     const layout = store.services.cluster.shape ?? (await store.services.cluster.ready());
     const batch = {

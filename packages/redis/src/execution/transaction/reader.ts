@@ -25,8 +25,8 @@ import { validate } from './validate.ts';
 /** How much longer than its own reads a script waits for the guessed ones. */
 const GUESS_WAIT_MS = 20;
 /**
- * The fraction of the budget beyond which guesses are dropped, so that they fail no request. A request with many keys
- * may use the whole budget, because it would be too slow without guesses.
+ * The fraction of the budget beyond which guesses are dropped, to leave room for the reads that a request needs. A
+ * request with many keys may use the whole budget, because it would be too slow without guesses.
  */
 const GUESS_SHARE = 1 / 2;
 const MANY_KEYS = 4096;
