@@ -152,3 +152,14 @@ it('a follower applies large puts after 64 KiB', () => {
   const put = { type: 'put', key: KEY, value: new Uint8Array(16 * 1024) };
   expect(greatestLag(start(), Array(40).fill(put))).toBeLessThanOrEqual(5);
 });
+
+it('a follower applies its deferred puts when it is asked for its status', () => {
+  const cluster = start();
+  expect(greatestLag(cluster, Array(20).fill(PUT))).toBe(20);
+  const { world, core } = cluster;
+  let answers = 0;
+  for (const process of world.processes)
+    core.ask(world.address(process), { type: 'status' }, 1000, () => (answers += 1));
+  expect(world.runUntil(() => answers === 3, 50)).toBe(true);
+  expect(greatestLag(cluster, [PUT])).toBeLessThanOrEqual(2);
+});

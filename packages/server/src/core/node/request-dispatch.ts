@@ -126,10 +126,17 @@ export class RequestDispatcher {
   }
 
   #statusFor(link: ClientLink): string {
-    const { report, texts } = (this.#status ??= { report: this.#handlers.status(), texts: new Map<number, string>() });
+    this.#status ??= { report: this.#takeStatus(), texts: new Map<number, string>() };
+    const { report, texts } = this.#status;
     const json = texts.get(link.principal) ?? JSON.stringify(withVisibleQuotas(this.#prefixesOf(link), report));
     texts.set(link.principal, json);
     return json;
+  }
+
+  /** Tools such as `cluster can-stop` poll the status until the followers have applied what was decided. */
+  #takeStatus(): NodeStatus {
+    for (const replica of this.#handlers.local.groups?.replicas.values() ?? []) replica.applyNow();
+    return this.#handlers.status();
   }
 
   /** Leaves the quotas that the sender may not see out of the reply. */

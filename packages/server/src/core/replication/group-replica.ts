@@ -229,6 +229,11 @@ export class GroupReplica extends DeprecatedGroupView {
     this.#host.wake(this.group);
   }
 
+  /** Has a follower apply in this turn the entries that it has left for later (deferral.ts). @internal */
+  applyNow(): void {
+    if (this.#logReplica?.endApplyDeferral() === true) this.#host.wake(this.group);
+  }
+
   /** Returns the number of operations submitted since the last call. */
   takeOperations(): number {
     const operations = this.operations;

@@ -353,6 +353,13 @@ export class LogReplica<T extends LogTypes> implements Replica {
     }
   }
 
+  /** Has the next step apply the decided entries. Returns false if there is none. */
+  endApplyDeferral(): boolean {
+    if (this.#log.applicableIndex <= this.#state.applied.index) return false;
+    this.deferral.endApplyDeferral();
+    return true;
+  }
+
   /** Whether a watch or a local reader follows the applied state. */
   get isObserved(): boolean {
     return this.#seat.isObserved() || this.#reads.hasLocalReaders;

@@ -9,11 +9,11 @@
  * 4. Any other input is stepped in its turn.
  *
  * A write thus takes two steps of the leader and one of each follower. A follower also applies many entries together,
- * so that its acknowledgements seldom wait for that work. It delays no entry while it has a watch, has just served a
- * local read, or belongs to the metadata group. Nor does it while keys are about to expire, because the leader spreads
- * that work over many entries to keep turns short.
+ * so that its acknowledgements seldom wait for the state machine. It applies each entry at once while it has a watch,
+ * has just served a local read, or belongs to the metadata group. The same holds while keys are about to expire,
+ * because the leader spreads the expiry over many entries to keep turns short.
  *
- * State: the replica's role after its last step, and the bytes that it has received since it last applied entries.
+ * State: the replica's role after its last step, and the size of the messages whose entries it has left unapplied.
  * Invariant: whatever changes the role causes a step, a new watch too, so a follower judges an input without visiting
  * its log.
  */
@@ -66,6 +66,11 @@ export class Deferral<T extends LogTypes> {
     const entries = this.#log.applicableIndex - appliedIndex;
     const isFull = entries >= APPLIED_TOGETHER.entries || this.#unappliedBytes >= APPLIED_TOGETHER.bytes;
     return !isFull && this.#isUnobservedFollower();
+  }
+
+  /** Has the next step apply the entries. */
+  endApplyDeferral(): void {
+    this.#unappliedBytes = Infinity;
   }
 
   onApplied(): void {
