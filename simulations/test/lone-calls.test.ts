@@ -163,3 +163,18 @@ it('a follower applies its deferred puts when it is asked for its status', () =>
   expect(world.runUntil(() => answers === 3, 50)).toBe(true);
   expect(greatestLag(cluster, [PUT])).toBeLessThanOrEqual(2);
 });
+
+it('a follower applies its batch only after it has acknowledged the put that fills it', () => {
+  const { world, core, call } = start();
+  const follower = world.processes.find((process) => world.node(process)?.id !== core.leaderOf(1)) as number;
+  const revision = () => world.node(follower)?.revisionOf(1, 'all');
+  const first = revision();
+  const atAcknowledgements: unknown[] = [];
+  world.onPoint = (process, what, frame) => {
+    const isAnswer = process === follower && what === 'frame: sent';
+    if (isAnswer && decodePeerFrame(frame).some(({ type }) => type === 'replica')) atAcknowledgements.push(revision());
+  };
+  while (revision() === first) call(PUT);
+  expect(atAcknowledgements.slice(0, 33)).toEqual(Array(33).fill(first));
+  expect(atAcknowledgements.length).toBeLessThanOrEqual(34);
+});

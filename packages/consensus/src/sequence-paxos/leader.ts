@@ -1,7 +1,8 @@
 /**
  * The leader role: it collects promises, adopts the highest accepted log, then has its own log accepted.
  *
- * It replicates to all followers at once, because one preferred follower could slow down all writes.
+ * It replicates to all followers at once, because one preferred follower could slow down all writes. A node may delay
+ * the messages to a follower for a bounded time, to send them in batches.
  *
  * State: the current phase and its data; the acceptor's state is shared. Invariants: the promised ballot is the one
  * that it leads; in the accept phase the log was accepted in that ballot and only grows; what a member is known to have

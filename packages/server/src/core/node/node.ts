@@ -102,6 +102,7 @@ export class NodeCore {
       replica: (group) => local.groups?.replicas.get(group),
       peerCommits: this.#peerCommits,
       hasDecisionRequests: () => supports(this.knownLayout, 'decisionRequests'),
+      hasSingleLeader: () => this.knownLayout?.singleLeader !== undefined,
       endTurn: () => {
         this.#requests.endTurn();
         local.groups?.endTurn();

@@ -229,6 +229,11 @@ export class GroupReplica extends DeprecatedGroupView {
     this.#host.wake(this.group);
   }
 
+  /** Whether a follower has left a full batch of entries for later (deferral.ts). @internal */
+  get isApplyDue(): boolean {
+    return this.#logReplica?.deferral.isBatchFull === true;
+  }
+
   /** Has a follower apply in this turn the entries that it has left for later (deferral.ts). @internal */
   applyNow(): void {
     if (this.#logReplica?.endApplyDeferral() === true) this.#host.wake(this.group);
@@ -318,7 +323,12 @@ export class GroupReplica extends DeprecatedGroupView {
   writeMessage(writer: Writer, message: unknown): boolean {
     const start = writer.length;
     this.#replica.writeMessage(writer, message);
-    return this.#logReplica?.deferral.isDecision(writer.memory, start) === true;
+    return this.#logReplica?.deferral.purposeAt(writer.memory, start) === 'decision';
+  }
+
+  /** Whether the message that was written at this offset only replicates entries. @internal */
+  hasEntriesAt(writer: Writer, start: number): boolean {
+    return this.#logReplica?.deferral.purposeAt(writer.memory, start) === 'entries';
   }
 
   /** Answers all pending requests with a refusal. The replica takes no further step. */

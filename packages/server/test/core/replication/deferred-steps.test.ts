@@ -49,6 +49,8 @@ function settle(): void {
       sent.set(JSON.stringify(message, ['type', 'message']), member.replica.writeMessage(writer, message));
       members.get(to)?.replica.input({ type: 'message', from: awake, body: writer.finish() });
     }
+    // As the node loop does, once the acknowledgement has left.
+    if (persist !== undefined && member.replica.isApplyDue) member.replica.applyNow();
   }
 }
 

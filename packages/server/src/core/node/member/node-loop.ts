@@ -6,7 +6,8 @@
  * on a write is sent after the commit that holds the write, and so after every earlier one. Heartbeats have priority:
  * they wait neither for the end of the turn nor behind queued frames, and a long turn leaves its remaining groups to
  * the next one. A frame that holds only decisions waits for other messages: at most until the heartbeat round ends, or
- * for the commit in flight if the peer awaits them (decision-requests.ts).
+ * for the commit in flight if the peer awaits them (decision-requests.ts). A single leader also batches its entries
+ * for one follower (spare-follower.ts).
  */
 import type { Clock, Counter, GroupId, Histogram, NodeId, PeerTransport } from '@kvorum/common';
 import { Arena, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
@@ -17,6 +18,7 @@ import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { Outgoing, ReplicaEffects } from '../../replication/replication-protocol.ts';
 import type { LogWrite, ReplicatedLogStorage } from '../../storage/storage-ports.ts';
 import { DecisionRequests } from './decision-requests.ts';
+import { SpareFollower } from './spare-follower.ts';
 import { WakeUps } from './wake-ups.ts';
 
 /** The writes of one commit, in request order, and the messages and callbacks that wait for it. */
@@ -55,8 +57,8 @@ class CommitBatch {
 /** The next frame to a peer. */
 interface Frame {
   readonly writer: Writer;
-  /** The frame is sent at the end of this heartbeat round, commit or turn. Only decisions wait beyond the turn. */
-  waitsFor: 'round' | 'commit' | 'turn';
+  /** The frame is sent at the end of this heartbeat round, batch of the spare follower, commit or turn. */
+  waitsFor: 'round' | 'batch' | 'commit' | 'turn';
 }
 
 export interface LoopPorts {
@@ -67,6 +69,8 @@ export interface LoopPorts {
   readonly peerCommits: PeerCommits;
   /** Whether the cluster's version lets followers ask for decisions. */
   readonly hasDecisionRequests: () => boolean;
+  /** Whether the layout asks for a single leader. */
+  readonly hasSingleLeader: () => boolean;
   /** Called at the end of a turn, to send the replies that it produced. */
   readonly endTurn: () => void;
   /** The most heartbeat rounds that a commit may take before the node is unfit to lead. */
@@ -88,8 +92,11 @@ export class NodeLoop {
   readonly #ports: LoopPorts;
   readonly #wakeUps: WakeUps;
   readonly #decisionRequests: DecisionRequests;
+  readonly #spareFollower: SpareFollower;
   #awake = new Set<GroupId>();
   #outbox = new Map<NodeId, Frame>();
+  /** The followers that apply their deferred entries once this turn has sent their acknowledgements. */
+  readonly #dueToApply: GroupReplica[] = [];
   /** The memory of outgoing frames. */
   readonly #arena = new Arena();
   #scheduled = false;
@@ -105,6 +112,7 @@ export class NodeLoop {
     this.#ports = ports;
     this.#wakeUps = new WakeUps(ports.clock, (group) => this.wake(group));
     this.#decisionRequests = new DecisionRequests(ports.hasDecisionRequests);
+    this.#spareFollower = new SpareFollower(ports.clock, () => this.#hurryAll('batch'));
   }
 
   /** Schedules a step of the group for the end of this turn of the event loop. */
@@ -138,7 +146,7 @@ export class NodeLoop {
   onDecisionRequest(from: NodeId): void {
     this.#decisionRequests.onRequest(from, this.#ports.clock.monotonicMs());
     const frame = this.#outbox.get(from);
-    if (frame?.waitsFor === 'round') this.#hurry(frame);
+    if (frame !== undefined && frame.waitsFor !== 'commit') this.#hurry(frame);
   }
 
   /** Whether a commit is in flight. @internal */
@@ -209,6 +217,7 @@ export class NodeLoop {
   stop(): void {
     this.#stopped = true;
     this.#wakeUps.stop();
+    this.#spareFollower.stop();
   }
 
   send(to: NodeId, message: PeerMessage): void {
@@ -244,6 +253,10 @@ export class NodeLoop {
     this.schedule();
   }
 
+  #hurryAll(waitsFor: Frame['waitsFor']): void {
+    for (const frame of this.#outbox.values()) if (frame.waitsFor === waitsFor) this.#hurry(frame);
+  }
+
   /** Calls back once all writes that the replicas have requested so far are durable. */
   whenCommitted(done: () => void): void {
     const last = this.#next.isEmpty ? this.#committing : this.#next;
@@ -262,6 +275,7 @@ export class NodeLoop {
     this.#startCommit();
     this.#ports.endTurn();
     this.#flushOutbox();
+    while (this.#dueToApply.length > 0) this.#dueToApply.pop()?.applyNow();
     this.#ports.measures.turnDuration.observe(this.#secondsSince(startedMs));
     this.#running = false;
     if (this.#awake.size > 0) this.schedule();
@@ -294,7 +308,8 @@ export class NodeLoop {
 
   #collect(replica: GroupReplica, nowMs: number, share: number): void {
     const effects = replica.turn(nowMs, share);
-    for (const outgoing of effects.send) this.#sendOf(replica, outgoing);
+    const spare = replica.serves && this.#ports.hasSingleLeader() ? this.#spareFollower.chooseFor(replica) : 0;
+    for (const outgoing of effects.send) this.#sendOf(replica, outgoing, spare);
     if (replica.awaitsDecision && this.#decisionRequests.takeRequest(replica.leader, nowMs))
       this.send(replica.leader, { type: 'decision-request' });
     this.#next.add(replica, effects, nowMs);
@@ -333,8 +348,9 @@ export class NodeLoop {
     const isOpen = (replica: GroupReplica): boolean => this.#ports.replica(replica.group) === replica;
     for (const { replica, outgoing } of batch.messages) if (isOpen(replica)) this.#sendOf(replica, outgoing);
     for (const [replica, receipt] of batch.receipts) if (isOpen(replica)) replica.input({ type: 'persisted', receipt });
-    for (const frame of this.#outbox.values()) if (frame.waitsFor === 'commit') this.#hurry(frame);
+    this.#hurryAll('commit');
     for (const group of batch.waiting) this.wake(group);
+    for (const replica of batch.receipts.keys()) if (replica.isApplyDue) this.#dueToApply.push(replica);
     for (const callback of batch.callbacks) callback();
     // A leader whose followers have not answered yet has nothing to do.
     if (batch.needsTurn || batch.callbacks.length > 0 || !this.#next.isEmpty) this.schedule();
@@ -344,12 +360,16 @@ export class NodeLoop {
     return (this.#ports.clock.monotonicMs() - ms) / 1000;
   }
 
-  #sendOf(replica: GroupReplica, { to, message }: Outgoing): void {
+  #sendOf(replica: GroupReplica, { to, message }: Outgoing, spare: NodeId = 0): void {
     const frame = this.#frameTo(to);
     const start = beginReplicaMessage(frame.writer, replica.group);
+    const bodyStart = frame.writer.length;
     const isDecision = replica.writeMessage(frame.writer, message);
+    const mayBatch = to === spare && replica.hasEntriesAt(frame.writer, bodyStart) && !this.isAwaitedBy(to);
     frame.writer.endSized(start);
-    if (!isDecision) this.#hurry(frame);
+    if (frame.waitsFor === 'turn') return;
+    if (mayBatch && this.#spareFollower.holds(frame.writer.length)) frame.waitsFor = 'batch';
+    else if (!isDecision) this.#hurry(frame);
     else if (frame.waitsFor === 'round' && this.isAwaitedBy(to)) frame.waitsFor = 'commit';
   }
 
@@ -363,8 +383,9 @@ export class NodeLoop {
     const isCommitting = this.#committing !== undefined && this.#commitRounds === 0;
     this.#outbox = new Map();
     for (const [peer, frame] of outbox) {
-      if (frame.waitsFor === 'round' || (frame.waitsFor === 'commit' && isCommitting)) this.#outbox.set(peer, frame);
-      else this.#sendFrame(peer, frame.writer);
+      const isDue = frame.waitsFor === 'turn' || (frame.waitsFor === 'commit' && !isCommitting);
+      if (isDue) this.#sendFrame(peer, frame.writer);
+      else this.#outbox.set(peer, frame);
     }
   }
 

@@ -9,16 +9,17 @@
  * 4. Any other input is stepped in its turn.
  *
  * A write thus takes two steps of the leader and one of each follower. A follower also applies many entries together,
- * so that its acknowledgements seldom wait for the state machine. It applies each entry at once while it has a watch,
- * has just served a local read, or belongs to the metadata group. The same holds while keys are about to expire,
- * because the leader spreads the expiry over many entries to keep turns short.
+ * right after an acknowledgement has left, so that none waits for the state machine. It applies each entry at once
+ * while it has a watch, has just served a local read, or belongs to the metadata group. The same holds while keys are
+ * about to expire, because the leader spreads the expiry over many entries to keep turns short.
  *
- * State: the replica's role after its last step, and the size of the messages whose entries it has left unapplied.
+ * State: the replica's role after its last step, the size of the messages whose entries it has left unapplied, and
+ * whether those entries are due.
  * Invariant: whatever changes the role causes a step, a new watch too, so a follower judges an input without visiting
  * its log.
  */
 import { DecodeError, Reader } from '@kvorum/common';
-import type { LogCodec, LogTypes, ReplicatedLog } from '@kvorum/consensus';
+import type { LogCodec, LogTypes, MessagePurpose, ReplicatedLog } from '@kvorum/consensus';
 import type { ReplicaInput, Urgency } from '../replication-protocol.ts';
 
 /** What a follower accumulates at most before it applies the entries, while nothing waits for them. */
@@ -33,6 +34,8 @@ export class Deferral<T extends LogTypes> {
   readonly #isAwaited: () => boolean;
   #role: 'leader' | 'unobserved-follower' | 'observed-follower' | 'other' = 'other';
   #unappliedBytes = 0;
+  #isBatchFull = false;
+  #mustApply = false;
 
   /** `isAwaited` tells whether anything on this node waits for the replica to apply entries. */
   constructor(log: ReplicatedLog<T>, codec: LogCodec<T>, isAwaited: () => boolean) {
@@ -58,23 +61,30 @@ export class Deferral<T extends LogTypes> {
 
   /** Counts the inputs of a step, and returns whether the step may leave its decided entries unapplied. */
   defersApply(inputs: readonly ReplicaInput[], appliedIndex: number): boolean {
-    if (this.#role !== 'unobserved-follower') return false;
+    if (this.#role !== 'unobserved-follower' || this.#mustApply) return false;
     for (const input of inputs) {
       if (input.type === 'message') this.#unappliedBytes += input.body.length;
       else if (input.type !== 'persisted') return false;
     }
     const entries = this.#log.applicableIndex - appliedIndex;
-    const isFull = entries >= APPLIED_TOGETHER.entries || this.#unappliedBytes >= APPLIED_TOGETHER.bytes;
-    return !isFull && this.#isUnobservedFollower();
+    this.#isBatchFull = entries >= APPLIED_TOGETHER.entries || this.#unappliedBytes >= APPLIED_TOGETHER.bytes;
+    return this.#isUnobservedFollower();
+  }
+
+  /** Whether the deferred entries are due. The node ends their deferral after the replica's next sync. */
+  get isBatchFull(): boolean {
+    return this.#isBatchFull;
   }
 
   /** Has the next step apply the entries. */
   endApplyDeferral(): void {
-    this.#unappliedBytes = Infinity;
+    this.#mustApply = true;
   }
 
   onApplied(): void {
     this.#unappliedBytes = 0;
+    this.#isBatchFull = false;
+    this.#mustApply = false;
   }
 
   urgencyOf(input: ReplicaInput): Urgency {
@@ -100,9 +110,9 @@ export class Deferral<T extends LogTypes> {
     }
   }
 
-  /** Whether the outgoing message at this offset only reports a decision, which no write waits for. */
-  isDecision(bytes: Uint8Array, start: number): boolean {
-    return this.#codec.readPurpose?.(new Reader(bytes, start)) === 'decision';
+  /** The purpose of the outgoing message at this offset, which decides how long its frame may wait. */
+  purposeAt(bytes: Uint8Array, start: number): MessagePurpose {
+    return this.#codec.readPurpose?.(new Reader(bytes, start)) ?? 'other';
   }
 
   #urgencyOfRequest({ ticket, request }: RequestInput): Urgency {

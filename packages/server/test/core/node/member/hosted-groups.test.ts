@@ -69,6 +69,7 @@ class Rig {
       replica: (group) => this.groups.replicas.get(group),
       peerCommits: this.peerCommits,
       hasDecisionRequests: () => true,
+      hasSingleLeader: () => false,
       endTurn: () => this.groups.endTurn(),
       measures,
       turnSliceMs: 10,

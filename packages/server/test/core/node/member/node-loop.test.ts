@@ -35,6 +35,7 @@ class Rig {
     replica: (group) => this.groups.get(group)?.replica,
     peerCommits: new PeerCommits(new MemoryNodeRecords(), countingRandom(), murmurDigest),
     hasDecisionRequests: () => this.hasDecisionRequests,
+    hasSingleLeader: () => false,
     endTurn: () => (this.flushes += 1),
     measures: new NodeMeasures(this.metrics, defaultLimits),
     turnSliceMs: 10,
