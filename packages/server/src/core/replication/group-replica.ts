@@ -202,9 +202,9 @@ export class GroupReplica extends DeprecatedGroupView {
     return this.#logReplica?.directReader.read(key, decisionOf);
   }
 
-  /** Whether this replica needs another node's decision as soon as it is made. @internal */
-  get awaitsDecision(): boolean {
-    return this.#logReplica?.awaitsDecision === true;
+  /** Whether this replica needs another node's decisions as soon as they are made. @internal */
+  awaitsDecision(hasNewEntries: boolean): boolean {
+    return this.#logReplica?.awaitsDecision(hasNewEntries) === true;
   }
 
   /** Whether the group ticks every second. @internal */
@@ -234,7 +234,7 @@ export class GroupReplica extends DeprecatedGroupView {
     return this.#logReplica?.deferral.isBatchFull === true;
   }
 
-  /** Has a follower apply in this turn the entries that it has left for later (deferral.ts). @internal */
+  /** Wakes a follower to apply the entries that it has left for later (deferral.ts). @internal */
   applyNow(): void {
     if (this.#logReplica?.endApplyDeferral() === true) this.#host.wake(this.group);
   }

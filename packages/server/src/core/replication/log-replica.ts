@@ -325,11 +325,16 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return isRead || this.#proposals.pendingBytes > 0 || this.#seat.isObserved();
   }
 
-  /** Whether a request, a watch or a change of members waits for another node to decide entries of this log. */
-  get awaitsDecision(): boolean {
+  /**
+   * Whether a request, a watch or a change of members waits for another node to decide entries of this log. A leader
+   * that batches may hold back the entries that a read waits for, and new entries may arrive already decided.
+   */
+  awaitsDecision(hasNewEntries: boolean): boolean {
     const log = this.#log;
-    if (log.leading || log.decidedIndex === log.logLength) return false;
-    if (log.isFollowing === true && !this.#hasWaiters()) return false;
+    const hasUndecided = log.decidedIndex < log.logLength;
+    if (log.leading || !(hasUndecided || hasNewEntries || this.#reads.awaitsRevision)) return false;
+    const awaits = log.isFollowing === true ? this.#hasWaiters() : hasUndecided;
+    if (!awaits) return false;
     const { leader } = this;
     return leader !== 0 && leader !== this.#seat.self;
   }

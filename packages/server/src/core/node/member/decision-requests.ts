@@ -2,7 +2,8 @@
  * Decides which peers get this node's decisions at once. A frame wakes its receiver, and most followers have no use for
  * a decision until they get more entries. Decisions therefore ride on the next frame, or wait for the heartbeat round.
  *
- * 1. A follower asks its leader's node for decisions when it has undecided entries, and something waits for them.
+ * 1. A follower asks its leader's node for decisions when something waits for its new or undecided entries, or a read
+ *    for entries that it lacks.
  * 2. A request holds for `HOLDS_MS`, in all groups. The follower repeats it after half that time, if rule 1 applies.
  * 3. In a cluster whose version has no such requests, every peer gets its decisions at once.
  *

@@ -7,7 +7,7 @@
  * they wait neither for the end of the turn nor behind queued frames, and a long turn leaves its remaining groups to
  * the next one. A frame that holds only decisions waits for other messages: at most until the heartbeat round ends, or
  * for the commit in flight if the peer awaits them (decision-requests.ts). A single leader also batches its entries
- * for one follower (spare-follower.ts).
+ * for one follower (batched-follower.ts).
  */
 import type { Clock, Counter, GroupId, Histogram, NodeId, PeerTransport } from '@kvorum/common';
 import { Arena, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
@@ -18,7 +18,7 @@ import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { Outgoing, ReplicaEffects } from '../../replication/replication-protocol.ts';
 import type { LogWrite, ReplicatedLogStorage } from '../../storage/storage-ports.ts';
 import { DecisionRequests } from './decision-requests.ts';
-import { SpareFollower } from './spare-follower.ts';
+import { BatchedFollower } from './batched-follower.ts';
 import { WakeUps } from './wake-ups.ts';
 
 /** The writes of one commit, in request order, and the messages and callbacks that wait for it. */
@@ -57,7 +57,7 @@ class CommitBatch {
 /** The next frame to a peer. */
 interface Frame {
   readonly writer: Writer;
-  /** The frame is sent at the end of this heartbeat round, batch of the spare follower, commit or turn. */
+  /** The frame is sent at the end of this heartbeat round, batch of entries, commit or turn. */
   waitsFor: 'round' | 'batch' | 'commit' | 'turn';
 }
 
@@ -92,7 +92,7 @@ export class NodeLoop {
   readonly #ports: LoopPorts;
   readonly #wakeUps: WakeUps;
   readonly #decisionRequests: DecisionRequests;
-  readonly #spareFollower: SpareFollower;
+  readonly #batchedFollower: BatchedFollower;
   #awake = new Set<GroupId>();
   #outbox = new Map<NodeId, Frame>();
   /** The followers that apply their deferred entries once this turn has sent their acknowledgements. */
@@ -112,7 +112,7 @@ export class NodeLoop {
     this.#ports = ports;
     this.#wakeUps = new WakeUps(ports.clock, (group) => this.wake(group));
     this.#decisionRequests = new DecisionRequests(ports.hasDecisionRequests);
-    this.#spareFollower = new SpareFollower(ports.clock, () => this.#hurryAll('batch'));
+    this.#batchedFollower = new BatchedFollower(ports.clock, () => this.#hurryAll('batch'));
   }
 
   /** Schedules a step of the group for the end of this turn of the event loop. */
@@ -217,7 +217,7 @@ export class NodeLoop {
   stop(): void {
     this.#stopped = true;
     this.#wakeUps.stop();
-    this.#spareFollower.stop();
+    this.#batchedFollower.stop();
   }
 
   send(to: NodeId, message: PeerMessage): void {
@@ -308,9 +308,12 @@ export class NodeLoop {
 
   #collect(replica: GroupReplica, nowMs: number, share: number): void {
     const effects = replica.turn(nowMs, share);
-    const spare = replica.serves && this.#ports.hasSingleLeader() ? this.#spareFollower.chooseFor(replica) : 0;
-    for (const outgoing of effects.send) this.#sendOf(replica, outgoing, spare);
-    if (replica.awaitsDecision && this.#decisionRequests.takeRequest(replica.leader, nowMs))
+    const batched = replica.serves && this.#ports.hasSingleLeader() ? this.#batchedFollower.chooseFor(replica) : 0;
+    for (const outgoing of effects.send) this.#sendOf(replica, outgoing, batched);
+    if (
+      replica.awaitsDecision(effects.persist !== undefined) &&
+      this.#decisionRequests.takeRequest(replica.leader, nowMs)
+    )
       this.send(replica.leader, { type: 'decision-request' });
     this.#next.add(replica, effects, nowMs);
     this.#wakeUps.request(replica.group, effects.wakeAtMs ?? Infinity);
@@ -350,7 +353,8 @@ export class NodeLoop {
     for (const [replica, receipt] of batch.receipts) if (isOpen(replica)) replica.input({ type: 'persisted', receipt });
     this.#hurryAll('commit');
     for (const group of batch.waiting) this.wake(group);
-    for (const replica of batch.receipts.keys()) if (replica.isApplyDue) this.#dueToApply.push(replica);
+    for (const replica of batch.receipts.keys())
+      if (replica.isApplyDue && isOpen(replica)) this.#dueToApply.push(replica);
     for (const callback of batch.callbacks) callback();
     // A leader whose followers have not answered yet has nothing to do.
     if (batch.needsTurn || batch.callbacks.length > 0 || !this.#next.isEmpty) this.schedule();
@@ -360,15 +364,15 @@ export class NodeLoop {
     return (this.#ports.clock.monotonicMs() - ms) / 1000;
   }
 
-  #sendOf(replica: GroupReplica, { to, message }: Outgoing, spare: NodeId = 0): void {
+  #sendOf(replica: GroupReplica, { to, message }: Outgoing, batched: NodeId = 0): void {
     const frame = this.#frameTo(to);
     const start = beginReplicaMessage(frame.writer, replica.group);
     const bodyStart = frame.writer.length;
     const isDecision = replica.writeMessage(frame.writer, message);
-    const mayBatch = to === spare && replica.hasEntriesAt(frame.writer, bodyStart) && !this.isAwaitedBy(to);
+    const mayBatch = to === batched && replica.hasEntriesAt(frame.writer, bodyStart) && !this.isAwaitedBy(to);
     frame.writer.endSized(start);
     if (frame.waitsFor === 'turn') return;
-    if (mayBatch && this.#spareFollower.holds(frame.writer.length)) frame.waitsFor = 'batch';
+    if (mayBatch && this.#batchedFollower.holds(frame.writer.length)) frame.waitsFor = 'batch';
     else if (!isDecision) this.#hurry(frame);
     else if (frame.waitsFor === 'round' && this.isAwaitedBy(to)) frame.waitsFor = 'commit';
   }

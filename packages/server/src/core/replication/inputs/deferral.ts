@@ -9,7 +9,7 @@
  * 4. Any other input is stepped in its turn.
  *
  * A write thus takes two steps of the leader and one of each follower. A follower also applies many entries together,
- * right after an acknowledgement has left, so that none waits for the state machine. It applies each entry at once
+ * right after an acknowledgement has left, so that few wait for the state machine. It applies each entry at once
  * while it has a watch, has just served a local read, or belongs to the metadata group. The same holds while keys are
  * about to expire, because the leader spreads the expiry over many entries to keep turns short.
  *

@@ -141,6 +141,11 @@ export class ReadQueue {
     return this.#confirmed.length > 0 || this.#earlyReads.length > 0;
   }
 
+  /** Whether a local read waits for its minimum revision. */
+  get awaitsRevision(): boolean {
+    return this.#localReads.length > 0;
+  }
+
   /** Whether a read waits for log time to advance. */
   get needsTick(): boolean {
     return this.#earlyReads.length > 0 && this.#earlyReads.some(({ read }) => this.#isEarly(read));

@@ -1,6 +1,6 @@
 /** A single leader batches its entries for one follower. Frames and latencies are counted in virtual time. */
 import type { Operation } from '@kvorum/client/core';
-import { defaultSettings, encodeUtf8, KvorumError } from '@kvorum/common';
+import { defaultSettings, encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';
 import { decodePeerFrame } from '@kvorum/server/core';
 import { expect, it } from 'vitest';
 import { Run } from '../src/run/run.ts';
@@ -12,7 +12,7 @@ const USUAL_MS = 3;
 
 function start({ nodes = 3, hasSingleLeader = true } = {}) {
   const scenario = {
-    name: 'spare',
+    name: 'batches',
     summary: '',
     seconds: 0,
     nodes,
@@ -34,9 +34,9 @@ function start({ nodes = 3, hasSingleLeader = true } = {}) {
   };
   let puts = 0;
   /** Returns the latency in ms. */
-  function put(value = new Uint8Array(8)): number {
+  function put(value = new Uint8Array(8), key = encodeUtf8(`key ${puts}`)): number {
     puts += 1;
-    const operation: Operation = { type: 'put', key: encodeUtf8(`key ${puts}`), value };
+    const operation: Operation = { type: 'put', key, value };
     const startMs = world.nowMs;
     let outcome: unknown;
     core.submit(operation, 5000, (result) => (outcome = result));
@@ -54,9 +54,9 @@ function start({ nodes = 3, hasSingleLeader = true } = {}) {
   // The requests for decisions from the time of the cluster's formation have lapsed then.
   world.runFor(3000);
   measure();
-  const spareNow = () => measure().senders.at(-1).process;
+  const batchedNow = () => measure().senders.at(-1).process;
   const allFrames = (act = put) => measure(act).senders.reduce((sum, sender) => sum + sender.frames, 0);
-  return { world, leader, followers, put, measure, spareNow, allFrames };
+  return { world, core, leader, followers, put, measure, batchedNow, allFrames };
 }
 
 it.each([3, 5])('one follower of %i nodes answers only once per batch', (nodes) => {
@@ -98,17 +98,20 @@ it.each([0, 1])('a pause of follower %i delays at most one put, by at most one b
   expect(Math.max(...delayed)).toBeLessThan(BATCH_MS + USUAL_MS);
 });
 
-it('the slower follower becomes the spare', () => {
-  const { world, leader, followers, measure, spareNow } = start();
+it('the slower follower gets the batches', () => {
+  const { world, leader, followers, measure } = start();
   for (const follower of [...followers, ...followers]) {
     world.network.healAll();
     world.network.slowDown(leader, follower, 3000);
-    expect(spareNow()).toBe(follower);
+    measure();
+    const [needed, batched] = measure().senders;
+    expect(batched.process).toBe(follower);
+    expect(batched.frames).toBeLessThan(needed.frames / 2);
     expect(Math.max(...measure().latencies)).toBeLessThan(USUAL_MS);
   }
 });
 
-it('the spare has the last put after one batch', () => {
+it('the batched follower has the last put after one batch', () => {
   const { world, leader, followers, measure } = start();
   measure();
   world.runFor(BATCH_MS + USUAL_MS);
@@ -132,4 +135,24 @@ it('followers with watches get every put at once', () => {
   }
   measure();
   expect(allFrames()).toBeGreaterThanOrEqual(2 * CALLS - 1);
+});
+
+it('a read that waits at the batched follower gets its entries at once', () => {
+  const { world, core, leader, followers, batchedNow, put } = start();
+  const [follower] = followers;
+  world.network.slowDown(leader, follower, 300);
+  expect(batchedNow()).toBe(follower);
+  const keys = Array.from({ length: 40 }, (_, number) => encodeUtf8(`key ${number}`));
+  const keyIn = (group: number) => keys.find((key) => groupOfKey(world.node(leader).layout, key) === group);
+  for (let round = 0; round < 5; round += 1) {
+    world.runFor(2537);
+    // The first put starts a batch, and the follower learns nothing about the second.
+    for (const group of [1, 2]) put(undefined, keyIn(group));
+    const floor = world.node(leader).revisionOf(2, 'all');
+    const request = { type: 'local-read', group: 2, query: { type: 'get', key: keyIn(2) }, floor };
+    let reply: unknown;
+    core.ask(world.address(follower), { type: 'group', forward: false, request }, 1000, (answer) => (reply = answer));
+    world.runFor(USUAL_MS + 1);
+    expect(reply).toMatchObject({ type: 'value' });
+  }
 });
