@@ -1,6 +1,6 @@
 /**
- * How unions, intersections and XACK scale with the size of a collection on the Redis port, and what idle consumers
- * write. The two sizes of a command take alternating turns, and every reply is checked.
+ * How unions, intersections, XACK and GEOSEARCH scale with the size of a collection on the Redis port, and what idle
+ * consumers write. The two sizes of a command take alternating turns, and every reply is checked.
  */
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -20,7 +20,7 @@ const IDLE_CONSUMERS_PER_NODE = 10;
 /** A prime. Its multiples visit every element once, and seldom the same page twice in a row. */
 const STRIDE = 7919;
 
-const flags = benchmark('collections', 'Measures set algebra and consumer groups at two sizes on the Redis port.')
+const flags = benchmark('collections', 'Measures set algebra, consumer groups and GEO at two sizes on the Redis port.')
   .option('--turns <n>', 'of each size, for each row', positiveInteger, 5)
   .option('--idle-seconds <n>', 'for which each kind of idle consumer is observed', positiveInteger, 3)
   .parse()
@@ -38,6 +38,10 @@ const row = table(['Command', 'Small size', 'Large size', 'Small ms', 'Large ms'
 await compare('SUNION', 10_000, 1, (size) => union('sadd', size, async (keys) => (await redis.sunion(keys)).length));
 await compare(`SINTER with ${PROBED_MEMBERS} members`, 1000, SHORT_CALLS_PER_TURN, intersection);
 await compare('XACK', 1000, SHORT_CALLS_PER_TURN, acknowledgement);
+await compare(`GEOSEARCH that finds ${PROBED_MEMBERS}`, 1000, SHORT_CALLS_PER_TURN, (size) => geoSearch(size, false));
+await compare(`GEOSEARCH for the nearest ${PROBED_MEMBERS}`, 1000, SHORT_CALLS_PER_TURN, (size) =>
+  geoSearch(size, true),
+);
 await compare('ZUNIONSTORE', 10_000, 1, (size) => union('zadd', size, (keys) => redis.zunionstore('out', 2, keys)));
 redis.disconnect();
 await cluster.stop();
@@ -88,6 +92,32 @@ async function acknowledgement(size) {
     // The entry becomes pending again, so that the size stays the same.
     await redis.xclaim(key, 'group', 'consumer', 0, id, 'FORCE', 'JUSTID');
     return ms;
+  };
+}
+
+/** The points fill one square degree. The search is limited by its radius, or else by COUNT within the whole square. */
+async function geoSearch(size, hasCount) {
+  const key = `points:${size}`;
+  const position = () => [10 + Math.random(), 50 + Math.random()];
+  for (let count = await redis.zcard(key); count < size; count += FILLED_AT_ONCE)
+    await redis.geoadd(
+      key,
+      Array.from({ length: FILLED_AT_ONCE }, (_, at) => [...position(), memberOf(count + at)]).flat(),
+    );
+  const search = (centre, metres, ...options) =>
+    redis.geosearch(key, 'FROMLONLAT', ...centre, 'BYRADIUS', metres, 'm', 'WITHDIST', ...options);
+  const nearest = (centre, count) => search(centre, 200_000, 'COUNT', count);
+  // All radii are found first, so that finding one does not warm the pages of the next search.
+  const circles = [];
+  while (circles.length < (flags.turns + 1) * SHORT_CALLS_PER_TURN) {
+    const centre = position();
+    const [[, last], [, next]] = hasCount ? [[], []] : (await nearest(centre, PROBED_MEMBERS + 1)).slice(-2);
+    circles.push({ centre, metres: (Number(last) + Number(next)) / 2 });
+  }
+  return () => {
+    const { centre, metres } = circles.pop();
+    const find = () => (hasCount ? nearest(centre, PROBED_MEMBERS) : search(centre, metres));
+    return millisecondsOf(async () => assert.equal((await find()).length, PROBED_MEMBERS));
   };
 }
 

@@ -23,7 +23,7 @@ const benchmarks = {
   http: "puts and gets over HTTP with wrk, beside etcd's gateway",
   redis: 'SET and GET on the Redis port, beside the native client and Redis',
   queues: 'BullMQ and lone Redis commands, beside Redis and PostgreSQL',
-  collections: 'unions, intersections and XACK at two sizes, and the writes of idle consumers',
+  collections: 'unions, intersections, XACK and GEOSEARCH at two sizes, and the writes of idle consumers',
   'large-transactions': 'requests of 128,000 keys on the Redis port, beside a client of other keys',
   micro: 'time and allocations of each stage of a put',
   large: 'memory while much data is loaded, and gets over all of it',

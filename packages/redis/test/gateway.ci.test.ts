@@ -171,7 +171,7 @@ describe('bad input', () => {
       ['hset', 'large', half + half, 'long name'],
       ['set', 'oversized', 'x'.repeat(8 * MIB + 1)],
       ['get', ''],
-      ['geoadd'],
+      ['lcs'],
       ['hlen', 'large'],
     ]);
     expect(replies.join('')).toMatch(

@@ -4,10 +4,6 @@
  */
 
 export const ALTERNATIVES: readonly (readonly [commands: string, advice: string])[] = [
-  [
-    'GEOADD, GEODIST, GEOHASH, GEOPOS, GEORADIUS, GEORADIUS_RO, GEORADIUSBYMEMBER, GEORADIUSBYMEMBER_RO, GEOSEARCH, GEOSEARCHSTORE',
-    'store geohashes as scores with ZADD, and search them with ZRANGE BYSCORE',
-  ],
   ['SORT, SORT_RO', 'use a sorted set, or sort in a script or in your program'],
   ['LCS', 'read the strings with MGET, and compare them in your program'],
   ['SWAPDB', 'use RENAME in a MULTI, or SELECT the other database'],

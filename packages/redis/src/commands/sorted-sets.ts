@@ -24,7 +24,7 @@ const pops = {
 } satisfies Record<string, Pop>;
 
 export const sortedSetCommands: Commands = {
-  zadd: writing(-4, (draft, [key, ...words]) => add(draft, key, words)),
+  zadd: writing(-4, (draft, [key, ...words]) => addScored(draft, key, parseAdd(words))),
   zrem: writing(-3, (draft, [key, ...members]) => removeMembers(draft, key, members)),
   zscore: reading(3, (draft, [key, member]) => scoreReply(sortedAt(draft, key), member)),
   zmscore: reading(-3, (draft, [key, ...members]) => {
@@ -35,7 +35,7 @@ export const sortedSetCommands: Commands = {
   zcard: reading(2, (draft, [key]) => sortedAt(draft, key).size),
   zcount: reading(4, (draft, [key, min, max]) => countIn(byScore(min, max), draft, key)),
   zlexcount: reading(4, (draft, [key, min, max]) => countIn(byMember(min, max), draft, key)),
-  zincrby: writing(4, (draft, [key, ...words]) => add(draft, key, ['incr', ...words])),
+  zincrby: writing(4, (draft, [key, ...words]) => addScored(draft, key, parseAdd(['incr', ...words]))),
   zrank: reading(3, (draft, [key, member]) => sortedAt(draft, key).rankOf(member) ?? null),
   zrevrank: reading(3, (draft, [key, member]) => {
     const sorted = sortedAt(draft, key);
@@ -115,7 +115,13 @@ function remove(draft: Draft, key: string, ranksIn: Range['ranksIn']): Scored[] 
   return removed;
 }
 
-function parseAdd(words: readonly string[]): { flags: ReadonlySet<string>; entries: Scored[] } {
+interface Addition {
+  /** ZADD's options, in lower case. */
+  readonly flags: ReadonlySet<string>;
+  readonly entries: readonly Scored[];
+}
+
+function parseAdd(words: readonly string[]): Addition {
   const start = words.findIndex((word) => !/^(?:nx|xx|gt|lt|ch|incr)$/i.test(word));
   if (start < 0 || (words.length - start) % 2 !== 0) syntaxError();
   const flags = new Set(words.slice(0, start).map((word) => word.toLowerCase()));
@@ -127,8 +133,7 @@ function parseAdd(words: readonly string[]): { flags: ReadonlySet<string>; entri
   return { flags, entries: pairs.map(([score, member]) => ({ member, score: parseDouble(score) })) };
 }
 
-function add(draft: Draft, key: string, words: readonly string[]): Reply {
-  const { flags, entries } = parseAdd(words);
+export function addScored(draft: Draft, key: string, { flags, entries }: Addition): Reply {
   const sorted = sortedAt(draft, key);
   const { size } = sorted;
   sorted.prefetch(entries);

@@ -4,6 +4,7 @@ import type { Reply } from '../resp/reply.ts';
 import { bitCommands } from './bits.ts';
 import type { Arguments, Command } from './command.ts';
 import { expiryCommands } from './expiry.ts';
+import { geoCommands } from './geo.ts';
 import { hashCommands } from './hashes.ts';
 import { hyperLogLogCommands } from './hyperloglogs.ts';
 import { keylessCommands, publishCommands } from './keyless.ts';
@@ -32,6 +33,7 @@ export const dataCommandGroups = {
   Hashes: { ...hashCommands, hrandfield },
   Sets: { ...setCommands, srandmember, ...setAlgebraCommands },
   'Sorted sets': { ...sortedSetCommands, zrandmember, ...sortedAlgebraCommands },
+  Geo: geoCommands,
   Lists: listCommands,
   Streams: {
     ...streamCommands,

@@ -52,7 +52,7 @@ export class SortedSet {
   }
 
   slice(start = 0, end = this.size): Scored[] {
-    return this.order.slice(start, end).map(([key]) => ({ member: key.slice(SCORE_BYTES), score: decodeScore(key) }));
+    return this.order.slice(start, end).map(([key]) => scoredOf(key));
   }
 
   /** Like `slice`, with ranks in the order of the members' names. */
@@ -92,6 +92,17 @@ export class SortedSet {
     for (const { member } of removed) this.scores.delete(member);
     return removed;
   }
+}
+
+/** Decodes a key of `order`. */
+export function scoredOf(key: string): Scored {
+  return { member: key.slice(SCORE_BYTES), score: decodeScore(key) };
+}
+
+/** The lowest score that a key of `order` from this separator on can have. No earlier key has a higher one. */
+export function leastScoreAt(separator: string): number {
+  const score = decodeScore(separator.padEnd(SCORE_BYTES, '\0'));
+  return Number.isNaN(score) ? -Infinity : score;
 }
 
 function orderOf(scores: Dictionary): Tree {

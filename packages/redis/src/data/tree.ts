@@ -197,12 +197,22 @@ export class Tree {
   slice(start = 0, end = this.size): Entry[] {
     if (start >= end) return [];
     const leaves = this.leavesIn(start, end);
-    const nodes = leaves.map(({ node }) => node);
-    const all = this.#source?.peek(nodes) ?? nodes.map(entriesOf);
+    const all = this.entriesOfAll(leaves.map(({ node }) => node));
     const slice: Entry[] = [];
     for (const [at, { rank }] of leaves.entries())
       for (const entry of (all[at] as Entry[]).slice(Math.max(0, start - rank), end - rank)) slice.push(entry);
     return slice;
+  }
+
+  /** The children of each of these inner nodes, in one round of reads. */
+  childrenOfAll(parents: readonly Node[]): Node[][] {
+    this.#load(parents);
+    return parents.map(childrenOf);
+  }
+
+  /** The entries of each of these leaves, in one round of reads. The leaves stay unloaded. */
+  entriesOfAll(leaves: readonly Node[]): Entry[][] {
+    return this.#source?.peek(leaves) ?? leaves.map(entriesOf);
   }
 
   /** The entries at these ranks, which must exist. Loads the paths to them in one round of reads for each level. */

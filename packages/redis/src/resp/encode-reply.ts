@@ -21,8 +21,10 @@ export function encodeReply(reply: Reply, protocol: Protocol): string {
       return line('-', reply.text);
     case 'no-array':
       return isTyped ? '_\r\n' : '*-1\r\n';
-    case 'double':
-      return isTyped ? line(',', formatDouble(reply.value)) : encodeReply(formatDouble(reply.value), protocol);
+    case 'double': {
+      const text = reply.text ?? formatDouble(reply.value);
+      return isTyped ? line(',', text) : encodeReply(text, protocol);
+    }
     case 'big-number':
       return isTyped ? line('(', reply.text) : encodeReply(reply.text, protocol);
     case 'verbatim':

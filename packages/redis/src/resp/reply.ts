@@ -10,7 +10,8 @@ export type Reply = null | boolean | number | bigint | string | Reply[] | TypedR
 
 type TypedReply =
   | { readonly type: 'status' | 'error' | 'verbatim' | 'big-number'; readonly text: string }
-  | { readonly type: 'double'; readonly value: number }
+  /** `text` replaces the usual 17 significant digits. */
+  | { readonly type: 'double'; readonly value: number; readonly text?: string }
   /**
    * An aggregate of RESP3. In a map and in a list of pairs, two consecutive items belong together. RESP2 has all four
    * as flat arrays.

@@ -11,13 +11,14 @@ import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 const SETUP =
   'flushall, sadd @s a b PAD, sadd @t b c PAD, zadd @y 1 a 2 b 3 PAD, zadd @z 1 b 2 c 3 PAD, hset @h f PAD, ' +
   'set @text PAD ex 9999, pfadd @p a, pfadd @q b, xadd @x 1 f PAD, xadd @x 2 f v, xgroup create @x g 0, ' +
-  'xadd @x 3 f v, copy @x @w';
+  'xadd @x 3 f v, copy @x @w, geoadd @g 1 1 a 2 2 PAD';
 const READS =
   'sunion @s @t, sinter @s @t, sinter @absent @t, sdiff @s @t, sdiff @absent @t, sintercard 2 @s @t limit 1, ' +
   'zunion 2 @y @s, zinter 2 @y @z, zdiff 2 @y @z, zintercard 2 @y @z, srandmember @s -2, zrandmember @y, ' +
   'hrandfield @h 1 withvalues, getrange @text 0 1, substr @text 0 1, expiretime @text, pexpiretime @text, ' +
   'pfcount @p, pfcount @p @q, xpending @x g, xpending @x g - + 9, xinfo stream @x, xinfo stream @x full, ' +
-  'xinfo groups @x, xinfo consumers @x g';
+  'xinfo groups @x, xinfo consumers @x g, geopos @g a, geohash @g a, geodist @g a a, ' +
+  'geosearch @g frommember a byradius 900 km, georadius_ro @g 1 1 900 km, georadiusbymember_ro @g a 900 km';
 /** Each changes something, if they run in this order. */
 const WRITES =
   'sunionstore @to @s @t, sinterstore @to @s @t, sdiffstore @to @s @t, zunionstore @to 2 @y @z, ' +
@@ -25,7 +26,9 @@ const WRITES =
   'setrange @text 1 x, pfadd @p c, pfmerge @p @q, xreadgroup group g c count 2 streams @x @w > >, ' +
   'xreadgroup group g c streams @x 0, xreadgroup group g c noack streams @x >, xclaim @x g d 0 1, ' +
   'xautoclaim @x g e 0 0, xack @x g 1, xsetid @x 9, xgroup create @new g $ mkstream, xgroup setid @x g 0, ' +
-  'xgroup createconsumer @x g f, xgroup delconsumer @x g e, xgroup destroy @x g, spublish @channel m, move @h 5';
+  'xgroup createconsumer @x g f, xgroup delconsumer @x g e, xgroup destroy @x g, spublish @channel m, move @h 5, ' +
+  'geoadd @g 3 3 c, geosearchstore @to @g frommember a bybox 9 9 km, georadius @g 1 1 900 km store @to, ' +
+  'georadiusbymember @g a 900 km storedist @to';
 
 type Form = (words: string[]) => string[][];
 const FORMS: Record<string, Form> = {

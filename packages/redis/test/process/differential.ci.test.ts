@@ -12,6 +12,7 @@ import { decodeLink } from '../../src/data/value.ts';
 import { inPairs } from '../../src/resp/encode-reply.ts';
 import { fromBytes, toBytes } from '../../src/resp/reply.ts';
 import { ComparableReplies, partsOf } from '../support/comparable-reply.ts';
+import { GEO_GRAMMAR } from '../support/geo-commands.ts';
 import { GROUP_GRAMMAR } from '../support/group-commands.ts';
 import { GrowingCollection, SHAPES, TYPES } from '../support/growing-collection.ts';
 import {
@@ -113,9 +114,15 @@ const split = (line: string): Words => line.split(' ').map((word) => (word === "
 const sha1 = (source: string): string => createHash('sha1').update(source, 'latin1').digest('hex');
 
 it('the generator knows every data command', () => {
-  expect([...Object.keys({ ...GRAMMAR, ...GROUP_GRAMMAR }), 'eval', 'evalsha', 'eval_ro', 'evalsha_ro'].sort()).toEqual(
-    [...dataCommands.keys()].sort(),
-  );
+  expect(
+    [
+      ...Object.keys({ ...GRAMMAR, ...GROUP_GRAMMAR, ...GEO_GRAMMAR }),
+      'eval',
+      'evalsha',
+      'eval_ro',
+      'evalsha_ro',
+    ].sort(),
+  ).toEqual([...dataCommands.keys()].sort());
 });
 
 // C leaves `long double` and the conversion of large numbers to the processor. The gateway follows x86.

@@ -18,7 +18,9 @@ export const FINALIZED: Shape = { routing: 'tag', partitions: 4, clusterVersion:
 export class MemoryStore {
   readonly keys: Map<string, string>;
   layout = FINALIZED;
-  /** The rounds of reads so far. */
+  resultBytesMax = RESULT_BYTES_MAX;
+  /** The reads so far, and their rounds. */
+  reads = 0;
   rounds = 0;
   readonly #cursors = new Map<string, string>();
 
@@ -33,9 +35,10 @@ export class MemoryStore {
       nowMs: 0,
       clock: createServerClock(),
       layout: this.layout,
-      resultBytesMax: RESULT_BYTES_MAX,
+      resultBytesMax: this.resultBytesMax,
       pageCache: new Map<string, string>(),
       fetch: (needs) => {
+        this.reads += needs.length;
         this.rounds += 1;
         for (const need of needs) reads.set(need, this.#read(need));
       },

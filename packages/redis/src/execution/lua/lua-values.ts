@@ -49,7 +49,7 @@ export function toLua(reply: Reply, protocol: Protocol, onBulk: (n: number) => v
     case 'no-array':
       return put(TAG.null, '');
     case 'double':
-      if (protocol === 2) return put(TAG.bulk, formatDouble(reply.value));
+      if (protocol === 2) return put(TAG.bulk, reply.text ?? formatDouble(reply.value));
       return put(TAG.double, float64(reply.value));
     case 'map':
     case 'set':
