@@ -29,4 +29,11 @@ export const EXPECTED_DIFFERENCES: readonly Difference[] = [
     reason: 'refusal became a success',
     change: 'A host without a port means port 45678.',
   },
+  {
+    file: 'packages/redis/test/gateway.ci.test.ts',
+    title: 'bad input > fails alone in its pipeline',
+    failure: 'unsupported',
+    reason: 'refusal became a success',
+    change: 'GEOADD is supported, so without arguments it gets the error of a wrong arity.',
+  },
 ];
