@@ -68,3 +68,16 @@ describe('among 20,000 points in a city', () => {
     expect(small.call(...search, 'count', '9000')).toHaveLength(9000);
   });
 });
+
+it.each(['count 3', 'count 3 any', 'count 3 desc'])(
+  'a search with %s reads few of the members at one position',
+  (options) => {
+    const store = new MemoryStore();
+    const members = Array.from({ length: 20_000 }, (_, number) => `device ${100_000 + number}`);
+    store.call('geoadd', 'depot', ...members.flatMap((member) => ['10', '50', member]));
+    const { reads } = store;
+    const search = `geosearch depot fromlonlat 10.01 50 byradius 5 km ${options}`.split(' ');
+    expect(store.call(...search)).toEqual(members.slice(0, 3));
+    expect(store.reads - reads).toBeLessThanOrEqual(40);
+  },
+);

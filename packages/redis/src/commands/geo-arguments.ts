@@ -85,8 +85,8 @@ export class QueryParser {
     const { name, implied, stores } = this.#form;
     this.#target = target;
     // Redis does not look at the radius around a member of an absent key.
-    if (implied[0] === 'frommember' && this.#source.size === 0) this.#unread.splice(-3, 3, 'm', '0', '');
-    for (const option of implied) this.#readArea(option);
+    if (implied[0] === 'frommember' && this.#source.size === 0) this.#skipMemberAndRadius();
+    else for (const option of implied) this.#readArea(option);
     while (this.#unread.length > 0) this.#readOption(this.#next().toLowerCase());
 
     const details = new Set((['withdist', 'withhash', 'withcoord'] as const).filter((each) => this.#seen.has(each)));
@@ -148,6 +148,12 @@ export class QueryParser {
     else if (option === 'byradius' && !seen.has('bybox')) this.#readCircle(this.#next(), this.#next());
     else if (option === 'bybox' && !seen.has('byradius')) this.#readBox(this.#next(), this.#next(), this.#next());
     else syntaxError();
+  }
+
+  #skipMemberAndRadius(): void {
+    this.#unread.splice(-3);
+    this.#centre = NOWHERE;
+    this.#areaAt = (centre) => ({ type: 'circle', centre, radius: 0 });
   }
 
   #positionOfMember(member: string): Position {

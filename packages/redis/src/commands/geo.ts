@@ -1,9 +1,9 @@
 /** The GEO commands. Their keys are sorted sets, whose scores stand for positions. */
 import type { Draft } from '../data/draft.ts';
 import type { Position } from '../data/geo/geohash.ts';
-import { geohashOf, positionOf, scoreOf } from '../data/geo/geohash.ts';
+import { geohashOf, positionOf, scoreAt } from '../data/geo/geohash.ts';
 import type { Match } from '../data/geo/search.ts';
-import { GeoSearch } from '../data/geo/search.ts';
+import { comparatorOf, GeoSearch } from '../data/geo/search.ts';
 import { distanceBetween } from '../data/geo/sphere.ts';
 import { checkResultBytes } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
@@ -44,7 +44,7 @@ function add(draft: Draft, [key, ...words]: Arguments): Reply {
   if (flags.has('nx') && flags.has('xx')) syntaxError();
   const entries = Array.from({ length: (words.length - start) / 3 }, (_, place) => {
     const [longitude = '', latitude = '', member = ''] = words.slice(start + 3 * place, start + 3 * place + 3);
-    return { member, score: scoreOf(parsePosition(longitude, latitude)) };
+    return { member, score: scoreAt(parsePosition(longitude, latitude)) };
   });
   return addScored(draft, key, { flags, entries });
 }
@@ -88,10 +88,8 @@ function search(draft: Draft, form: SearchForm, args: Arguments): Reply {
   const source = draft.collection(key, 'zset');
   const query = new QueryParser(form, source, words).parse(target);
   const { area, order, count, takesAny, details } = query;
-  const searcher = new GeoSearch(draft.host, area);
-  const matches = takesAny
-    ? searcher.sort(searcher.find(source, 'scan', count), order)
-    : searcher.find(source, order, count);
+  const matches = new GeoSearch(area, takesAny ? 'scan' : order).find(draft.host, source.order, count);
+  if (takesAny) matches.sort(comparatorOf(order));
   if (query.target !== undefined) return store(draft, query.target, query, matches);
   checkResultBytes(matches.length * details.size * DETAIL_BYTES, draft.host.resultBytesMax);
   return matches.map((match) => (details.size === 0 ? match.member : withDetails(match, query)));

@@ -52,7 +52,7 @@ export class SortedSet {
   }
 
   slice(start = 0, end = this.size): Scored[] {
-    return this.order.slice(start, end).map(([key]) => scoredOf(key));
+    return this.order.slice(start, end).map(([key]) => decodeOrderKey(key));
   }
 
   /** Like `slice`, with ranks in the order of the members' names. */
@@ -95,7 +95,7 @@ export class SortedSet {
 }
 
 /** Decodes a key of `order`. */
-export function scoredOf(key: string): Scored {
+export function decodeOrderKey(key: string): Scored {
   return { member: key.slice(SCORE_BYTES), score: decodeScore(key) };
 }
 

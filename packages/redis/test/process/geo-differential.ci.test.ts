@@ -18,7 +18,7 @@ const runs = seedsUpTo(completeOr(10, 1)).flatMap((round) =>
 );
 
 const textOf = (bulk: string): string => bulk.split('\r\n')[1];
-/** The sines of V8 and of the C library can differ in the last bit, which only a stored distance shows. */
+/** The sines of V8 and of the C library can differ in the last bit, which shows in a distance with many digits. */
 const withRoundedFractions = (reply: string): string =>
   reply.replaceAll(/(?:\$\d+\r\n|,)(\d+\.\d+)\r\n/g, (_, text: string) => `${Number(text).toPrecision(9)} `);
 
@@ -54,6 +54,20 @@ describe.runIf(process.env['CI'] !== undefined || hasRedisServer())('GEO command
       const [expected, actual] = await both(commands);
       expect(actual.slice(0, -1), JSON.stringify(commands)).toEqual(expected.slice(0, -1));
       expect(withRoundedFractions(actual.at(-1)), JSON.stringify(commands)).toBe(withRoundedFractions(expected.at(-1)));
+    }
+  });
+
+  it.for(runs)('find at least what Redis finds, on the limits around $place.name with seed $seed', async (run) => {
+    const { generator, both } = await start(run, true);
+    for (let round = 0; round < COMMANDS_PER_RUN / 2; round += 1) {
+      const words = generator.command();
+      // A member that Redis overlooks would displace another under a COUNT.
+      if (words.some((word) => /^count$|store/i.test(word))) continue;
+      const [[expected], [actual]] = await both([words]);
+      const isList = /^geo(?:search|radius)/i.test(words[0]) && expected.startsWith('*');
+      const itemsOf = (reply: string) => partsOf(reply)[1].map(withRoundedFractions);
+      const wanted = isList ? expect.arrayContaining(itemsOf(expected)) : expected;
+      expect(isList ? itemsOf(actual) : actual, words.join(' ')).toEqual(wanted);
     }
   });
 

@@ -26,11 +26,11 @@ export const SCORE_END = 4 ** (GRID_BITS + 1);
 const GRID_CELLS = 2 ** GRID_BITS;
 const BASE_32 = '0123456789bcdefghjkmnpqrstuvwxyz';
 
-export function scoreOf(position: Position): number {
+export function scoreAt(position: Position): number {
   return interleave(...cellAt(position, LATITUDE_MAX));
 }
 
-/** Returns the centre of the score's cell. Like Redis, it takes any score, by the lowest 64 bits of its whole part. */
+/** Returns the centre of the score's cell. Of a score from ZADD, the lowest 64 bits of the whole part count. */
 export function positionOf(score: number): Position {
   const [column, row] = cellOf(score);
   const centre = (index: number, limit: number): number =>

@@ -3,7 +3,7 @@
  * has: it lists a square of cells around the centre, and then the eight neighbouring squares, each by score. Scores in
  * none of those squares come last here. Stateless.
  */
-import { boundsOf, cellOf, GRID_BITS, interleave, SCORE_END, scoreOf } from './geohash.ts';
+import { boundsOf, cellOf, GRID_BITS, interleave, SCORE_END, scoreAt } from './geohash.ts';
 import type { Area } from './sphere.ts';
 import { EARTH_RADIUS, RADIANS_PER_DEGREE } from './sphere.ts';
 
@@ -37,7 +37,7 @@ function levelOf(area: Area): number {
 
 /** The lowest score of each of the nine squares. The grid wraps around in both directions. */
 function squaresAround({ centre }: Area, side: number): number[] {
-  const [column, row] = cellOf(scoreOf(centre));
+  const [column, row] = cellOf(scoreAt(centre));
   const moved = (index: number, steps: number): number => {
     const start = index - (index % side);
     return steps === 0 ? start : (start + steps * side) & (2 ** GRID_BITS - 1);
