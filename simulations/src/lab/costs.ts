@@ -4,9 +4,9 @@
  * nothing else takes time. So an operation's duration gives the exact number of each on its critical path.
  */
 import type { Command, GroupReply, OperationType, Query } from '@kvorum/common';
-import { encodeUtf8 } from '@kvorum/common';
+import { encodeUtf8, Writer } from '@kvorum/common';
 import type { ReplicationProtocol } from '@kvorum/server/core';
-import { decodePeerFrame } from '@kvorum/server/core';
+import { decodePeerFrame, writePeerMessage } from '@kvorum/server/core';
 import { DELAY_MS_MAX } from 'kvorum/cluster-file';
 import type { World } from '../world/world.ts';
 import { DirectClient } from '../world/direct-client.ts';
@@ -145,6 +145,16 @@ function ask(world: World, client: DirectClient, operation: Command | Query, hop
   world.runUntil(() => reply !== undefined, TIMEOUT_HOPS * hopMs);
   if (reply === undefined) throw new Error(`a ${operation.type} was not answered in ${TIMEOUT_HOPS} hops`);
   if (reply.type === 'refused') throw new Error(`a ${operation.type} was refused: ${reply.message}`);
+  requestDecisions(world);
   world.runFor(QUIET_HOPS * hopMs);
   return endMs - startMs;
+}
+
+/** A node holds its decisions back for its next frame, where they would count for the next operation. */
+function requestDecisions(world: World): void {
+  const writer = new Writer();
+  writePeerMessage(writer, { type: 'decision-request' });
+  const request = writer.finish();
+  for (const from of world.processes)
+    for (const to of world.processes) if (to !== from) world.sendAs(from, world.node(to)?.id ?? 0, request);
 }

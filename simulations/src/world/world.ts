@@ -220,6 +220,11 @@ export class World {
     return metrics;
   }
 
+  /** Sends a frame in the name of the process's node. @internal */
+  sendAs(process: ProcessId, to: NodeId, frame: Uint8Array): void {
+    this.#machine(process).transport?.send(to, frame);
+  }
+
   /** How often the node or client went down. */
   crashes(process: ProcessId): number {
     return isClient(process) ? this.clients.crashes(process) : this.#machine(process).crashes;
