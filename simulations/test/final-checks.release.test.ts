@@ -51,6 +51,8 @@ it('a preferred leader that has failed four times has time to end its probation'
     const { world, nemesis } = run;
     const preferred = run.leaderOf(1);
     for (let failure = 0; failure < 4; failure += 1) {
+      // A peer counts a failure only if it has seen the node lead.
+      world.runFor(5 * defaultTimings.heartbeatRoundMs);
       nemesis.crash(preferred);
       run.requireProgress(5000, 'without the preferred leader');
       run.heal();
