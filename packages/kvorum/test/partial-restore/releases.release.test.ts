@@ -24,6 +24,7 @@ test.each([
   '6a8b7657.backup',
   '3d80a38d.backup',
   '61d75fd2.backup',
+  'b1ecd312.backup',
   'void-link.backup',
 ])(
   'restoring each database of %s gives what a whole restore gives',

@@ -17,6 +17,8 @@ const MEMBERS = Array.from({ length: 3000 }, (_, i) => `member-${String(i).padSt
 const NUMBERED = MEMBERS.flatMap((member, i) => [member, `${i / 2}`]);
 const FEW = MEMBERS.slice(0, 300);
 
+export const range = <T>(length: number, itemAt: (i: number) => T): T[] => Array.from({ length }, (_, i) => itemAt(i));
+
 export async function start(bench: Bench) {
   vi.stubEnv('NODE_OPTIONS', `${process.env['NODE_OPTIONS'] ?? ''} --import ${STRICT_MODE}`);
   bench.atEnd(() => void vi.unstubAllEnvs());
@@ -31,13 +33,17 @@ export async function start(bench: Bench) {
 export type Opened = Awaited<ReturnType<typeof start>>;
 
 /** The archive names each directory after its node's port. */
-export function openDirectories(commit: string, firstPort: number): Promise<Opened> {
+export function unpackDirectories(commit: string, firstPort: number): Bench {
   const bench = testBench();
   const directory = bench.directory('.');
   extract(`${commit}-killed`, directory);
   for (const place of [0, 1, 2])
     renameSync(path.join(directory, `d${firstPort + place}`), bench.directory(`n${place + 1}`));
-  return start(bench);
+  return bench;
+}
+
+export function openDirectories(commit: string, firstPort: number): Promise<Opened> {
+  return start(unpackDirectories(commit, firstPort));
 }
 
 export async function restoreBackup(commit: string): Promise<Opened> {
@@ -55,7 +61,7 @@ export async function importExport(commit: string): Promise<Opened> {
   return opened;
 }
 
-export async function expectKeys({ client }: Opened): Promise<void> {
+export async function expectSmallKeys({ client }: Opened): Promise<void> {
   const keys = Array.from({ length: 3000 }, (_, i) =>
     i % 3 === 2 ? Uint8Array.of(255, 0, i >> 8, i & 255) : [`k${i}`, `{u${i % 7}}/${i}`][i % 3],
   );
@@ -63,8 +69,12 @@ export async function expectKeys({ client }: Opened): Promise<void> {
   expect(found.map((each) => each && [...each.value])).toEqual(
     keys.map((_, i) => (i % 10 === 0 ? undefined : [0, 254, i >> 8, i & 255])),
   );
+}
+
+export async function expectKeys(opened: Opened): Promise<void> {
+  await expectSmallKeys(opened);
   for (let i = 0; i < 40; i += 1)
-    expect((await client.get(`large/${i}`))?.text).toBe(Buffer.alloc(3000 + i * 1000, `${i},`).toString());
+    expect((await opened.client.get(`large/${i}`))?.text).toBe(Buffer.alloc(3000 + i * 1000, `${i},`).toString());
 }
 
 export async function expectCollections({ client, redis }: Opened): Promise<void> {
