@@ -1,6 +1,6 @@
 /**
- * A BullMQ queue with a worker at each node, and a load of the library, through upgrades from the last releases. The
- * cluster of 0.5 also has quotas.
+ * A BullMQ queue with a worker at each node, and a load of the library, through upgrades from the last releases and a
+ * change to a single leader. From 0.5 on the cluster also has quotas, and from 0.6 on a consumer group.
  */
 import type { Client } from '@kvorum/client';
 import { Queue, Worker } from 'bullmq';
@@ -10,7 +10,8 @@ import { testBench } from '@kvorum/test-support/servers/bench';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { Load, loadClient, sharedKeys } from '@kvorum/test-support/servers/load';
 import { HOST } from '@kvorum/test-support/servers/platform';
-import { Release } from '@kvorum/test-support/servers/release';
+import { outputOf, Release } from '@kvorum/test-support/servers/release';
+import { OUTAGE, startGroupLoad } from './group-load.ts';
 
 const BACKLOG = 300;
 const JOBS_PER_STEP = 30;
@@ -32,8 +33,8 @@ async function setQuotas(client: Client) {
   };
 }
 
-it.each(['0.4', '0.5'] as const)(
-  'an upgrade from %s keeps a queue running, and loses no job or quota',
+it.each(['0.4', '0.5', '0.6'] as const)(
+  'an upgrade from %s keeps a queue running, and loses no job, entry or quota',
   async (name) => {
     const bench = testBench();
     const last = await Release.of(name);
@@ -43,6 +44,7 @@ it.each(['0.4', '0.5'] as const)(
     const load = new Load(bench, [loadClient(await cluster.connect({}, last))], { keyOf: sharedKeys(25), pauseMs: 20 });
     const client = await cluster.connect({}, last);
     const expectQuotas = name === '0.4' ? undefined : await setQuotas(client);
+    const group = name === '0.6' ? await startGroupLoad(bench, ports) : undefined;
 
     const [added, ran] = [new Set(), new Set()];
     const at = (port) => ({ connection: { host: HOST, port } });
@@ -59,7 +61,7 @@ it.each(['0.4', '0.5'] as const)(
     const backlog = Array.from({ length: BACKLOG }, () => ({ name: 'later', data: {}, opts: { delay: 3_600_000 } }));
     for (const { id } of await queue.addBulk(backlog)) added.add(id);
 
-    /** Adds jobs during a step, and until the workers have run more of them after it. */
+    /** Adds jobs and entries during a step, and until the workers and consumers have taken more of them after it. */
     const during = async (step) => {
       let isDone = false;
       const produce = async () => {
@@ -67,16 +69,20 @@ it.each(['0.4', '0.5'] as const)(
           await eventually(() => added.size - ran.size).toBeLessThan(BACKLOG + 2 * JOBS_PER_STEP);
           await queue.add('now', {}, { jobId: `job-${added.size}` }).then(
             ({ id }) => added.add(id),
-            ({ message }) => expect(message).toMatch(/TRYAGAIN|UNKNOWN|max retries/),
+            ({ message }) => expect(message).toMatch(OUTAGE),
           );
         }
+      };
+      const append = async () => {
+        while (!isDone && group !== undefined) await group.add();
       };
       const run = async () => {
         await step();
         await eventually(() => ran.size).toBeGreaterThan(ran.size + JOBS_PER_STEP);
+        await group?.progress();
         await expectQuotas?.();
       };
-      await Promise.all([produce(), run().finally(() => (isDone = true))]);
+      await Promise.all([produce(), append(), run().finally(() => (isDone = true))]);
     };
     await during(() => load.progress(100));
     for (const place of [1, 0, 2]) {
@@ -86,8 +92,15 @@ it.each(['0.4', '0.5'] as const)(
         await cluster.healthy();
       });
     }
-    await during(async () => expect(await cluster.node(0).kvorum('cluster', 'finalize')).toMatchObject({ status: 0 }));
+    await during(() => outputOf(cluster.node(0).kvorum('cluster', 'finalize')));
+    await during(async () => {
+      await outputOf(cluster.node(0).kvorum('cluster', 'set', 'leaders', 'single', '--yes'));
+      await eventually(async () => (await cluster.server(0).status()).groups.every(({ leading }) => leading)).toBe(
+        true,
+      );
+    });
     await load.check(cluster.client());
+    await group?.check();
 
     await queue.promoteJobs();
     await eventually(() => queue.getJobCounts()).toMatchObject({ completed: added.size, failed: 0, active: 0 });
