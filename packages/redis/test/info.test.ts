@@ -129,12 +129,10 @@ it('shares one count among callers, and reports no outdated counts while a count
   expect(slow).toHaveBeenCalledTimes(2);
 });
 
-it('the ready check of ioredis asks for no count', async () => {
-  const refresh = vi.spyOn(KeyCounts.prototype, 'refresh');
+it('the first INFO of ioredis has the key counts, because it may be a call of the program', async () => {
   using other = await gateway.open();
   await other.call('client', 'setinfo', 'lib-name', 'ioredis');
-  expect(await other.call('info')).not.toContain('# Keyspace');
-  expect(refresh).not.toHaveBeenCalled();
+  await redis.call('info', 'keyspace');
   expect(await other.call('info')).toContain('# Keyspace');
 });
 

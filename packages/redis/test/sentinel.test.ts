@@ -151,6 +151,10 @@ it("states no role in a replica's reply to the ready check of ioredis, and `mast
   expect(await rolesAt(others[0])).toEqual([undefined, 'master']);
   expect(await rolesAt(others[0], true)).toEqual(['master', 'master']);
   expect(await rolesAt(first)).toEqual(['master', 'master']);
+
+  const unchecked = cluster.redisAt(others[0], { enableReadyCheck: false });
+  await time.until(unchecked.get('key'));
+  expect(await time.until(unchecked.info())).toContain('role:master');
 });
 
 it.each(sampleOf([7000, undefined], 2))(

@@ -33,7 +33,7 @@ function start() {
     onTestFinished(async () => void (await time.until(Promise.all([queue.close(), worker.close(true)]))));
     return { queue, worker };
   }
-  return { time, redis: cluster.redisAt(leader), turnsPer, startWorker };
+  return { time, redis: cluster.redisAt(leader, { enableReadyCheck: false }), turnsPer, startWorker };
 }
 
 it.each([

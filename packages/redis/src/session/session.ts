@@ -62,7 +62,7 @@ export class Session implements SessionContext {
    * is rejoining.
    */
   hasEnded = false;
-  /** Whether the client is ioredis, and has yet to send the INFO that ends its handshake. */
+  /** Whether the client is ioredis, and has sent neither the INFO that ends its handshake nor a command on keys. */
   awaitsReadyCheck = false;
   /** Whether the socket has closed. */
   isClosed = false;
@@ -195,6 +195,7 @@ export class Session implements SessionContext {
   /** See `Executor.execute`. */
   async execute(steps: readonly Step[], extend?: () => void): Promise<Replies> {
     if (this.#login === undefined) return steps as string[];
+    this.awaitsReadyCheck = false;
     const { executor } = this.#login;
     const job = { steps, startMs: performance.now(), parts: executor.host.store.parts, isWithdrawn: false };
     this.outageWait.begin(job);
