@@ -101,6 +101,8 @@ const BUCKET_OPTIONS = { codec: true, schema: true, ttlMs: true, onInvalid: true
 const LOCK_OPTIONS = { ttlMs: true, label: true } as const;
 
 export class NetworkClient implements Client {
+  /** A field and no getter, because a program of 0.6 may assign a property of this name. The client never reads it. */
+  readonly prefix: string;
   readonly cluster: Client['cluster'];
   readonly tokens: Tokens;
   readonly leases: Leases;
@@ -117,6 +119,7 @@ export class NetworkClient implements Client {
   /** `parent` is a client of the same connection. */
   constructor(view: View, parent?: NetworkClient, boundary = boundaryOf(view)) {
     const { context } = view;
+    this.prefix = view.scope.prefix;
     this.#view = view;
     this.#context = context;
     this.#boundary = boundary;
@@ -143,10 +146,6 @@ export class NetworkClient implements Client {
     return new NetworkClient({ context, scope: scope.nested(prefix), shutdown: shutdown.nested() }, this);
   }
 
-  get prefix(): string {
-    return this.#view.scope.prefix;
-  }
-
   /** Returns a namespace whose `close` is that of this client. */
   owningNamespace(prefix: string): Client {
     return new NetworkClient({ ...this.#view, scope: this.#view.scope.nested(prefix) }, this);
@@ -154,7 +153,7 @@ export class NetworkClient implements Client {
 
   /** The context for a call that concerns the whole cluster. A namespace refuses such a call. */
   get #wholeCluster(): ClientContext {
-    if (this.prefix !== '') throw notInNamespace();
+    if (this.#view.scope.prefix !== '') throw notInNamespace();
     return this.#context;
   }
 

@@ -36,6 +36,13 @@ describe('the members of a client', () => {
 });
 
 describe('the prefix', () => {
+  it("can be assigned as a program's own property, which changes no call", async () => {
+    await using own = Object.assign(await cluster.connect(), { prefix: 'own/' });
+    await own.put(`${own.prefix}k`, 'v');
+    expect(await client.get('own/k')).toMatchObject({ text: 'v' });
+    expect(await own.verify()).toMatchObject({ differing: 0 });
+  });
+
   it('is added as it is, after those of the enclosing namespaces', async () => {
     const view = client.namespace('nest').namespace('ed:');
     await view.put('k', 'v');
