@@ -182,6 +182,14 @@ it('--ttls-from-backup omits a key that expires while the restore runs', async (
   expect(await changesOf(target.client)).toEqual([]);
 });
 
+it('ttlsFromBackup is ignored unless it is true', async () => {
+  const [source, target] = await Promise.all([startRig(), startRig()]);
+  await source.client.put('timed', 'text', { ttlMs: HOUR_MS });
+  const bytes = readFileSync(await agedBackup(source, 2 * HOUR_MS));
+  await target.client.restore(() => Readable.from([bytes]), { ttlsFromBackup: 'no' });
+  expect(await target.client.get('timed')).toMatchObject({ text: 'text' });
+});
+
 it('a backup from a clock that is ahead lengthens no TTL', async () => {
   const [source, target] = await Promise.all([startRig(), startRig()]);
   await source.client.put('timed', 'text', { ttlMs: HOUR_MS });

@@ -127,7 +127,8 @@ export async function restore(
   );
   const { core } = context;
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
-  const countsFromBackup = checkFlag('ttlsFromBackup', options.ttlsFromBackup) === true;
+  // Release 0.6 ignored this option, so no value may be refused.
+  const countsFromBackup = options.ttlsFromBackup === true;
   const settings = backupSettings(context, options);
   const { timeoutMs, signal, onProgress } = settings;
   const backup = await openBackup(read, signal);
