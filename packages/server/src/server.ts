@@ -23,7 +23,7 @@ import { purgedFiles } from './adapters/storage/purged-files.ts';
 import { fileDisposal } from './adapters/storage/removed-data.ts';
 import type { Storages } from './adapters/storage/storages.ts';
 import { openStorages } from './adapters/storage/storages.ts';
-import { setV8Flags } from './adapters/process/v8-flags.ts';
+import { keepYoungGenerationSmall, setV8Flags } from './adapters/process/v8-flags.ts';
 import { systemClock } from './adapters/process/system-clock.ts';
 import { descriptorLimit } from './adapters/process/descriptor-limit.ts';
 import type { ProcessMetrics } from './adapters/process/process-metrics.ts';
@@ -54,7 +54,7 @@ import { peerProtocolsAt, readPeerHeaders } from './adapters/websocket/peer-hand
 import { WsClientTransport } from './adapters/websocket/ws-client-transport.ts';
 import { createWsDialer } from './adapters/websocket/ws-dialer.ts';
 import { WsPeerTransport } from './adapters/websocket/ws-peer-transport.ts';
-import { limitsWithin } from './config/memory-shares.ts';
+import { limitsWithin, MEMORY_BYTES_DEFAULT } from './config/memory-shares.ts';
 import { SCRUB_INTERVAL_MS_DEFAULT } from './config/values.ts';
 import { checkMayRunOpen } from './core/node/access/access-control.ts';
 import { seesQuota, withVisibleQuotas } from './core/node/access/visible-quotas.ts';
@@ -199,6 +199,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
 
   // The storage thread has started by now, as V8's flags require.
   setV8Flags();
+  if (flags.memory.bytes < MEMORY_BYTES_DEFAULT / 2) keepYoungGenerationSmall();
   const onTraffic = (bytes: number): void => running.memory?.onTraffic(bytes);
   const onDirectoryGone = (error: Error): void => {
     running.storageFailure = error.message;

@@ -22,3 +22,16 @@ it('reports the budget, and fits the Redis port to it', async () => {
   expect(await redis.call('EVAL', hold, '0', '4')).toBe(':4\r\n');
   expect(await redis.call('EVAL', hold, '0', '24')).toContain('out of memory');
 });
+
+it('serves a lone client whose writes of 2 MB fit the smallest budget', async () => {
+  const redisPort = await freePort();
+  await Cluster.form(testBench(), 1, { partitions: 12, flags: ['--memory', '256MiB', '--redis-port', `${redisPort}`] });
+  using redis = await RespClient.open(redisPort);
+  for (let round = 0; round < 10; round += 1) {
+    const entries = Array.from({ length: 100 }, (_, at) => [
+      (37 * at + round) % 101,
+      `${round}-${at}${'x'.repeat(20_000)}`,
+    ]);
+    expect(await redis.call('ZADD', 'long members', ...entries.flat())).toBe(':100\r\n');
+  }
+});

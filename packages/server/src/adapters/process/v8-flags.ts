@@ -2,8 +2,8 @@
  * Every flag of V8 that the server sets. A flag holds for all threads of the process.
  *
  * Node.js warns that changing a flag in a running VM can crash it or lose data. The server therefore sets each flag
- * once, while it starts. A flag belongs here only if it avoids a crash, keeps the memory budget, or saves 5 % of the
- * CPU time.
+ * once, while it starts, and repeats only one that V8 itself resets. A flag belongs here only if it avoids a crash,
+ * keeps the memory budget, or saves 5 % of the CPU time.
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -24,6 +24,16 @@ export function setV8Flags(): void {
   setFlagsFromString('--no-concurrent-array-buffer-sweeping');
   // Crash: Node.js 20 can fail in optimized code that has inlined a call of the Lua engine.
   if (IS_NODE_20) setFlagsFromString('--no-turbo-inline-js-wasm-calls');
+}
+
+/**
+ * Memory budget: a small one has no room for a young generation of 32 MiB or more, which would displace its clients.
+ * Must run after `setV8Flags`. V8 resets this flag whenever a thread starts.
+ */
+export function keepYoungGenerationSmall(): void {
+  const stopGrowth = (): void => setFlagsFromString('--semi-space-growth-factor=1');
+  stopGrowth();
+  process.on('worker', (thread) => thread.once('online', stopGrowth));
 }
 
 /**
