@@ -71,7 +71,7 @@ it('a full node serves all but growing writes, restarts, and resumes after delet
   // Another program takes what is left.
   fill(disk);
   await cluster.server(0).end('SIGKILL');
-  cluster.start(0);
+  cluster.start(0, { flags: ['--log-level', 'debug'] });
   await cluster.healthy();
   await expect(client.put('late', VALUE)).rejects.toMatchObject(REFUSAL);
   expect((await client.get(keyOf(3)))?.text).toBe(VALUE);
