@@ -29,6 +29,7 @@ const benchmarks = {
   large: 'memory while much data is loaded, and gets over all of it',
   cold: "reads from a slow disk, and a bystander's latency meanwhile",
   steady: 'memory, disk and write amplification under sustained load',
+  soak: 'whether memory, descriptors, files and CPU time level off while clients and names churn',
   overload: 'errors, latency, elections and memory beside a misbehaving client',
   memory: 'peak memory within --memory, under greedy clients of every protocol, a backup and a move',
   'memory-trials': 'the same in a restart, a catch-up and churn, and with many sessions, leases or snapshots',

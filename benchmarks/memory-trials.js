@@ -2,9 +2,9 @@
  * Whether servers stay within `--memory` while their state grows. The exit status is 1 if a server exceeded its budget
  * or a trial failed.
  */
-import { on } from 'node:events';
 import { Cluster } from './lib/cluster.js';
 import { benchmark, names, numbers, positiveInteger } from './lib/flags.js';
+import { liveMibOf, REPORTS_LIVE_HEAP } from './lib/live-heap.js';
 import { MIB, usageOf } from './lib/processes.js';
 import { table } from './lib/table.js';
 import { churn } from './memory/churn.js';
@@ -23,10 +23,7 @@ const flags = benchmark('memory-trials', 'Measures the peak memory of three serv
   .opts();
 
 const budgetOf = (index) => flags.budgets[index] ?? flags.budgets.at(-1);
-const environmentOf = (index) => ({
-  KVORUM_MEMORY: `${budgetOf(index)}MiB`,
-  NODE_OPTIONS: `--import=${new URL('memory/live-heap.js', import.meta.url)}`,
-});
+const environmentOf = (index) => ({ KVORUM_MEMORY: `${budgetOf(index)}MiB`, ...REPORTS_LIVE_HEAP });
 const row = table(['Trial', 'After', 'Seconds', 'Peak RSS MiB', 'Live heap MiB'], 2);
 for (const name of flags.trials) {
   const cluster = await Cluster.start({ partitions: flags.partitions, environmentOf });
@@ -43,9 +40,4 @@ for (const name of flags.trials) {
   };
   await trials[name](cluster, report, flags);
   await cluster.stop();
-}
-
-async function liveMibOf(server) {
-  server.send('live-heap');
-  for await (const [{ liveBytes }] of on(server, 'message')) if (liveBytes !== undefined) return liveBytes / MIB;
 }

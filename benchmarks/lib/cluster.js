@@ -65,6 +65,10 @@ export class Cluster {
     return this.processes.map(({ pid }) => pid);
   }
 
+  directoryOf(index) {
+    return path.join(this.directory, `${index}`);
+  }
+
   /** Starts the founders, and resolves to the cluster once all are healthy. */
   async form() {
     await Promise.all(this.founders.map((index) => this.launch(index, '/healthz')));
@@ -74,7 +78,7 @@ export class Cluster {
   /** Starts or restarts a server, and resolves once it passes the probe. */
   launch(index, probe, checkout = this.#options.checkout, flags = []) {
     const { founderFlags, commonFlags, environmentOf } = this.#options;
-    const args = ['-p', this.ports[index], '--data-dir', path.join(this.directory, `${index}`), '--log-level', 'error'];
+    const args = ['-p', this.ports[index], '--data-dir', this.directoryOf(index), '--log-level', 'error'];
     args.push(...flags);
     if (index > 0) args.push('-s', this.addresses[0]);
     if (this.founders.includes(index)) args.push(...founderFlags);

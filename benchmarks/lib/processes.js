@@ -83,6 +83,10 @@ export function usageOf(pid) {
   };
 }
 
+export function descriptorsOf(pid) {
+  return readdirSync(`/proc/${pid}/fd`).length;
+}
+
 /** The CPU time of the processes and of their children, including the children that have ended. */
 export function cpuUsWithChildren(pids) {
   const all = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
@@ -145,9 +149,14 @@ export function loopbackBytes() {
   return Number(/^\s*lo:\s*(\d+)/m.exec(readFileSync('/proc/net/dev', 'utf8'))[1]);
 }
 
-/** The disk space of all files. A file may be removed while they are counted. */
-export function bytesIn(directory) {
+/** The status of each file below the directory. A file may be removed while they are listed. */
+export function filesIn(directory) {
   const stat = (name) => statSync(path.join(directory, name), { throwIfNoEntry: false });
-  const files = readdirSync(directory, { recursive: true }).map(stat);
-  return sum(files.map((file) => (file?.isFile() ? file.blocks * 512 : 0)));
+  const entries = readdirSync(directory, { recursive: true }).map(stat);
+  return entries.filter((entry) => entry?.isFile());
+}
+
+/** The disk space of all files. */
+export function bytesIn(directory) {
+  return sum(filesIn(directory).map(({ blocks }) => blocks * 512));
 }

@@ -1,0 +1,13 @@
+/** Asks a server for the size of its main thread's heap and buffers, after a garbage collection. */
+import { on } from 'node:events';
+import { MIB } from './processes.js';
+
+/** The environment that a server needs to answer. */
+export const REPORTS_LIVE_HEAP = {
+  NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --import=${new URL('report-live-heap.js', import.meta.url)}`,
+};
+
+export async function liveMibOf(server) {
+  server.send('live-heap');
+  for await (const [{ liveBytes }] of on(server, 'message')) if (liveBytes !== undefined) return liveBytes / MIB;
+}
