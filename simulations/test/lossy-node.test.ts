@@ -73,3 +73,26 @@ it('a node that is late only because it is far away stays in the load balancer',
   expect(world.runUntil(() => shunned(world).length > 0, 30_000, 100)).toBe(false);
   expect(world.node(1).report().nodes).toContainEqual(expect.objectContaining({ impairment: 'erratic' }));
 });
+
+it('a client returns to the nodes that it has avoided, if the last one loses its peers', () => {
+  const world = started();
+  const { core, process } = world.client();
+  /** Returns whether all keys were read in time. */
+  function readAll(limitMs: number): boolean {
+    let values = 0;
+    for (const key of KEYS)
+      core.submit({ type: 'get', key }, 30_000, (result) => (values += Number(!(result instanceof Error))));
+    return world.runUntil(() => values === KEYS.length, limitMs);
+  }
+  expect(readAll(1000)).toBe(true);
+  for (const node of [0, 1]) {
+    world.network.slowDown(node, process, 400_000);
+    for (let round = 0; round < 10; round += 1) readAll(5000);
+  }
+  expect(readAll(100)).toBe(true);
+
+  world.network.healAll();
+  for (const node of [0, 1]) world.network.cut(2, node);
+  world.runFor(1000);
+  expect(readAll(500)).toBe(true);
+});

@@ -69,6 +69,9 @@ export class Retries {
       task.lastError = refused.message;
       return;
     }
+    const isLeaderless =
+      refused.code === 'unavailable' || (refused.code === 'not-leader' && (refused.leader ?? 0) === 0);
+    if (isLeaderless) this.#routes.detours.onLeaderless(this.#routes.layout?.groups[channel.group]?.members ?? []);
     switch (refused.code) {
       case 'not-leader':
         if (task.freshness !== undefined) {

@@ -6,7 +6,7 @@
  * 2. The node then counts as unreachable, so that other members forward its requests. Those in flight are sent again
  *    only if the link is silent, because copies would compete with them for a slow network.
  * 3. That ends once it has answered `PROMPT_PINGS` pings in a row about as fast as it did through that member, or when
- *    that member fails.
+ *    that member fails. It also ends when no leader serves one of its groups, because it may be the only way to one.
  *
  * State: the detours, and the one ping in flight on each link. Invariant: the member of the latest detour has none, so
  * some node is left.
@@ -54,6 +54,11 @@ export class Detours {
     if (this.#detours.size === 0) return false;
     if (this.#detours.get(node)?.via.trouble !== undefined) this.#detours.delete(node);
     return this.#detours.has(node);
+  }
+
+  /** A request to the group of these members has reached no leader (rule 3). */
+  onLeaderless(members: readonly NodeId[]): void {
+    for (const member of members) this.#detours.delete(member);
   }
 
   /** Rule 1. Pings a late node, and returns the function to call if it answers through `via`. */
