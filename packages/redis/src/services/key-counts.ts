@@ -2,8 +2,11 @@
  * Counts the keys of each database when INFO asks for them. Only a partition that has changed is counted again. The
  * databases after 0 consist of hidden keys, so their counts stand until one of those changes.
  *
- * State: each partition's counts and their revisions, the count in progress, and the end of the last count. Invariant:
- * a pause separates two counts, however often INFO is called.
+ * Counting many keys takes longer than a plain INFO may wait, so a monitor that calls rarely would never get counts.
+ * Once an INFO has gone without them, they are therefore kept current for as long as INFO is in use.
+ *
+ * State: each partition's counts and their revisions, the count in progress, the end of the last count, and the time
+ * until which the counts are kept current. Invariant: a pause separates two counts, however often INFO is called.
  */
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Version } from '@kvorum/common';
@@ -20,6 +23,10 @@ const PAUSE_MS_MIN = 5000;
 const PAUSE_MS_PER_KEY = 0.5;
 /** While a count is slow, the last counts serve up to this age, or for two pauses if that is longer. */
 const USABLE_MS_MIN = 60_000;
+/** How long the counts are kept current after the latest INFO. It suffices for a monitor that calls once an hour. */
+const KEPT_CURRENT_MS = 2 * 60 * 60 * 1000;
+/** Fewer keys are never kept current, because only an outage makes their count slow. */
+const KEPT_CURRENT_KEYS_MIN = 10_000;
 const NAMED_KEYS = keysWith(toBytes(hiddenKinds.named));
 
 interface Count {
@@ -28,6 +35,11 @@ interface Count {
   readonly expiring: number;
   /** The sum of their deadlines on the clock of `performance.now`, so that the mean TTL falls without a new count. */
   readonly deadlineSumMs: number;
+}
+
+interface RunningCount {
+  readonly sinceMs: number;
+  readonly ended: Promise<void>;
 }
 
 const NO_KEYS: Count = { keys: 0, expiring: 0, deadlineSumMs: 0 };
@@ -40,8 +52,9 @@ export class KeyCounts {
   readonly #seenHidden = new Map<GroupId, Version>();
   #totals: readonly Count[] = [];
   #countsTtls = false;
-  #running: { readonly sinceMs: number; readonly ended: Promise<void> } | undefined;
+  #running: RunningCount | undefined;
   #countedMs = -Infinity;
+  #keptCurrentUntilMs = -Infinity;
 
   constructor(cluster: OwnCluster, revisions: Revisions) {
     this.#cluster = cluster;
@@ -66,11 +79,24 @@ export class KeyCounts {
    */
   async refresh(nowMs: number, waitMs: number): Promise<boolean> {
     if (!this.#cluster.hasHiddenKeys) return true;
-    if (nowMs - this.#countedMs < this.#pauseMs) return this.#isComplete();
+    const count = this.#countIfDue(nowMs);
+    if (count !== undefined) await waitAtMost(count.ended, waitMs - (nowMs - count.sinceMs));
+    const isUsable = this.#isComplete() && nowMs - this.#countedMs < Math.max(USABLE_MS_MIN, 2 * this.#pauseMs);
+    if (!isUsable || nowMs < this.#keptCurrentUntilMs) this.#keptCurrentUntilMs = nowMs + KEPT_CURRENT_MS;
+    return isUsable;
+  }
+
+  /** Counts if the counts are being kept current, and the pause is over. */
+  async tick(nowMs: number): Promise<void> {
+    const isKeptCurrent = nowMs < this.#keptCurrentUntilMs && sumOf(this.#totals).keys >= KEPT_CURRENT_KEYS_MIN;
+    if (isKeptCurrent && this.#running === undefined) await this.#countIfDue(nowMs)?.ended;
+  }
+
+  /** Returns the count in progress, which it starts if necessary. Returns nothing during the pause. */
+  #countIfDue(nowMs: number): RunningCount | undefined {
+    if (nowMs - this.#countedMs < this.#pauseMs) return undefined;
     this.#running ??= { sinceMs: nowMs, ended: this.#countTotals().finally(() => (this.#running = undefined)) };
-    const { sinceMs, ended } = this.#running;
-    await waitAtMost(ended, waitMs - (nowMs - sinceMs));
-    return this.#isComplete() && nowMs - this.#countedMs < Math.max(USABLE_MS_MIN, 2 * this.#pauseMs);
+    return this.#running;
   }
 
   /** Whether every partition has been counted. One that is unavailable keeps its last counts. */

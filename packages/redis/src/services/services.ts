@@ -82,7 +82,7 @@ export class Services {
     this.expiries.tick(nowMs);
     this.blocked.tick(nowMs);
     const passes = this.#collectors.map((collector) => collector.tick().catch(ignoreOutage));
-    const work = [...passes, this.scripts.storeLate()];
+    const work = [...passes, this.scripts.storeLate(), this.keyCounts.tick(nowMs)];
     await Promise.all(work.map((each) => each.catch(this.#onError)));
   }
 
