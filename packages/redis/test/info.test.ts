@@ -129,30 +129,35 @@ it('shares one count among callers, and reports no outdated counts while a count
   expect(slow).toHaveBeenCalledTimes(2);
 });
 
-it.each([
-  { keys: 10_000, wasLate: true, counted: [2, 3, 3] },
-  { keys: 10_000, wasLate: false, counted: [1, 1, 1] },
-  { keys: 9999, wasLate: true, counted: [1, 1, 1] },
-])('keeps the counts of many keys current for two hours after a late count: %j', async ({ keys, wasLate, counted }) => {
+it('keeps the counts current after a late count, until no INFO has come for two hours', async () => {
   const { client } = cluster;
   const own = new OwnCluster({ layout: () => client.layout, connect: () => client });
   const revisions = new Revisions(own, new MemberReports(own));
   const counts = new KeyCounts(own, revisions);
-  const parts = Object.getPrototypeOf(transactionPartsOf(client));
-  vi.spyOn(parts, 'scanIn').mockImplementation(() => []);
-  vi.spyOn(parts, 'countWithTtlsIn').mockImplementation(() => [{ count: keys }]);
-  let release = (): void => undefined;
   const begun = vi.spyOn(revisions, 'refresh');
-  if (wasLate) begun.mockImplementationOnce(() => new Promise((resolve) => (release = resolve)));
-  expect(await counts.refresh(performance.now(), wasLate ? 0 : WAIT_MS_MAX)).toBe(!wasLate);
-  release();
-  await expect.poll(() => counts.read()[0], { timeout: WAIT_MS_MAX }).toBe(keys);
-  const countedAfter = async (minutes: number) => {
-    await counts.tick(performance.now() + minutes * 60_000);
-    return begun.mock.calls.length;
+  const at = (minutes: number) => performance.now() + minutes * 60_000;
+  const countsAt = async (minutes: number) => {
+    begun.mockClear();
+    await counts.tick(at(minutes));
+    return begun.mock.calls.length > 0;
   };
-  expect(await countedAfter(0)).toBe(1);
-  expect([await countedAfter(1), await countedAfter(119), await countedAfter(121)]).toEqual(counted);
+  counts.recordCall(at(0), true);
+  expect(await countsAt(0)).toBe(false);
+  counts.recordCall(at(0), false);
+  expect([await countsAt(0), await countsAt(0), await countsAt(119)]).toEqual([true, false, true]);
+  counts.recordCall(at(119), true);
+  expect([await countsAt(238), await countsAt(240)]).toEqual([true, false]);
+});
+
+it("a late count is recorded for a program's INFO, but not for the ready check of ioredis", async () => {
+  vi.spyOn(KeyCounts.prototype, 'refresh').mockResolvedValue(false);
+  const recorded = vi.spyOn(KeyCounts.prototype, 'recordCall').mockReturnValue();
+  using other = await gateway.open();
+  await other.call('client', 'setinfo', 'lib-name', 'ioredis');
+  await other.call('info');
+  expect(recorded).not.toHaveBeenCalled();
+  expect(await other.call('info')).not.toContain('# Keyspace');
+  expect(recorded).toHaveBeenCalledExactlyOnceWith(expect.any(Number), false);
 });
 
 it('the first INFO of ioredis has the key counts, because it may be a call of the program', async () => {

@@ -25,8 +25,6 @@ const PAUSE_MS_PER_KEY = 0.5;
 const USABLE_MS_MIN = 60_000;
 /** How long the counts are kept current after the latest INFO. It suffices for a monitor that calls once an hour. */
 const KEPT_CURRENT_MS = 2 * 60 * 60 * 1000;
-/** Fewer keys are never kept current, because only an outage makes their count slow. */
-const KEPT_CURRENT_KEYS_MIN = 10_000;
 const NAMED_KEYS = keysWith(toBytes(hiddenKinds.named));
 
 interface Count {
@@ -81,15 +79,17 @@ export class KeyCounts {
     if (!this.#cluster.hasHiddenKeys) return true;
     const count = this.#countIfDue(nowMs);
     if (count !== undefined) await waitAtMost(count.ended, waitMs - (nowMs - count.sinceMs));
-    const isUsable = this.#isComplete() && nowMs - this.#countedMs < Math.max(USABLE_MS_MIN, 2 * this.#pauseMs);
-    if (!isUsable || nowMs < this.#keptCurrentUntilMs) this.#keptCurrentUntilMs = nowMs + KEPT_CURRENT_MS;
-    return isUsable;
+    return this.#isComplete() && nowMs - this.#countedMs < Math.max(USABLE_MS_MIN, 2 * this.#pauseMs);
+  }
+
+  /** Records a program's INFO. One that got no counts starts the period of current counts, and any one extends it. */
+  recordCall(nowMs: number, gotCounts: boolean): void {
+    if (!gotCounts || nowMs < this.#keptCurrentUntilMs) this.#keptCurrentUntilMs = nowMs + KEPT_CURRENT_MS;
   }
 
   /** Counts if the counts are being kept current, and the pause is over. */
   async tick(nowMs: number): Promise<void> {
-    const isKeptCurrent = nowMs < this.#keptCurrentUntilMs && sumOf(this.#totals).keys >= KEPT_CURRENT_KEYS_MIN;
-    if (isKeptCurrent && this.#running === undefined) await this.#countIfDue(nowMs)?.ended;
+    if (nowMs < this.#keptCurrentUntilMs && this.#running === undefined) await this.#countIfDue(nowMs)?.ended;
   }
 
   /** Returns the count in progress, which it starts if necessary. Returns nothing during the pause. */

@@ -32,22 +32,23 @@ const SECTIONS: Readonly<Record<string, (caller: CallerContext) => Fields>> = {
   Keyspace: keyspaceFields,
 };
 
-/** Returns the named sections, or all of them except `omitted`. Keyspace is left out while its counts are outdated. */
-export async function info(
-  caller: CallerContext,
-  names: readonly string[],
-  omitted: readonly string[] = [],
-): Promise<Reply> {
+/**
+ * Returns the named sections, or all of them. Keyspace is left out while its counts are outdated.
+ *
+ * `isReadyCheck` marks the first INFO of ioredis, which drops the connection if the reply has another role than
+ * Sentinel gave the node. A listed replica serves in either role, so it states none there. The other sections stay,
+ * because a client with `enableReadyCheck: false` sends its program's INFO in the same place.
+ */
+export async function info(caller: CallerContext, names: readonly string[], isReadyCheck = false): Promise<Reply> {
+  const { keyCounts, sentinel } = caller.shared.services;
   const wanted = new Set(names.map((name) => name.toLowerCase()));
   const wantsAll = wanted.size === 0 || ALL_SECTIONS.some((name) => wanted.has(name));
-  const sections = new Map(
-    Object.entries(SECTIONS).filter(
-      ([title]) => (wantsAll && !omitted.includes(title)) || wanted.has(title.toLowerCase()),
-    ),
-  );
+  const sections = new Map(Object.entries(SECTIONS).filter(([title]) => wantsAll || wanted.has(title.toLowerCase())));
+  if (isReadyCheck && sentinel.isReplica) sections.delete('Replication');
   if (sections.has('Keyspace') && caller.seesAllKeys) {
     const waitMs = wanted.has('keyspace') ? COUNT_WAIT_MS.named : COUNT_WAIT_MS.plain;
-    const isRecent = await caller.shared.services.keyCounts.refresh(performance.now(), waitMs);
+    const isRecent = await keyCounts.refresh(performance.now(), waitMs);
+    if (!isReadyCheck) keyCounts.recordCall(performance.now(), isRecent);
     if (!isRecent) sections.delete('Keyspace');
   }
   const texts = Array.from(sections, ([title, fieldsOf]) => formatSection(title, fieldsOf(caller)));

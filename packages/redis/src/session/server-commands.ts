@@ -10,15 +10,10 @@ export const serverCommands: SessionCommands = {
   config,
 };
 
-/**
- * ioredis drops a connection if its first INFO has another role than Sentinel gave the node. A listed replica serves
- * in either role, so it states none there. The other sections stay, because a client with `enableReadyCheck: false`
- * sends its program's INFO in the same place.
- */
 function sessionInfo(session: SessionContext, names: readonly string[]): Promise<Reply> {
   const isReadyCheck = session.awaitsReadyCheck && names.length === 0;
   session.awaitsReadyCheck = false;
-  return info(session, names, isReadyCheck && session.shared.services.sentinel.isReplica ? ['Replication'] : []);
+  return info(session, names, isReadyCheck);
 }
 
 /** CLIENT INFO. It has every field of Redis 7.0, because libraries require them. Those about its buffers are 0. */
