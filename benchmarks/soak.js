@@ -21,15 +21,17 @@ const flags = benchmark('soak', 'Measures whether memory, descriptors, files and
 /** Small enough for the caches to fill within minutes, and large enough that no client is disconnected for memory. */
 const SMALL_MEMORY = '320MiB';
 const SMALL_HISTORY = { ageMs: 60_000, bytes: 16 * MIB };
+/**
+ * A figure is level if, on every server, its median in the last quarter exceeds that in the third by at most `percent`.
+ * Files and their descriptors rise and fall with each compaction.
+ */
 const figures = {
-  heapMib: 'Live heap MiB',
-  rssMib: 'RSS MiB',
-  descriptors: 'Descriptors',
-  files: 'Files',
-  cpuMs: 'CPU ms per visit',
+  heapMib: { title: 'Live heap MiB', percent: 2 },
+  rssMib: { title: 'RSS MiB', percent: 2 },
+  descriptors: { title: 'Descriptors', percent: 15 },
+  files: { title: 'Files', percent: 30 },
+  cpuMs: { title: 'CPU ms per visit', percent: 10 },
 };
-/** A figure is level if its median in the last quarter exceeds its maximum in the third by at most this share. */
-const TOLERANCE = 0.02;
 
 const cluster = await Cluster.start({
   flags: ['--redis-port', 0, ...(flags.defaultSettings ? [] : ['--memory', SMALL_MEMORY])],
@@ -38,7 +40,7 @@ const cluster = await Cluster.start({
 const client = await cluster.connect();
 if (!flags.defaultSettings) await client.cluster.setHistory(SMALL_HISTORY);
 const visits = await openVisits(cluster, client);
-const row = table(['Minute', ...Object.values(figures), 'Failed']);
+const row = table(['Minute', ...Object.values(figures).map(({ title }) => title), 'Failed']);
 const minutes = [];
 while (minutes.length < flags.minutes) {
   const minute = await measureMinute();
@@ -67,16 +69,23 @@ async function measureMinute() {
 }
 
 function printVerdicts() {
-  const quarter = Math.floor(minutes.length / 4);
-  if (quarter === 0) return;
-  const verdict = table(['Figure', 'Maximum, third quarter', 'Median, last quarter', 'Verdict']);
-  for (const [figure, title] of Object.entries(figures)) {
-    const byServer = minutes[0][figure].map((_, index) => minutes.map((minute) => minute[figure][index]));
-    const before = byServer.map((values) => Math.max(...values.slice(-2 * quarter, -quarter)));
-    const after = byServer.map((values) => median(values.slice(-quarter)));
-    const isLevel = after.every((value, index) => value <= before[index] * (1 + TOLERANCE));
-    verdict(title, before, after, isLevel ? 'level' : 'rises');
+  const length = Math.floor(minutes.length / 4);
+  if (length === 0) {
+    print('\nA verdict needs at least four minutes.');
+    return;
+  }
+  const quarters = [4, 3, 2, 1].map((fromEnd) => minutes.slice(-fromEnd * length).slice(0, length));
+  const verdict = table(['Median', 'First quarter', 'Second', 'Third', 'Last', 'Allowed rise, %', 'Verdict']);
+  for (const [figure, { title, percent }] of Object.entries(figures)) {
+    const medians = quarters.map((quarter) => mediansByServer(quarter.map((minute) => minute[figure])));
+    const [third, last] = medians.slice(-2);
+    const isLevel = last.every((value, server) => value <= third[server] * (1 + percent / 100));
+    verdict(title, ...medians, percent, isLevel ? 'level' : 'rises');
     if (!isLevel) process.exitCode = 1;
   }
-  print(`\nA figure rises if, on any server, the median exceeds the maximum by more than ${100 * TOLERANCE} %.`);
+}
+
+/** Each sample has a value for each server. */
+function mediansByServer(samples) {
+  return samples[0].map((_, server) => median(samples.map((values) => values[server])));
 }

@@ -1,6 +1,6 @@
 /**
  * The load of the soak benchmark. A _visit_ is a short use of one feature, under a name that is never used again. What
- * it writes is deleted or expires within seconds.
+ * it writes is deleted or expires within seconds, except for one short script, which the cluster keeps for a day.
  */
 import { Redis } from 'ioredis';
 import { HOST } from '../lib/processes.js';
