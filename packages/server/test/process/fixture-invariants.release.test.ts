@@ -8,9 +8,10 @@ import { Damage } from '../../src/salvage/damage.ts';
 import { replay } from '../../src/salvage/replay.ts';
 import { Survivor } from '../../src/salvage/survivor.ts';
 
-/** The server cannot open the LMDB directories of 0.0. */
+/** The server cannot open the LMDB directories of 0.0, and a series is a folder of backups. */
+const WITHOUT_REPLICAS = ['lmdb.tar.gz', 'b1ecd312-series.tar.gz'];
 const archives = readdirSync(fixturePath(''))
-  .filter((file) => file.endsWith('.tar.gz') && file !== 'lmdb.tar.gz')
+  .filter((file) => file.endsWith('.tar.gz') && !WITHOUT_REPLICAS.includes(file))
   .map((file) => path.basename(file, '.tar.gz'));
 
 async function replicasIn(directory: string) {
