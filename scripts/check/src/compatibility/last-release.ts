@@ -4,7 +4,7 @@ import type { Difference } from './verdict.ts';
 
 export const LAST_RELEASE = 'b1ecd312';
 
-export const LEFT_OUT: readonly LeftOut[] = [
+const DIALS_NOWHERE: readonly LeftOut[] = [
   'packages/cli/test/process.release.test.ts',
   'packages/client/test/connect.test.ts',
   'packages/kvorum/test/program.ci.test.ts',
@@ -13,6 +13,17 @@ export const LEFT_OUT: readonly LeftOut[] = [
   literal: 'nowhere',
   reason: 'A host without a port is no longer refused, so the client would dial this one.',
 }));
+
+export const LEFT_OUT: readonly LeftOut[] = [
+  ...DIALS_NOWHERE,
+  {
+    file: 'packages/http/test/keys.test.ts',
+    literal: 'lost?level=eventual',
+    reason:
+      'The test expects the latest put from an eventual read, which a follower may lack until the next heartbeat. ' +
+      'Its failure leaves the cluster partitioned for the later tests.',
+  },
+];
 
 export const EXPECTED_DIFFERENCES: readonly Difference[] = [
   {
@@ -35,5 +46,12 @@ export const EXPECTED_DIFFERENCES: readonly Difference[] = [
     failure: 'unsupported',
     reason: 'refusal became a success',
     change: 'GEOADD is supported, so without arguments it gets the error of a wrong arity.',
+  },
+  {
+    file: 'packages/redis/test/alternatives.test.ts',
+    title: "a missing command's error begins as in Redis, and ends with its alternative",
+    failure: 'wrong number of arguments',
+    reason: 'refusal became a success',
+    change: 'The GEO commands are no longer missing.',
   },
 ];
