@@ -22,6 +22,7 @@ const COMMITS = {
   '0.4': '3d80a38d',
   '0.5': '61d75fd2',
   '0.6': 'b1ecd312',
+  '0.7': 'f463d76b',
 };
 
 export interface Ended {

@@ -9,6 +9,7 @@ import { protocol12 } from './protocol-12.ts';
 import { protocol13 } from './protocol-13.ts';
 import { protocol14 } from './protocol-14.ts';
 import { protocol15 } from './protocol-15.ts';
+import { protocol16 } from './protocol-16.ts';
 
 /** @internal */
 export interface Dialect {
@@ -44,5 +45,6 @@ export function dialectOf(protocolVersion: number | undefined): Dialect {
   if (protocolVersion === 12) return protocol12;
   if (protocolVersion === 13) return protocol13;
   if (protocolVersion === 14) return protocol14;
-  return protocolVersion === 15 ? protocol15 : current;
+  if (protocolVersion === 15) return protocol15;
+  return protocolVersion === 16 ? protocol16 : current;
 }

@@ -3,6 +3,7 @@
  * it supports cluster version 6 at most.
  */
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
+import { protocol16 } from './protocol-16.ts';
 
 export const protocol15 = {
   readsWideVerdicts: true,
@@ -15,5 +16,5 @@ export const protocol15 = {
   downgradeReply: (reply: ReplyBody): ReplyBody =>
     reply.type === 'layout' && reply.layout?.singleLeader
       ? { ...reply, layout: { ...reply.layout, singleLeader: undefined } }
-      : reply,
+      : protocol16.downgradeReply(reply),
 };

@@ -80,7 +80,7 @@ it.concurrent.for(sampleOf(REVERTS, 3))(
     const prepare = async (client: Client, [address]: readonly string[]): Promise<void> => {
       const repeat = async ({ init }: Sent) => (await fetch(`http://${address}/v1/txn`, init)).text();
       await client.count();
-      if (finalizes) expect(await client.cluster.finalize()).toEqual({ clusterVersion: 7, changed: true });
+      if (finalizes) expect(await client.cluster.finalize()).toEqual({ clusterVersion: 8, changed: true });
       for (const { secret, requests } of recorded) {
         expect(await client.history({ key: secret }).next()).toMatchObject({ done: true });
         expect(await repeat(requests[1])).toContain('idempotency-expired');
@@ -305,7 +305,7 @@ describe.concurrent('the data of release bef07cfe', () => {
     const prepare = async (client: Client): Promise<void> => {
       expect(await client.verify()).toMatchObject({ keys: 2705, differing: 0 });
       expect(readFileSync(at('n4/FORMAT'), 'utf8')).toBe('5\n');
-      expect(await client.cluster.finalize()).toEqual({ clusterVersion: 7, changed: true });
+      expect(await client.cluster.finalize()).toEqual({ clusterVersion: 8, changed: true });
       await expectTtls(client);
     };
     expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expectedValues(42));
@@ -327,7 +327,7 @@ it.concurrent.for(['directories', 'backup'])('opens the %s of release 6a8b7657',
   }
   const prepare = async (client: Client): Promise<void> => {
     if (source === 'backup') await client.restore(() => createReadStream(fixturePath('6a8b7657.backup')));
-    else expect(await client.cluster.finalize()).toEqual({ clusterVersion: 7, changed: true });
+    else expect(await client.cluster.finalize()).toEqual({ clusterVersion: 8, changed: true });
   };
   const values = valuesOf(await served(at('.'), { prepare }));
   for (let i = 0; i < 3000; i += 1) {

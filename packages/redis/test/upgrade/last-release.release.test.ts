@@ -33,7 +33,7 @@ async function setQuotas(client: Client) {
   };
 }
 
-it.each(['0.4', '0.5', '0.6'] as const)(
+it.each(['0.4', '0.5', '0.6', '0.7'] as const)(
   'an upgrade from %s keeps a queue running, and loses no job, entry or quota',
   async (name) => {
     const bench = testBench();
@@ -44,7 +44,7 @@ it.each(['0.4', '0.5', '0.6'] as const)(
     const load = new Load(bench, [loadClient(await cluster.connect({}, last))], { keyOf: sharedKeys(25), pauseMs: 20 });
     const client = await cluster.connect({}, last);
     const expectQuotas = name === '0.4' ? undefined : await setQuotas(client);
-    const group = name === '0.6' ? await startGroupLoad(bench, ports) : undefined;
+    const group = name === '0.6' || name === '0.7' ? await startGroupLoad(bench, ports) : undefined;
 
     const [added, ran] = [new Set(), new Set()];
     const at = (port) => ({ connection: { host: HOST, port } });

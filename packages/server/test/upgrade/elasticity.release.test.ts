@@ -59,7 +59,7 @@ it('moves replicas between the v02 and the current binary, and rejects an old sp
   await upgraded.change('drain', old.endpoint);
 
   expect(await upgraded.kvorum('cluster', 'finalize')).toMatchObject({ status: 0 });
-  await waiting.server.logged(/cluster version 7, and this node's binary supports only 2/);
+  await waiting.server.logged(/cluster version 8, and this node's binary supports only 2/);
   expect((await upgraded.kvorum('cluster', 'add', waiting.endpoint, '--yes')).output).toContain(
     'it runs another release',
   );

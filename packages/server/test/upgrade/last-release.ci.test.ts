@@ -6,7 +6,8 @@ import { expectUpgradeFrom } from './procedure.ts';
 let last: Release;
 
 beforeAll(async () => {
-  last = await Release.of('0.6');
+  last = await Release.of('0.7');
 });
 
-it('upgrades from the last release under load, with one rollback', () => expectUpgradeFrom(last));
+it('upgrades from the last release under load, with one rollback', () =>
+  expectUpgradeFrom(last, { hasSingleLeader: true }));

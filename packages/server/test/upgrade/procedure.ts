@@ -93,7 +93,7 @@ export async function expectEveryCall(cluster: Cluster, ofClient: Release, ofSer
 }
 
 /** The whole procedure under load, with one rollback. The old clients go on while the cluster gets a single leader. */
-export async function expectUpgradeFrom(old: Release) {
+export async function expectUpgradeFrom(old: Release, { hasSingleLeader = false } = {}) {
   const cluster = await form(old, old, old);
   await expectEveryCall(cluster, current, old);
   const expectCoordination = await coordinate(await cluster.connect({}, old));
@@ -105,8 +105,8 @@ export async function expectUpgradeFrom(old: Release) {
   await step(0, current);
   expect(await status(cluster, old)).toMatchObject({ upgrade: 'ready' });
   const setLeaders = () => admin(cluster, 'set', 'leaders', 'single', 'n2', '--yes');
-  expect((await setLeaders()).output).toMatch(/needs cluster version 7.*kvorum cluster finalize/);
-  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 7\n' });
+  if (!hasSingleLeader) expect((await setLeaders()).output).toMatch(/needs cluster version 7.*kvorum cluster finalize/);
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 8\n' });
   expect(await setLeaders()).toMatchObject({ status: 0 });
   expect(await status(cluster, old)).toMatchObject({ upgrade: 'none' });
   await check();

@@ -54,7 +54,7 @@ it('verify and restore name the collection that a 0.3 client omitted from a back
   expect(await backUpAndRestore(await Release.of('0.4'))).toMatchObject(incomplete);
 });
 
-it.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6'] as const)(
+it.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6', '0.7'] as const)(
   'a client of %s restores a backup with settings',
   async (name) => {
     const { cluster, at } = await serve(Release.current);

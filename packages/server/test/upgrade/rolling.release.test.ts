@@ -50,14 +50,14 @@ it('upgrades node by node under load, with one rollback', async () => {
   expect(formats(cluster)).toEqual([5, 5, 5]);
   expect(hasValueFiles(cluster)).toEqual([false, false, false]);
 
-  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 7\n' });
-  expect(formats(cluster)).toEqual([10, 10, 10]);
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 8\n' });
+  expect(formats(cluster)).toEqual([11, 11, 11]);
   await cluster.client().put('large', large);
   await expect.poll(() => hasValueFiles(cluster), { timeout: WAIT_MS_MAX }).toEqual([true, true, true]);
-  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is already 7\n' });
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is already 8\n' });
   await step(1, current);
   for (const release of [v02, current])
-    expect(await status(cluster, release)).toMatchObject({ clusterVersion: 7, upgrade: 'none' });
+    expect(await status(cluster, release)).toMatchObject({ clusterVersion: 8, upgrade: 'none' });
 
   await check();
   await expectCoordination();
@@ -86,15 +86,15 @@ it('upgrades from release 0.3 under load, with one rollback while keys expire', 
     await expire();
   }
   expect(formats(cluster)).toEqual([6, 6, 6]);
-  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 7\n' });
-  expect(formats(cluster)).toEqual([10, 10, 10]);
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 8\n' });
+  expect(formats(cluster)).toEqual([11, 11, 11]);
   await expire();
   await check();
   await expectCoordination();
   await cluster.server(2).end('SIGTERM');
   const refused = start(cluster, 2, v03, '--data-dir', cluster.bench.directory('empty'));
   expect(await refused.exit()).toMatchObject({ code: 1 });
-  expect(refused.output).toContain("cluster version 7, and this node's binary supports only 3");
+  expect(refused.output).toContain("cluster version 8, and this node's binary supports only 3");
 });
 
 it('locks on every mix of releases, and labels, lists and breaks locks after finalize', async () => {
@@ -116,7 +116,7 @@ it('locks on every mix of releases, and labels, lists and breaks locks after fin
   });
 
   await client.cluster.finalize();
-  await expect.poll(() => client.layout?.clusterVersion, { timeout: 30_000 }).toBe(7);
+  await expect.poll(() => client.layout?.clusterVersion, { timeout: 30_000 }).toBe(8);
   await client.mutex('late', { label: 'kept' }).acquire();
   const { locks } = await client.locks.list();
   expect(locks.map(({ nameText, holders }) => [nameText, holders[0]?.label])).toEqual([
@@ -139,8 +139,8 @@ it('upgrades directly from the oldest release under load, with one rollback', as
   await step(2, current);
   await step(0, current);
   expect(formats(cluster)).toEqual([4, 4, 4]);
-  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 7\n' });
-  expect(formats(cluster)).toEqual([10, 10, 10]);
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 8\n' });
+  expect(formats(cluster)).toEqual([11, 11, 11]);
   await check();
 });
 
@@ -173,13 +173,13 @@ it('finalizes only with every member up, and refuses the binary of 0.2 afterward
   cpSync(cluster.node(2).directory, copy, { recursive: true });
   await restart(cluster, 2, current);
   const finalized = await v02.kvorum('cluster', 'finalize', '-s', seed(cluster));
-  expect(finalized).toEqual({ status: 0, output: 'OK the cluster version is now 7\n' });
+  expect(finalized).toEqual({ status: 0, output: 'OK the cluster version is now 8\n' });
 
   await cluster.server(2).end('SIGTERM');
   for (const [dataDir, reason] of [
-    [cluster.node(2).directory, /has format 10/],
-    [copy, /cluster version 7, and this node's binary supports only 2/],
-    [cluster.bench.directory('empty'), /cluster version 7, and this node's binary supports only 2/],
+    [cluster.node(2).directory, /has format 11/],
+    [copy, /cluster version 8, and this node's binary supports only 2/],
+    [cluster.bench.directory('empty'), /cluster version 8, and this node's binary supports only 2/],
   ] as const) {
     const server = start(cluster, 2, v02, '--data-dir', dataDir);
     expect(await server.exit()).toMatchObject({ code: 1 });
@@ -187,7 +187,7 @@ it('finalizes only with every member up, and refuses the binary of 0.2 afterward
   }
   // A member that missed the decision learns of it from its peers.
   const late = start(cluster, 2, current, '--data-dir', copy);
-  await until('cluster version 7', WAIT_MS_MAX, async () => (await late.status()).clusterVersion === 7);
+  await until('cluster version 8', WAIT_MS_MAX, async () => (await late.status()).clusterVersion === 8);
   await cluster.healthy();
 });
 

@@ -29,15 +29,17 @@ const VERSION_4: ClusterVersion = { number: 4, peerProtocol: 12, dataFormat: 7 }
 const VERSION_5: ClusterVersion = { number: 5, peerProtocol: 13, dataFormat: 8 };
 /** Release 0.6.0. */
 const VERSION_6: ClusterVersion = { number: 6, peerProtocol: 14, dataFormat: 9 };
-/** Release 0.7.0. New clusters start here. */
-export const NEWEST_VERSION: ClusterVersion = { number: 7, peerProtocol: 15, dataFormat: 10 };
+/** Release 0.7.0. */
+const VERSION_7: ClusterVersion = { number: 7, peerProtocol: 15, dataFormat: 10 };
+/** Release 0.8.0. New clusters start here. */
+export const NEWEST_VERSION: ClusterVersion = { number: 8, peerProtocol: 16, dataFormat: 11 };
+
+const VERSIONS = [OLDEST_VERSION, VERSION_2, VERSION_3, VERSION_4, VERSION_5, VERSION_6, VERSION_7, NEWEST_VERSION];
 
 /** Throws {@link UnknownFormat} if this binary does not support the layout's version. */
 export function versionOf(layout: Layout): ClusterVersion {
   const number = clusterVersionOf(layout);
-  const version = [OLDEST_VERSION, VERSION_2, VERSION_3, VERSION_4, VERSION_5, VERSION_6, NEWEST_VERSION].find(
-    (each) => each.number === number,
-  );
+  const version = VERSIONS.find((each) => each.number === number);
   if (version === undefined) throw new UnknownFormat(`cluster ${layout.clusterId}`, number, NEWEST_VERSION.number);
   return version;
 }
