@@ -3,7 +3,7 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { open } from '../src/local.ts';
-import { parseLocation } from '../src/open/location.ts';
+import { parseLocation, temporaryDirectory } from '../src/open/location.ts';
 
 test.each([
   'data',
@@ -14,6 +14,8 @@ test.each([
   'kvorum/data',
   './localhost:45678',
   './@data',
+  './undefined',
+  'nullable',
   '/srv/2027-01-04T01:00/data',
 ])('%j is a directory', (text) => {
   expect(parseLocation(text)).toEqual({ type: 'directory', path: path.resolve(text), isTemporary: false });
@@ -26,7 +28,7 @@ test('a file: URL is a directory', () => {
 });
 
 test('each temporary directory is another one', () => {
-  const [first, second] = [parseLocation(undefined), parseLocation(undefined)];
+  const [first, second] = [temporaryDirectory(), temporaryDirectory()];
   expect(first).toMatchObject({ isTemporary: true, path: expect.stringContaining(tmpdir()) });
   expect(first).not.toEqual(second);
 });
@@ -44,7 +46,10 @@ test.each([
   ['~/data', 'os.homedir()'],
   ['file:data', 'file:///PATH'],
   ['file:///a%2Fb', 'file:///PATH'],
-  [null, 'neither a string nor a URL'],
+  [undefined, 'omit the argument'],
+  [null, 'omit the argument'],
+  ['undefined', 'set the variable'],
+  ['null/data', 'set the variable'],
   [45678, 'neither a string nor a URL'],
   [['a:1'], 'neither a string nor a URL'],
   ...[
@@ -70,6 +75,9 @@ test.each([
 test.each([
   [[{ directory: './data' }], 'has no option "directory"'],
   [[{ servers: 'a:1' }], 'has no option "servers"'],
+  [[undefined], 'got undefined'],
+  [[undefined, undefined], 'got undefined'],
+  [[undefined, { redis: true }], 'got undefined'],
   [[undefined, true], 'as its options'],
   [[{ redis: 6379 }], 'true or false'],
   [[{ timeoutMs: -1 }], 'timeoutMs'],

@@ -24,9 +24,17 @@ const SERVER_URL = /^(?:wss?|https?):\/\//i;
 const WINDOWS_DRIVE = /^[a-z]:(?:[\\/]|$)/i;
 /** A connection URL that has lost its colon, or that was joined to a path. */
 const MANGLED_URL = /^kvorums?\/\/|[\\/]kvorums?:[\\/]/i;
+/** What a template string makes of an unset variable. */
+const UNSET_IN_TEMPLATE = /^(?:undefined|null)(?:[\\/]|$)/;
+const SET_VARIABLE = 'set the variable that it comes from, or pass a directory such as "./data"';
+
+export function temporaryDirectory(): Directory {
+  return directoryAt(path.join(tmpdir(), `kvorum-open-${randomUUID()}`), true);
+}
 
 export function parseLocation(given: unknown): Location {
-  if (given === undefined) return directoryAt(path.join(tmpdir(), `kvorum-open-${randomUUID()}`), true);
+  if (given === undefined || given === null)
+    throw refusal(String(given), `${SET_VARIABLE}. For a temporary directory, omit the argument`);
   const text = typeof given === 'string' ? given : (Object(given) as { href?: unknown }).href;
   if (typeof text !== 'string')
     throw refusal('neither a string nor a URL', 'pass a directory or a kvorum:// URL, and then the options');
@@ -50,8 +58,8 @@ function pathOfFileUrl(url: string): string {
 }
 
 function checkPath(text: string): string {
-  if (text.trim() === '')
-    throw refusal('an empty string', 'set the variable that it comes from, or pass a directory such as "./data"');
+  if (text.trim() === '') throw refusal('an empty string', SET_VARIABLE);
+  if (UNSET_IN_TEMPLATE.test(text)) throw refusal('a path that begins with "undefined" or "null"', SET_VARIABLE);
   if (/\p{Cc}/u.test(text)) throw refusal('a path with a control character', 'remove that character');
   if (/^~(?:[\\/]|$)/.test(text)) throw refusal('a path that begins with "~"', 'use os.homedir() instead');
   if (looksLikeAddress(text)) {

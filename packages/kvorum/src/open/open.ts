@@ -3,7 +3,7 @@ import type { Client, ConnectOptions } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
 import { connectAllowingExit, connectEmbedded, refuseUnknownOptions } from '@kvorum/client/internal';
 import { EmbeddedServer } from './embedded-server.ts';
-import { parseLocation } from './location.ts';
+import { parseLocation, temporaryDirectory } from './location.ts';
 
 /** The path or `file:` URL of a directory, or a connection URL. */
 export type OpenLocation = string | { readonly href: string };
@@ -45,15 +45,15 @@ export function open(
 ): Promise<OpenedClient & { readonly redisUrl: string }>;
 /** Opens a directory with a Redis port. Only for these paths does the compiler know that they are not URLs. */
 export function open(
-  directory: `.${string}` | `/${string}` | undefined,
+  directory: `.${string}` | `/${string}`,
   options: OpenOptions & { readonly redis: true },
 ): Promise<OpenedClient & { readonly redisUrl: string }>;
 /** Opens a temporary directory, which is removed when the client closes or its process ends. */
-export function open(options?: OpenOptions): Promise<OpenedClient>;
+export function open(...options: [] | [options: OpenOptions]): Promise<OpenedClient>;
 /**
  * Opens a directory, and creates it if it is missing. Its server is a child process that all openers share, and that
  * ends after the last of them. Every user of the machine can reach that server on loopback. Given a URL, `open`
- * connects to that cluster; given `undefined`, it opens a temporary directory.
+ * connects to that cluster. It refuses `undefined`, so that an unset variable loses no data.
  *
  * @returns A ready client. It keeps the process alive only while it has work: a call in progress, an open watch, mirror
  *   or `status` iterator, a lease that it renews, or a lock.
@@ -63,7 +63,8 @@ export function open(options?: OpenOptions): Promise<OpenedClient>;
  *   URL, the errors of `connect`.
  */
 export function open(location: OpenLocation | undefined, options?: OpenOptions): Promise<OpenedClient>;
-export async function open(first?: unknown, second?: OpenOptions): Promise<OpenedClient> {
+export async function open(...args: [first?: unknown, second?: OpenOptions | undefined]): Promise<OpenedClient> {
+  const [first, second] = args;
   const isOptionsFirst = second === undefined && isPlainObject(first) && !('href' in first);
   const options = isOptionsFirst ? (first as OpenOptions) : second;
   // An ignored `{ directory }` would put the data in a temporary directory.
@@ -71,7 +72,7 @@ export async function open(first?: unknown, second?: OpenOptions): Promise<Opene
   const { redis = false, ...connectOptions } = options ?? {};
   if (typeof redis !== 'boolean') throw new KvorumError('bad-request', 'the option redis must be true or false');
 
-  const location = parseLocation(isOptionsFirst ? undefined : first);
+  const location = args.length === 0 || isOptionsFirst ? temporaryDirectory() : parseLocation(first);
   if (location.type === 'url') return connectAllowingExit(location.url, connectOptions);
   const server = new EmbeddedServer(location, { redis });
   const client = await connectEmbedded(server, connectOptions);

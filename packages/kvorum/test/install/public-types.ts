@@ -91,7 +91,6 @@ export async function namespacesLackTheClusterCalls(client: Client): Promise<Nam
 
 export async function onlyADirectoryHasARedisUrl(location: string): Promise<Client> {
   typeOf((await open({ redis: true })).redisUrl).is<string>(true);
-  typeOf((await open(undefined, { redis: true })).redisUrl).is<string>(true);
   typeOf((await open('./data', { redis: true })).redisUrl).is<string>(true);
   typeOf((await open(location, { redis: true })).redisUrl).is<string | undefined>(true);
   typeOf((await open()).redisUrl).is<string | undefined>(true);

@@ -10,7 +10,8 @@ let isStopping = false;
 process.on('SIGINT', () => (isStopping = true));
 process.stdin.on('end', () => (isStopping = true)).resume();
 
-const db = await open(directory, { redis: true, timeoutMs: 60_000 });
+const options = { redis: true, timeoutMs: 60_000 };
+const db = await (directory === undefined ? open(options) : open(directory, options));
 print('open');
 for (let count = 0; !isStopping; count += 1) await write(`${prefix}${count}`);
 await write(`${prefix}last`);

@@ -15,7 +15,7 @@ export const OPENER = fileURLToPath(new URL('opener.js', import.meta.url));
 
 export const eventually = <T>(what: string, check: () => T | undefined | false) => until(what, WAIT_MS_MAX, check);
 
-export async function openIn(bench: Bench, directory?: string, options?: OpenOptions): Promise<OpenedClient> {
+export async function openIn(bench: Bench, directory: string, options?: OpenOptions): Promise<OpenedClient> {
   const client = await open(directory, { timeoutMs: WAIT_MS_MAX, ...options });
   bench.atEnd(() => client.close());
   return client;
