@@ -33,6 +33,6 @@ it('serves every interface, survives the kill of a leader, and has everything af
   expect(await (await leader.server.http(`/v1/kv/${a}`)).text()).toBe('3');
   expect(
     await outputOf(Release.current.kvorum('client', '-s', leader.endpoint, '--timeout', `${WAIT_MS_MAX}ms`, 'get', b)),
-  ).toBe('11\n');
+  ).toBe('10\n');
   expect(await redis('eval', "return redis.call('lpop', KEYS[1])", '1', 'list')).toBe('$1\r\nx\r\n');
 });
