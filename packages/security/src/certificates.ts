@@ -42,7 +42,8 @@ const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 export const inDays = (days: number): Date => new Date(Date.now() + days * 24 * 3_600_000);
 
 export function createAuthority({ issuer, ...validity }: AuthorityOptions = {}): Promise<Identity> {
-  // Verifiers look up an issuer by name, so the CAs in a bundle must have different names.
+  // Verifiers look up an issuer by name, so the CAs in a bundle must have different names. By the form of
+  // this name, a server recognizes a CA that signs only nodes.
   const name = `Kvorum CA ${randomBytes(4).toString('hex')}`;
   return sign(issuer, name, { notAfter: inDays(AUTHORITY_DAYS), ...validity }, [
     new x509.BasicConstraintsExtension(true, undefined, true),

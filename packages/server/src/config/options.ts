@@ -159,7 +159,7 @@ export const serverOptions: readonly ServerOption[] = [
     name: 'tls-peer-names',
     kind: 'list',
     argument: 'name,...',
-    help: 'accept as nodes only certificates that are valid for one of these names (default: every certificate of the CA)',
+    help: 'accept as nodes only certificates that are valid for one of these names; required with a CA that is not from "kvorum security init"',
     parse: values.hostNames,
   },
   path(

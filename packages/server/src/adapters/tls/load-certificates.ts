@@ -7,7 +7,7 @@ import { constants, createPrivateKey, X509Certificate } from 'node:crypto';
 import type { SecureContext, SecureContextOptions } from 'node:tls';
 import { createSecureContext } from 'node:tls';
 import { warningTimeMs } from '../../core/node/access/expiry-warning.ts';
-import { describeNames, hasPeerName, isValidFor } from './certificate-names.ts';
+import { describeNames, hasPeerName, isClusterAuthority, isValidFor } from './certificate-names.ts';
 import { readSecurityFile, UnusableSecurityFile } from './security-file.ts';
 import { reasonOf } from './tls-errors.ts';
 import { verifyChain } from './verify-chain.ts';
@@ -66,6 +66,7 @@ export async function loadCertificates(files: CertificateFiles, host: string): P
         'the bundle must hold a valid CA of its chain, and the CAs below that one must follow the certificate in its file',
     );
   });
+  if (files.peerNames === undefined) refuseSharedAuthority(authorities, caFile, host);
   const node = expiryOf(certificate.validFrom, certificate.validTo);
   const [ca = node] = issuers
     .map((issuer) => expiryOf(issuer.valid_from, issuer.valid_to))
@@ -79,6 +80,16 @@ export async function loadCertificates(files: CertificateFiles, host: string): P
     expiresAtMs: { node: node.atMs, ca: ca.atMs },
     warnsFromMs: { node: node.warnsFromMs, ca: ca.warnsFromMs },
   };
+}
+
+/** Without peer names, every client certificate that any CA of the bundle has issued has the rights of a node. */
+function refuseSharedAuthority(authorities: readonly X509Certificate[], caFile: string, host: string): void {
+  const index = authorities.findIndex((authority) => !isClusterAuthority(authority));
+  if (index < 0) return;
+  throw new UnusableSecurityFile(
+    `entry ${index + 1} of the CA bundle ${caFile} is not from "kvorum security init", and every client certificate ` +
+      `of that CA would have all rights; start the server with --tls-peer-names and the names of all nodes, such as ${host}`,
+  );
 }
 
 function expiryOf(validFrom: string, validTo: string): { atMs: number; warnsFromMs: number } {

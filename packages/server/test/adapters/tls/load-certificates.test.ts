@@ -2,6 +2,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { appendFileSync, cpSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { rootCertificates } from 'node:tls';
 import { MetricsRegistry } from '@kvorum/common';
 import { createAuthority } from '@kvorum/security';
 import { ListLogger } from '@kvorum/testing';
@@ -94,6 +95,27 @@ describe('at start', () => {
     for (const text of [hash, `${hash}  -\n`, `\ufeff${hash.toUpperCase()}\r\n`]) expect(read(text)).toBe(hash);
     for (const text of ['', `${hash}0`, ca.adminToken]) expect(() => read(text)).toThrow(`${file} is not 64`);
     expect(() => read(ca.adminToken)).not.toThrow(ca.adminToken);
+  });
+});
+
+describe('a CA that is not from "kvorum security"', () => {
+  const [shared = ''] = rootCertificates;
+  const refusal = /entry 2 of the CA bundle .* --tls-peer-names/;
+
+  it("needs peer names, even beside the cluster's own CA", async () => {
+    const host = await hostWith('caFile', (own) => own.ca + shared);
+    await expect(loadCertificates(host, HOST)).rejects.toThrow(refusal);
+    expect((await loadCertificates({ ...host, peerNames: [HOST] }, HOST)).authorities).toHaveLength(2);
+  });
+
+  it('is not added by a reload without peer names', async () => {
+    const host = await ca.host();
+    const logger = new ListLogger();
+    const store = await CertificateStore.open(host, HOST, { logger, metrics: new MetricsRegistry() });
+    appendFileSync(host.caFile, shared);
+    await store.reload();
+    expect(store.current.authorities).toHaveLength(1);
+    expect(logger.lines).toEqual([expect.stringMatching(refusal)]);
   });
 });
 
