@@ -25,6 +25,7 @@ test.each([
   '3d80a38d.backup',
   '61d75fd2.backup',
   'b1ecd312.backup',
+  'f463d76b.backup',
   'void-link.backup',
 ])(
   'restoring each database of %s gives what a whole restore gives',

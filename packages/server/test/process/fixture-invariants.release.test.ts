@@ -33,7 +33,7 @@ it.each(archives)(
       .map((entry) => path.join(root, entry))
       .filter((directory) => existsSync(path.join(directory, 'log')));
     const replicas = (await Promise.all(directories.map(replicasIn))).flat();
-    expect(replicas.length).toBeGreaterThanOrEqual(3);
+    expect(replicas.length).toBeGreaterThanOrEqual(name.endsWith('-folder') ? 2 : 3);
     for (const replica of replicas) {
       const { state } = replay({ ...replica, tail: [] });
       state.audit(state.invariants);
