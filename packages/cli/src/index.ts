@@ -41,6 +41,8 @@ export interface SessionOptions {
   readonly level?: ReadLevel | undefined;
   /** The most lines of a script that run concurrently. Their output stays in order. Default: 1. */
   readonly parallel?: number;
+  /** Whether a script, or a line with several commands, continues after a failed command. Default: false. */
+  readonly continueOnError?: boolean;
   /** The first line above the prompt. */
   readonly welcome?: string;
   /** The link that the command `dashboard` prints. */
@@ -117,8 +119,9 @@ async function withSession(
   const { client, json = false, level, timeoutMs = DEFAULT_TIMEOUT_MS, env = process.env } = options;
   const { signal = new AbortController().signal } = options;
   const output = new ClaimableOutput(options.output ?? process.stdout, options.error ?? process.stderr, env);
-  const { namespace, dashboard, program } = options;
-  const context = { client, namespace, output, json, level, timeoutMs, dashboard, program, ...sources };
+  const { namespace, dashboard, program, continueOnError } = options;
+  const settings = { namespace, json, level, timeoutMs, dashboard, program, continueOnError };
+  const context = { client, output, ...settings, ...sources };
   const session = new Session(
     history === undefined ? context : { ...context, history: () => history.lines.map(hideTokens) },
   );

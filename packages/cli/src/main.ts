@@ -83,11 +83,11 @@ export async function main(argv: readonly string[]): Promise<number> {
 }
 
 async function run(invocation: Invocation, client: Client, signal: AbortSignal): Promise<number> {
-  const { json, level, timeoutMs, parallel, words, execute } = invocation;
+  const { json, level, timeoutMs, parallel, continueOnError, words, execute } = invocation;
   const dashboard = dashboardLink(invocation);
   const program = programWords(invocation);
   const namespace = invocation.target.url?.namespace;
-  const options = { client, namespace, json, level, timeoutMs, parallel, signal, dashboard, program };
+  const options = { client, namespace, json, level, timeoutMs, parallel, continueOnError, signal, dashboard, program };
   if (words.length > 0) return runCommands(options, { type: 'command', words });
   if (execute !== undefined) return runCommands(options, { type: 'text', text: execute });
   const interactive = isTerminal(process.stdin) && isTerminal(process.stdout);

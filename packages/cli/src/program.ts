@@ -21,6 +21,7 @@ export interface Invocation extends Connection {
   readonly level: ReadLevel | undefined;
   /** The most lines of a script that run concurrently. */
   readonly parallel: number;
+  readonly continueOnError: boolean;
   /** The commands of -e. */
   readonly execute: string | undefined;
   /** The words of a command that was given as arguments; empty if there is none. */
@@ -34,6 +35,7 @@ interface Flags extends ConnectionFlags {
   readonly after?: string;
   readonly level?: ReadLevel;
   readonly parallel: number;
+  readonly continueOnError?: boolean;
   readonly execute?: string[];
 }
 
@@ -66,9 +68,10 @@ Such an error prints a command that repeats the write safely for five minutes; i
 Exit status: 0 success; 1 usage error; 2 no server or no majority answers; 3 not found, a comparison, check or guard
 failed, a lease has ended, add could not add, revert found no such version or lost a race, or verify found keys that
 differ; 4 a write is partly done or its outcome is unknown; 5 access denied. After 1, 2 or 5 the command wrote nothing.
-A script continues after a failed line, and exits with the status of the first failure. If one command on a line cannot
-be parsed, no command on that line runs. Lost output stops a script: the status is 1, or 4 for the result of a write, if
-the output cannot be written (a full disk), and 141 if the pipe was closed (| head). "lock" and "elect" exit with the
+A script, also that of -e, stops at the first command that fails or does only part of its work, and exits with that
+command's status. An absent key or a failed comparison does not stop it, but makes the status 3. If one command on a line
+cannot be parsed, no command on that line runs. Lost output stops a script: the status is 1, or 4 for the result of a write,
+if the output cannot be written (a full disk), and 141 if the pipe was closed (| head). "lock" and "elect" exit with the
 status of their command, 75 if the lock was not acquired in time, and 76 if it was lost.
 
 URLs: kvorum://HOST[:PORT][,HOST...][/NAMESPACE] is plaintext, and kvorums://TOKEN@HOST... is TLS. The query may have
@@ -142,12 +145,20 @@ export function parseInvocation(argv: readonly string[]): Invocation {
       '--parallel <LINES>',
       help(
         'number of script lines to run concurrently. Results are printed in line order, and lines on the same key run in order; other clients ' +
-          'may see a later line take effect before an earlier one',
+          'may see a later line take effect before an earlier one. After a failure, the lines that have started still finish',
         '1',
         'kvorum client --parallel 100 < puts.txt',
       ),
       parseParallel,
       1,
+    )
+    .option(
+      '--continue-on-error',
+      help(
+        'run the rest of a script after a command has failed, and exit with the first non-zero status',
+        'off',
+        'kvorum client --continue-on-error < puts.txt',
+      ),
     )
     .option(
       '-e, --execute <COMMANDS>',
@@ -176,6 +187,7 @@ export function parseInvocation(argv: readonly string[]): Invocation {
     after: flags.after,
     level: flags.level,
     parallel: flags.parallel,
+    continueOnError: flags.continueOnError ?? false,
     execute,
     words: program.args,
   };

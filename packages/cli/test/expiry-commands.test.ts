@@ -24,7 +24,7 @@ test.each([['ttl'], ['persist'], ['touch', '1s']])('%s of an absent key exits wi
 });
 
 test('a TTL beyond the limits applies nothing', async () => {
-  const ran = await run('put b 1 --ttl 1ms\nput b 1 --ttl 9999999d\n', { json: true });
+  const ran = await run('put b 1 --ttl 1ms\nput b 1 --ttl 9999999d\n', { json: true, continueOnError: true });
   expect(ran.status).toBe(1);
   expect(objectsOf(ran.out)).toMatchObject(Array(2).fill({ error: { outcome: 'not-applied' } }));
   expect(await cluster().client.get('b')).toBeUndefined();

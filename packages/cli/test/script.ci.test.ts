@@ -5,19 +5,26 @@ import { KvorumError } from '@kvorum/common';
 import { newClient, recordCalls, refuseConnections } from '@kvorum/test-support/cli/cluster-session';
 import { Streams } from '@kvorum/test-support/cli/terminal';
 import { systemError } from '@kvorum/test-support/system-error';
+import type { SessionOptions } from '../src/index.ts';
 import { runCommands, runSession } from '../src/index.ts';
 import type { Client } from '@kvorum/client';
 import { EventStream } from '@kvorum/client';
 
-async function script(text: string | Buffer | (string | Buffer)[], given?: Client, json = false, parallel = 1) {
+async function script(
+  text: string | Buffer | (string | Buffer)[],
+  given?: Client,
+  options: Partial<SessionOptions> = {},
+) {
   const client = given ?? (await newClient());
   const streams = new Streams();
   const { input, output, error } = streams;
   for (const chunk of Array.isArray(text) ? text : [text]) input.write(chunk);
   input.end();
-  const status = await runSession({ client, input, output, error, json, parallel, interactive: false, env: {} });
+  const status = await runSession({ client, input, output, error, interactive: false, env: {}, ...options });
   return { status, out: streams.out, err: streams.err };
 }
+
+const CONTINUE = { continueOnError: true };
 
 test('a script runs put, get and cas in order and prints each result', async () => {
   const { status, out, err } = await script('put city Stockholm\nget city\ncas city Stockholm Göteborg\nget city\n');
@@ -39,18 +46,18 @@ test('a script that arrives byte by byte is decoded correctly', async () => {
   expect(out).toBe('OK version 2\nGöteborg\n');
 });
 
-test('a line that fails does not stop the script; the first failure is the status', async () => {
-  const ran = await script('get nothing\nfrob\nput a 1\nget a\n');
+test('with --continue-on-error every line runs; the first failure is the status', async () => {
+  const ran = await script('get nothing\nfrob\nput a 1\nget a\n', undefined, CONTINUE);
   expect(ran.status).toBe(3);
   expect(ran.out).toBe('OK version 2\n1\n');
   expect(ran.err).toContain('not found');
   expect(ran.err).toContain('line 2: unknown command "frob"');
 });
 
-test('a write whose outcome is unknown gives 4, and the script goes on', async () => {
+test('a write whose outcome is unknown gives 4, also if the script goes on', async () => {
   const client = await newClient();
   vi.spyOn(client, 'put').mockRejectedValueOnce(new KvorumError('timeout', 'late'));
-  const ran = await script('put a 1\nput a 2\nget a\n', client);
+  const ran = await script('put a 1\nput a 2\nget a\n', client, CONTINUE);
   expect(ran).toMatchObject({ status: 4, out: 'OK version 2\n2\n' });
 });
 
@@ -58,7 +65,7 @@ test('where no server can be reached at all, the script stops', async () => {
   const client = await newClient();
   refuseConnections(client);
   const calls = recordCalls(client);
-  const ran = await script('put a 1\nput b 1\n', client);
+  const ran = await script('put a 1\nput b 1\n', client, CONTINUE);
   expect(ran.status).toBe(2);
   expect(calls).toEqual([]);
 });
@@ -74,7 +81,7 @@ test('"help" works without a server, and "exit" ends the script', async () => {
 });
 
 test('--json prints one object per command, and an error has its line number', async () => {
-  const { out } = await script('put a 1\nfrob\n', await newClient(), true);
+  const { out } = await script('put a 1\nfrob\n', await newClient(), { json: true });
   const objects = out
     .trim()
     .split('\n')
@@ -180,7 +187,7 @@ describe('scripts as editors save them', () => {
 
   describe.each(Object.entries(encodings))('%s', (_name, encode) => {
     test.each(['\n', '\r\n', '\r'])('is read correctly with the line ending %j', async (ending) => {
-      const { out, err } = await script(encode(lines.join(ending)));
+      const { out, err } = await script(encode(lines.join(ending)), undefined, CONTINUE);
       expect(out).toBe('OK version 2\nGöte\nborg');
       expect(err).toMatch(/^line 4: unknown command "frob"[^\n]*\n$/);
     });
@@ -198,7 +205,7 @@ describe('scripts as editors save them', () => {
   test('a line that cannot be decoded and opens a quote ends the script', async () => {
     const client = await newClient();
     const calls = recordCalls(client);
-    expect((await script(Buffer.from('put a "ö\ndelete b\n"\n', 'latin1'), client)).status).toBe(1);
+    expect((await script(Buffer.from('put a "ö\ndelete b\n"\n', 'latin1'), client, CONTINUE)).status).toBe(1);
     expect(calls).toEqual([]);
   });
 
@@ -256,7 +263,7 @@ test('semicolons separate commands in a script too', async () => {
 test('no command of a line runs if one of them is unknown', async () => {
   const client = await newClient();
   const calls = recordCalls(client);
-  const ran = await script('put url http://x/?a;b\nget url\n', client);
+  const ran = await script('put url http://x/?a;b\nget url\n', client, CONTINUE);
   expect(ran).toMatchObject({ status: 1, out: '' });
   expect(ran.err).toContain('line 1: unknown command "b"');
   expect(calls).toEqual(['get url']);
@@ -270,7 +277,7 @@ test('quoted and JSON values may span several lines', async () => {
 test('a quote that is never closed is an error at the line where it was opened, and nothing behind it runs', async () => {
   const client = await newClient();
   const calls = recordCalls(client);
-  const ran = await script("get a\n\nput b 'tis\nput c 1\n", client);
+  const ran = await script("get a\n\nput b 'tis\nput c 1\n", client, CONTINUE);
   expect(ran.status).toBe(3);
   expect(ran.err).toContain('line 3: a single quote is not closed');
   expect(calls).toEqual(['get a']);
@@ -282,6 +289,7 @@ test('invalid UTF-8 inside a multi-line quote ends the script', async () => {
   const ran = await script(
     [Buffer.from("put a 'one\n"), Buffer.from([0xff, 0x0a]), Buffer.from("delete b'\nget c\n")],
     client,
+    CONTINUE,
   );
   expect(ran.status).toBe(1);
   expect(ran.err).toContain('line 1: the line is not UTF-8');
@@ -337,9 +345,9 @@ test('a parallel script prints the same as a sequential one, apart from versions
     n % 40 === 0 ? 'frob' : `get nothing-${n}`,
   ]);
   const text = lines.flat().join('\n');
-  const one = await script(text);
+  const one = await script(text, undefined, CONTINUE);
   expect(one.out.split('\n').length).toBeGreaterThan(800);
-  const { out, err } = await script(text, await unevenClient(), false, 50);
+  const { out, err } = await script(text, await unevenClient(), { ...CONTINUE, parallel: 50 });
   // Keys get their versions in another order.
   const plain = (shown: string): string => shown.replaceAll(/version \d+/g, 'version');
   expect([plain(out), err]).toEqual([plain(one.out), one.err]);
@@ -348,7 +356,7 @@ test('a parallel script prints the same as a sequential one, apart from versions
 test('"exit" ends a parallel script after the earlier lines finish', async () => {
   const client = await newClient();
   const calls = recordCalls(client);
-  const ran = await script('put a 1\nput b 2\nexit\nput c 3\n', client, false, 10);
+  const ran = await script('put a 1\nput b 2\nexit\nput c 3\n', client, { parallel: 10 });
   expect(ran).toEqual({ status: 0, out: 'OK version 2\nOK version 3\n', err: '' });
   expect(calls).toHaveLength(2);
 });

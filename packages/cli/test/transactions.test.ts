@@ -38,14 +38,16 @@ test.each([
   ['the line of txn cannot be read', 'txn; put {c}1 {"a":}\nput {c}2 x\ncommit'],
   ['the line of commit has a wrong step', 'txn\nput {c}1 x\nput {c}2; commit'],
 ])('nothing is applied if %s', async (_why, script) => {
-  const ran = await run(script, { parallel: 4 });
-  expect(ran).toMatchObject({ status: 1, out: '' });
-  expect(ran.err).toContain('nothing was applied');
-  expect(await count('{c}')).toBe(0);
+  for (const continueOnError of [false, true]) {
+    const ran = await run(script, { parallel: 4, continueOnError });
+    expect(ran).toMatchObject({ status: 1, out: '' });
+    expect(ran.err).toContain('nothing was applied');
+    expect(await count('{c}')).toBe(0);
+  }
 });
 
 test('commands run outside a transaction again after discard or a failed block', async () => {
-  await run('txn\nput {d}1 x\ndiscard\nput {d}2 x\ntxn\nput; commit\nput {d}3 x');
+  await run('txn\nput {d}1 x\ndiscard\nput {d}2 x\ntxn\nput; commit\nput {d}3 x', { continueOnError: true });
   expect((await run(['keys', '{d}'])).out).toBe('{d}2\n{d}3\n');
 });
 

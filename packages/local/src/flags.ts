@@ -3,11 +3,11 @@ import { parseArgs } from 'node:util';
 import { FIRST_PORT, NODES_MAX } from './local-cluster.ts';
 import { PORT_MAX } from './ports.ts';
 
-export const help = `Usage: kvorum local [-p PORT] [--redis-port PORT] [--no-prompt]
+export const help = `Usage: kvorum local [-p PORT] [--redis-port PORT] [--no-prompt] [--continue-on-error]
 
 Starts three servers on this machine and opens a prompt on them; leaving the prompt stops them. Their data and logs stay in
 .kvorum/local of the directory it is started in, which Git ignores. A server that dies is restarted. Without a terminal,
-standard input is a script, and its end stops the servers.
+standard input is a script, and its end or its first failed command stops the servers.
 Data of release 0.0, in the folders node-1..3, is migrated at the first start; those folders are kept.
 The servers listen on loopback without TLS, and ignore KVORUM_* variables.
 The command exits only after its servers have ended, also on a signal or an error.
@@ -23,6 +23,8 @@ A node that is killed there stays down until it is restarted. Added nodes start 
                      In a new cluster, the first server leads all partitions, as after "kvorum cluster set leaders single"
   --no-prompt        read no input, print "Ready: URL" once the servers serve, and run until SIGTERM or Ctrl-C.
                      SIGHUP stops it only if its output goes to a terminal. npx does not forward SIGTERM to it
+  --continue-on-error
+                     run the rest of a script after a command has failed
   -h, --help         show this help
 
 Examples:
@@ -36,6 +38,7 @@ export interface Flags {
   readonly firstPort: number;
   readonly redisPort: number | undefined;
   readonly noPrompt: boolean;
+  readonly continueOnError: boolean;
 }
 
 /** Undefined: help is asked for. */
@@ -44,6 +47,7 @@ export function parseFlags(argv: readonly string[]): Flags | undefined {
     port: { type: 'string', short: 'p' },
     'redis-port': { type: 'string' },
     'no-prompt': { type: 'boolean' },
+    'continue-on-error': { type: 'boolean' },
     help: { type: 'boolean', short: 'h' },
   } as const;
   const { values } = parseArgs({ args: [...argv], options });
@@ -53,6 +57,7 @@ export function parseFlags(argv: readonly string[]): Flags | undefined {
     firstPort: parsePort(port, PORT_MAX - 2),
     redisPort: redisPort === undefined ? undefined : parsePort(redisPort, PORT_MAX),
     noPrompt: values['no-prompt'] === true,
+    continueOnError: values['continue-on-error'] === true,
   };
 }
 

@@ -55,7 +55,8 @@ const ADMIN_TIMEOUT_MS = 20_000;
 /** How long an aborted session may take to end. It may be stuck at a question, or on output that nobody reads. */
 const SESSION_END_MS = 2000;
 
-async function run({ firstPort, redisPort }: Flags, mode: Mode, signal: AbortSignal): Promise<number> {
+async function run(flags: Flags, mode: Mode, signal: AbortSignal): Promise<number> {
+  const { firstPort, redisPort } = flags;
   const directory = path.resolve('.kvorum', 'local');
   const interactive = mode === 'prompt';
   const spinner = interactive ? startSpinner('Starting the servers ...') : undefined;
@@ -72,7 +73,7 @@ async function run({ firstPort, redisPort }: Flags, mode: Mode, signal: AbortSig
     await cluster.ready();
     if (wantsSingleLeader) await setSingleLeader(cluster, signal);
     spinner?.success(`The servers listen on ${cluster.addresses.join(', ')}; their data and logs are in ${directory}`);
-    return await Promise.race([serve(cluster, mode, signal), abandonSession(signal)]);
+    return await Promise.race([serve(cluster, flags, mode, signal), abandonSession(signal)]);
   } catch (error) {
     if (signal.aborted) {
       spinner?.stop();
@@ -105,7 +106,7 @@ async function abandonSession(signal: AbortSignal): Promise<number> {
   return 1;
 }
 
-async function serve(cluster: LocalCluster, mode: Mode, signal: AbortSignal): Promise<number> {
+async function serve(cluster: LocalCluster, flags: Flags, mode: Mode, signal: AbortSignal): Promise<number> {
   const client = await connect({ servers: cluster.addresses, tls: false });
   let dashboard: ControlServer | undefined;
   try {
@@ -118,6 +119,7 @@ async function serve(cluster: LocalCluster, mode: Mode, signal: AbortSignal): Pr
     const status = await runSession({
       client,
       interactive: mode === 'prompt',
+      continueOnError: flags.continueOnError,
       signal,
       dashboard: dashboard.link,
       news: cluster.news.subscribe([]),

@@ -14,6 +14,7 @@ import { leaseTtlRange, parseDuration } from '../arguments/duration.ts';
 import { exitStatus } from '../process/exit-status.ts';
 import { unknownOutcome } from '../explain-error.ts';
 import type { Report } from '../output/report.ts';
+import { negativeAnswer } from '../output/report.ts';
 import { showBytes } from '../text/show-bytes.ts';
 import { alignColumns } from '../text/table.ts';
 import { escapeControls } from '../text/terminal-text.ts';
@@ -74,7 +75,7 @@ function parseLease({ operands: [first, operand, extra] }: Given): LeaseCommand 
   return action === 'keep' ? { action, id: operand.text, mode: 'foreground' } : { action, id: operand.text };
 }
 
-const notFound = { notices: ['not found: the lease has expired or was revoked'], status: exitStatus.mismatch };
+const notFound = { notices: ['not found: the lease has expired or was revoked'], ...negativeAnswer };
 
 async function runLease(command: LeaseCommand, context: CommandContext): Promise<Report> {
   if (command.action === 'keep') return { status: await keepLease(command.id, context) };

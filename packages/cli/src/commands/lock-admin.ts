@@ -8,9 +8,9 @@ import type { Given } from '../arguments/command-arguments.ts';
 import { numberFlag } from '../arguments/command-arguments.ts';
 import { sections } from '../arguments/command-spec.ts';
 import { defineCommand, layoutOf } from '../command.ts';
-import { exitStatus } from '../process/exit-status.ts';
 import { ownDetail, unknownOutcome } from '../explain-error.ts';
 import type { Report } from '../output/report.ts';
+import { negativeAnswer } from '../output/report.ts';
 import { bytesToJson, showBytes } from '../text/show-bytes.ts';
 import { alignColumns } from '../text/table.ts';
 import { escapeControls } from '../text/terminal-text.ts';
@@ -112,7 +112,7 @@ async function breakLock(client: Client, { lockName, token }: BreakCommand, call
   if (holder === undefined) {
     const why = token === undefined ? 'is not held' : `is not held with the fencing token ${token}`;
     const notices = [`not found: the lock "${showBytes(lockName)}" ${why}`];
-    return { json, notices, status: exitStatus.mismatch };
+    return { json, notices, ...negativeAnswer };
   }
   const who = holder.label === undefined ? '' : ` (${escapeControls(holder.label)})`;
   const lines = [`OK the holder with the fencing token ${holder.token}${who} has lost the lock`];

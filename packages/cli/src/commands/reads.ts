@@ -9,10 +9,9 @@ import type { FlagSpec } from '../arguments/command-spec.ts';
 import { keyArgument, prefixArgument, sections } from '../arguments/command-spec.ts';
 import type { CommandContext } from '../command.ts';
 import { connect, defineCommand } from '../command.ts';
-import { exitStatus } from '../process/exit-status.ts';
 import { patternHint } from '../text/hints.ts';
 import type { Message, Report } from '../output/report.ts';
-import { notFound } from '../output/report.ts';
+import { negativeAnswer, notFound } from '../output/report.ts';
 import { bytesToJson, showBytes, showEntry } from '../text/show-bytes.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
@@ -97,7 +96,7 @@ const mget = defineCommand({
       json: { command: 'mget', results: entries.map(({ key, found }) => entryToJson(key, found)) },
       lines: entries.flatMap(({ key, found }) => (found ? [showEntry(key, found.value)] : [])),
       notices,
-      status: notices.length === 0 ? exitStatus.done : exitStatus.mismatch,
+      ...(notices.length > 0 && negativeAnswer),
     };
   },
 });

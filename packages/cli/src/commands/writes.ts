@@ -9,12 +9,11 @@ import type { ArgumentSpec } from '../arguments/command-spec.ts';
 import { keyArgument, sections, usageOf } from '../arguments/command-spec.ts';
 import type { CommandContext, CommonArguments } from '../command.ts';
 import { connect, defineCommand } from '../command.ts';
-import { exitStatus } from '../process/exit-status.ts';
 import { ownDetail } from '../explain-error.ts';
 import { patternHint } from '../text/hints.ts';
 import { writeOnce } from '../writes/write-once.ts';
 import type { Report } from '../output/report.ts';
-import { notFound, ok } from '../output/report.ts';
+import { negativeAnswer, notFound, ok } from '../output/report.ts';
 import { bytesToJson, showBytes } from '../text/show-bytes.ts';
 import type { Expected } from '../writes/transaction.ts';
 import { checkOf } from '../writes/transaction.ts';
@@ -233,7 +232,7 @@ async function write(args: Write & CommonArguments, context: CommandContext): Pr
     key,
     json: { ...json, ...(value === undefined ? { value: null } : bytesToJson('value', value)), version },
     notices: [`${output.paintNotice('yellow', 'MISMATCH')} ${has}`],
-    status: exitStatus.mismatch,
+    ...negativeAnswer,
   };
 }
 

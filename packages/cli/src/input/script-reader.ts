@@ -13,12 +13,19 @@ import { UsageError } from '../text/words.ts';
 /** Room for two values with every byte written as \xHH. */
 const LINE_BYTES_MAX = 10 * defaultLimits.valueBytesMax;
 
+export interface ScriptLine extends TextLine {
+  /** Whether a further line has already arrived. */
+  readonly hasNext: boolean;
+}
+
 /** Throws a UsageError if the script as a whole cannot be read. */
-export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<TextLine, void, undefined> {
+export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<ScriptLine, void, undefined> {
   const lines = new TextLines(LINE_BYTES_MAX);
+  const marked = (arrived: readonly TextLine[]): ScriptLine[] =>
+    arrived.map((line, index) => ({ ...line, hasNext: index < arrived.length - 1 }));
   try {
-    for await (const chunk of chunks) yield* lines.push(chunk);
-    yield* lines.end();
+    for await (const chunk of chunks) yield* marked(lines.push(chunk));
+    yield* marked(lines.end());
   } catch (error) {
     throw error instanceof UnsupportedEncoding ? new UsageError(`the script ${error.message}`) : error;
   }

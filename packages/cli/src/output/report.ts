@@ -29,6 +29,8 @@ export interface Message {
 export interface Report extends Message {
   /** The exit status. Default: 0. */
   readonly status?: number;
+  /** Whether the status only answers "no", as for an absent key or a failed comparison. A script then continues. */
+  readonly isNegativeAnswer?: boolean;
   /** Whether the command has changed something. If this report cannot be printed, the status is then 4 and not 1. */
   readonly hasWritten?: boolean;
   /** Any number of messages, which are printed no faster than they are read. */
@@ -39,7 +41,9 @@ export interface Report extends Message {
   readonly exit?: boolean;
 }
 
-export const notFound = { notices: ['not found'], status: exitStatus.mismatch };
+export const negativeAnswer = { status: exitStatus.mismatch, isNegativeAnswer: true };
+
+export const notFound = { notices: ['not found'], ...negativeAnswer };
 
 export interface Timing {
   readonly durationMs: number;

@@ -1,6 +1,6 @@
 /**
- * Runs a script from a stream or an argument. The script continues after a line fails, and exits with the first
- * non-zero status of its commands. A script that is stopped early never exits with 0.
+ * Runs a script from a stream or an argument. A fatal result stops the script, and gives its status. Otherwise the
+ * status is the first non-zero one of its commands. A script that is stopped early never exits with 0.
  */
 import { Readable } from 'node:stream';
 import type { Client } from '@kvorum/client';
@@ -10,6 +10,7 @@ import { Overlap } from './overlap.ts';
 import { linesOf, ScriptReader } from '../input/script-reader.ts';
 import type { RunResult, Session } from './session.ts';
 import { readInput } from '../process/standard-streams.ts';
+import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
 
 export interface ScriptOptions {
@@ -45,39 +46,46 @@ async function runScript(input: Readable, options: ScriptOptions, showsLineNumbe
   const lines = new Overlap(parallel);
   let status = 0;
   let isOver = false;
+  let hasFailed = false;
+  let hasLinesLeft = false;
   let lastStartedLine: number | undefined;
   const recordResult = (result: RunResult): void => {
     if (isOver) return;
-    status ||= result.status;
-    const cutOff = isCutOff(result.status) && client.layout === undefined;
-    isOver = result.exit || cutOff;
+    if (result.isFatal === true || status === exitStatus.done) status = result.status;
+    const cannotContinue = result.exit || (isCutOff(result.status) && client.layout === undefined);
+    hasFailed = result.isFatal === true && !cannotContinue;
+    isOver = cannotContinue || hasFailed;
   };
   const fail = async (error: unknown, line: number | undefined): Promise<void> => {
     await lines.end();
-    const errorStatus = session.showError(error, undefined, line);
-    recordResult({ status: errorStatus, exit: reader.isOutOfSync });
+    if (isOver) return;
+    lastStartedLine = line ?? lastStartedLine;
+    recordResult({ ...session.fail(error, undefined, line), exit: reader.isOutOfSync });
+  };
+  const runLine = async (commands: readonly Word[][], line: number | undefined): Promise<void> => {
+    // Lines run alone until one of them has found the cluster.
+    const isAlone = parallel === 1 || client.layout === undefined;
+    await lines.begin(isAlone ? undefined : session.keysOf(commands), async (position) => {
+      // The line may have waited for earlier ones.
+      const mayRun = !isOver && !stop.aborted;
+      if (mayRun) lastStartedLine = line;
+      else hasLinesLeft = true;
+      const result = mayRun ? await session.run(commands, { signal, line, position }) : notRun;
+      await position.mayPrint;
+      recordResult(result);
+    });
   };
   try {
     for await (const line of linesOf(untilAborted(readInput(input), stop))) {
       if (stop.aborted) break;
+      hasLinesLeft = line.hasNext;
       try {
         const commands = reader.push(line);
-        if (commands === undefined || commands.length === 0) continue;
-        const lineNumber = currentLineNumber();
-        lastStartedLine = lineNumber;
-        // Lines run alone until one of them has found the cluster.
-        const isAlone = parallel === 1 || client.layout === undefined;
-        const keys = isAlone ? undefined : session.keysOf(commands);
-        await lines.begin(keys, async (position) => {
-          // The line may have waited for earlier ones.
-          const result = stop.aborted ? notRun : await session.run(commands, { signal, line: lineNumber, position });
-          await position.mayPrint;
-          recordResult(result);
-        });
+        if (commands !== undefined && commands.length > 0) await runLine(commands, currentLineNumber());
       } catch (error) {
         await fail(error, currentLineNumber());
       }
-      if (isOver) return status;
+      if (isOver) break;
     }
     if (reader.open !== undefined && !stop.aborted) {
       await fail(new UsageError(`${reader.open.name} is not closed`), currentLineNumber());
@@ -86,6 +94,10 @@ async function runScript(input: Readable, options: ScriptOptions, showsLineNumbe
     await fail(error, undefined);
   }
   await lines.end();
+  if (hasFailed && hasLinesLeft && !stop.aborted) {
+    const place = lastStartedLine === undefined ? '' : ` after line ${lastStartedLine}`;
+    output.notice(`the script stopped${place}, because a command failed; --continue-on-error runs the rest`);
+  }
   if (output.broken.aborted && lastStartedLine !== undefined) {
     output.notice(`the output was lost, so the script stopped; no line after line ${lastStartedLine} was run`);
   }

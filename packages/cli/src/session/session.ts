@@ -22,7 +22,7 @@ import { printError, printMessage } from '../output/report.ts';
 import { showBytes } from '../text/show-bytes.ts';
 import { progressLog } from '../output/progress-log.ts';
 import { withSpinner } from '../output/spinner.ts';
-import { TransactionBlock } from './transaction-block.ts';
+import { FAILED_TRANSACTION, TransactionBlock } from './transaction-block.ts';
 import type { ValueSource } from '../input/value-source.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
@@ -38,6 +38,8 @@ export interface SessionContext extends Pick<SessionState, 'dashboard' | 'histor
   readonly level?: ReadLevel | undefined;
   readonly values: ValueSource;
   readonly program?: readonly string[] | undefined;
+  /** Whether the commands after a failed one still run. */
+  readonly continueOnError?: boolean | undefined;
 }
 
 export interface RunOptions {
@@ -53,6 +55,8 @@ export interface RunResult {
   readonly status: number;
   /** Whether the session should end. */
   readonly exit: boolean;
+  /** Whether a command failed, so that the commands after it must not run. */
+  readonly isFatal?: boolean;
 }
 
 /** The most keys that completion offers. */
@@ -94,7 +98,8 @@ export class Session {
   }
 
   /**
-   * Runs the commands of a line in order, or none of them if one does not parse. Returns the first non-zero status.
+   * Runs the commands of a line in order, or none of them if one does not parse. Returns the status of the failure
+   * that ended the line, or else the first non-zero status.
    */
   async run(line: readonly (readonly Word[])[], options: RunOptions): Promise<RunResult> {
     let commands: ParsedCommand[];
@@ -102,23 +107,32 @@ export class Session {
       commands = line.map((words) => this.#parse(words));
     } catch (error) {
       const hasEnded = this.#state.transaction.skip(line);
-      const status = this.showError(error, undefined, options.line);
-      if (hasEnded) this.#context.output.notice('the transaction had an error, so nothing was applied');
-      return { status, exit: false };
+      const result = this.fail(error, undefined, options.line);
+      if (hasEnded) this.#context.output.notice(FAILED_TRANSACTION);
+      return result;
     }
     const { output } = this.#context;
     const warning = curlyQuoteWarning(line.flat());
     if (warning !== undefined) output.notice(options.line === undefined ? warning : `line ${options.line}: ${warning}`);
     let status: number = exitStatus.done;
-    for (const command of commands) {
+    for (const [index, command] of commands.entries()) {
       const result = await this.#runOne(command, options);
       status ||= result.status;
       // No command runs after one whose result was lost: "get a; delete a" must not lose the value.
       await output.flushed();
       const isStopped = options.signal.aborted || output.broken.aborted;
       if (result.exit || isStopped || this.#isCutOff(result)) return { status, exit: result.exit };
+      if (result.isFatal === true) {
+        this.#skipRest(line.slice(index + 1));
+        return result;
+      }
     }
     return { status, exit: false };
+  }
+
+  /** Prints the error, and returns the result of the command or line that it ended. */
+  fail(error: unknown, command?: ParsedCommand, line?: number): RunResult {
+    return { status: this.showError(error, command, line), exit: false, isFatal: !this.#context.continueOnError };
   }
 
   /** Drops a transaction that is still open, and says so. Returns the exit status. */
@@ -152,6 +166,13 @@ export class Session {
     return command;
   }
 
+  #skipRest(rest: readonly (readonly Word[])[]): void {
+    if (rest.length === 0) return;
+    const { output } = this.#context;
+    output.notice('the rest of the line was not run; --continue-on-error runs it');
+    if (this.#state.transaction.skip(rest)) output.notice(FAILED_TRANSACTION);
+  }
+
   /** Whether no server was ever reached, so that each further command would only wait again. */
   #isCutOff({ status }: RunResult): boolean {
     return isCutOff(status) && this.#context.client.layout === undefined;
@@ -165,7 +186,7 @@ export class Session {
       return { status: exitStatus.done, exit: false };
     } catch (error) {
       await options.position?.mayPrint;
-      return { status: this.showError(error, command, options.line), exit: false };
+      return this.fail(error, command, options.line);
     }
   }
 
@@ -202,7 +223,9 @@ export class Session {
       await output.drained();
       if (signal.aborted || output.broken.aborted) return { status: exitStatus.interrupted, exit: false };
     }
-    return { status: report.status ?? exitStatus.done, exit: report.exit ?? false };
+    const { status = exitStatus.done, exit = false, isNegativeAnswer = false } = report;
+    const hasFailed = status !== exitStatus.done && !isNegativeAnswer;
+    return { status, exit, isFatal: hasFailed && !this.#context.continueOnError };
   }
 
   #contextOf(command: ParsedCommand, options: RunOptions): CommandContext {
@@ -223,7 +246,10 @@ export class Session {
       output,
       isJson,
       print: (message) => printMessage({ output, isJson }, message),
-      execute: (other) => this.#execute(other, options),
+      execute: async (other) => {
+        const { status, isFatal } = await this.#execute(other, options);
+        return { status, isNegativeAnswer: !isFatal };
+      },
       onProgress: () => undefined,
     };
   }

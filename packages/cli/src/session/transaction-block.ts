@@ -2,8 +2,9 @@
  * The commands of a session between `txn` and `commit` or `discard`.
  *
  * State: the open block, if any, and whether it has failed.
- * Invariant: a script continues after an error, so a block with any error, also in its `txn` line, stays open and
- * applies nothing. Otherwise its remaining steps would be committed without the failed one, or run one by one.
+ * Invariant: the prompt continues after an error, and a script may. So a block with any error, also in its `txn` line,
+ * stays open and applies nothing. Otherwise its remaining steps would be committed without the failed one, or run one
+ * by one.
  */
 import type { Client } from '@kvorum/client';
 import { findCommand, parseCommand } from '../command-table.ts';
@@ -15,6 +16,8 @@ import { UsageError } from '../text/words.ts';
 import { stepNames, Transaction } from '../writes/transaction.ts';
 
 type Block = { readonly txn: Txn; readonly transaction: Transaction } | 'failed';
+
+export const FAILED_TRANSACTION = 'the transaction had an error, so nothing was applied';
 
 export class TransactionBlock implements SessionTransaction {
   readonly #client: Client;
@@ -58,7 +61,7 @@ export class TransactionBlock implements SessionTransaction {
   /** The flags of `txn` apply, unless `commit` has its own. */
   commit({ json, timeoutMs }: CommonFlags): ParsedCommand {
     const block = this.close('commit');
-    if (block === 'failed') throw new UsageError('the transaction had an error, so nothing was applied');
+    if (block === 'failed') throw new UsageError(FAILED_TRANSACTION);
     const { txn, transaction } = block;
     return commitOf(transaction, { given: txn.given, json: json || txn.json, timeoutMs: timeoutMs ?? txn.timeoutMs });
   }
@@ -94,7 +97,7 @@ export class TransactionBlock implements SessionTransaction {
   /** Drops a block that is still open when the session ends, and returns the error to show for it. */
   end(): UsageError | undefined {
     if (!this.isOpen) return undefined;
-    this.#block = undefined;
+    if (this.close('end') === 'failed') return new UsageError(FAILED_TRANSACTION);
     return new UsageError(
       `the transaction has no "commit", so nothing was applied; as one command: ${ONE_SHOT_EXAMPLE}`,
     );

@@ -5,9 +5,9 @@ import type { Atomic, AtomicResult, Check, Client, Guard, KeyState } from '@kvor
 import type { Given } from '../arguments/command-arguments.ts';
 import type { CommandContext, ParsedCommand } from '../command.ts';
 import { idempotencyFlag } from '../arguments/write-flags.ts';
-import { exitStatus } from '../process/exit-status.ts';
 import { writeOnce } from './write-once.ts';
 import type { Report } from '../output/report.ts';
+import { negativeAnswer } from '../output/report.ts';
 import { bytesToJson, showBytes, showEntry } from '../text/show-bytes.ts';
 import type { ValueSource } from '../input/value-source.ts';
 import type { Word } from '../text/words.ts';
@@ -116,6 +116,6 @@ function reportRejected(states: readonly KeyState[]): Report {
   return {
     json: { command: 'txn', applied: false, failed },
     notices: [...mismatches, 'a check failed; nothing was applied'],
-    status: exitStatus.mismatch,
+    ...negativeAnswer,
   };
 }

@@ -39,7 +39,7 @@ it('names the token of a change, and keeps history and its settings within the r
   expect(out).toMatch(/\tshop\tput\tshop\/a\t2\twas version \d+: 1\n\d+\t\S+\tadmin\tput\tshop\/a\t1\n$/);
 
   const outside = 'history secret; history --prefix; history shop --prefix; revert secret 2';
-  const refused = await as('shop', 'client --json -e', outside);
+  const refused = await as('shop', 'client --json --continue-on-error -e', outside);
   expect(refused.status).toBe(5);
   expect(refused.out).toMatch(/^(?:\{"error":\{"code":"forbidden".*\n){4}$/);
   for (const line of ['cluster set history off --yes', 'cluster purge history --yes'])
