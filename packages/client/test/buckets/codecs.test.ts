@@ -95,6 +95,12 @@ it('richJson() reads and writes plain JSON like json(), even a copy of its own e
   }
 });
 
+it('json() refuses a value that richJson() stored with its types, but reads its own copy of that envelope', () => {
+  const stored = richJson().encode({ at: new Date(0) }) as string;
+  expect(() => json().decode(valueBytes(stored))).toThrow('give the bucket the codec richJson()');
+  expect(json().decode(valueBytes(json().encode(JSON.parse(stored))))).toEqual(JSON.parse(stored));
+});
+
 it('richJson() keeps the stored form of its fixture', () => {
   const lines = readFileSync(new URL('../../../../fixtures/rich-json-1.txt', import.meta.url), 'utf8')
     .trim()

@@ -27,7 +27,7 @@ const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /**
  * Returns the default codec, which stores values as JSON text. It refuses everything but `null`, booleans, finite
  * numbers, strings, arrays and plain objects: for instance `undefined`, `NaN`, a `Date`, a bigint or a cycle. `-0` is
- * stored as `0`.
+ * stored as `0`. Reading a value that needs {@link richJson} fails.
  */
 export function json<Value = unknown>(): Codec<Value> {
   return {
@@ -35,7 +35,12 @@ export function json<Value = unknown>(): Codec<Value> {
       typesIn(value, () => undefined, [], new Set());
       return JSON.stringify(value);
     },
-    decode: (stored) => JSON.parse(utf8.decode(stored)) as Value,
+    decode(stored) {
+      const source = utf8.decode(stored);
+      if (source.startsWith(ENVELOPE_START))
+        throw refusal('the value holds a date, a bigint or undefined; give the bucket the codec richJson()');
+      return JSON.parse(source) as Value;
+    },
   };
 }
 
@@ -52,7 +57,7 @@ type Types = RichType | { readonly [key: string]: Types };
 /**
  * Returns a codec like {@link json} that also stores dates, bigints, and `undefined` in objects and arrays. A value
  * without these is stored as plain JSON, and plain JSON is read as it is, so a bucket can switch to this codec from
- * `json()`. Switch all readers first, because `json()` reads the following envelope as plain data.
+ * `json()`. Switch all readers first, because `json()` refuses to read the following envelope.
  *
  * Any other value is stored in an envelope, which stays readable in later releases. For
  * `{ at: new Date(0), ids: [1, 2n] }`, the envelope is:
