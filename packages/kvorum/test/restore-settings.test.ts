@@ -19,6 +19,8 @@ const HOUR_MS = 3_600_000;
 const run = (client, ...words) => start(words, { client }).done;
 const eventsOf = async (redis) => (await redis.call('config', 'get', 'notify-keyspace-events')).split('\r\n')[4];
 
+const hoursLeft = async ({ client }, key) => Math.ceil((await client.ttl(key)).expiresInMs / HOUR_MS);
+
 async function changesOf(client) {
   const keys = [];
   for await (const { keyText } of client.history({ prefix: '' })) keys.push(keyText);
@@ -113,34 +115,86 @@ it.each([
   else await expect(verifyBackup(blocks)).rejects.toThrow(problem);
 });
 
-it('--ttls-from-backup shortens TTLs, and omits expired keys with their pages', async () => {
-  const [source, whole, part, usual] = await Promise.all([startRig(), startRig(), startRig(), startRig()]);
-  for (const [name, hours] of Object.entries({ short: 1, long: 3 })) {
-    await source.client.put(name, 'text', { ttlMs: hours * HOUR_MS });
-    await source.redis.call('rpush', `${name}-list`, ...items(101));
-    await source.redis.call('pexpire', `${name}-list`, String(hours * HOUR_MS));
-  }
-  await source.client.put('lasting', 'text');
-  const file = await agedBackup(source, 2 * HOUR_MS);
-  const members = await source.redis.call('lrange', 'long-list', '0', '-1');
-  const hoursLeft = async ({ client }, key) => Math.ceil((await client.ttl(key)).expiresInMs / HOUR_MS);
-  const pagesOf = ({ client }) => client.count({ from: SAVED_HIDDEN_KEYS.start, to: SAVED_HIDDEN_KEYS.end });
+it.each(['', ' --ttls-from-backup'])(
+  'a restore%s shortens TTLs, and omits expired keys with their pages',
+  async (flag) => {
+    const [source, whole, part] = await Promise.all([startRig(), startRig(), startRig()]);
+    for (const [name, hours] of Object.entries({ short: 1, long: 3 })) {
+      await source.client.put(name, 'text', { ttlMs: hours * HOUR_MS });
+      await source.redis.call('rpush', `${name}-list`, ...items(101));
+      await source.redis.call('pexpire', `${name}-list`, String(hours * HOUR_MS));
+    }
+    await source.client.put('lasting', 'text');
+    const file = await agedBackup(source, 2 * HOUR_MS);
+    const members = await source.redis.call('lrange', 'long-list', '0', '-1');
+    const pagesOf = ({ client }) => client.count({ from: SAVED_HIDDEN_KEYS.start, to: SAVED_HIDDEN_KEYS.end });
 
-  expect((await whole.restore(file, '--ttls-from-backup')).out).toBe(
-    'OK 3 keys, from a snapshot; 2 keys had expired\n',
-  );
-  expect((await part.restore(file, '--database 0 --ttls-from-backup')).out).toContain('Omit 2 keys whose TTL');
-  for (const rig of [whole, part]) {
-    expect(Object.keys(await rig.contents())).toEqual(['lasting', 'long', 'long-list']);
-    expect([await hoursLeft(rig, 'long'), await hoursLeft(rig, 'long-list')]).toEqual([1, 1]);
-    expect(await rig.redis.call('lrange', 'long-list', '0', '-1')).toBe(members);
+    expect((await whole.restore(file, `--no-tokens${flag}`)).out).toBe(
+      'OK 3 keys, from a snapshot; 2 keys had expired\n',
+    );
+    expect((await part.restore(file, `--database 0${flag}`)).out).toContain('Omit 2 keys whose TTL');
+    for (const rig of [whole, part]) {
+      expect(Object.keys(await rig.contents())).toEqual(['lasting', 'long', 'long-list']);
+      expect([await hoursLeft(rig, 'long'), await hoursLeft(rig, 'long-list')]).toEqual([1, 1]);
+      expect(await rig.redis.call('lrange', 'long-list', '0', '-1')).toBe(members);
+    }
+    expect(await pagesOf(whole)).toBe((await pagesOf(source)) / 2);
+  },
+);
+
+it('restarts TTLs on request, and refuses contradicting options', async () => {
+  const rig = await startRig();
+  await rig.client.put('timed', 'text', { ttlMs: 3 * HOUR_MS });
+  const file = await agedBackup(rig, 5 * HOUR_MS);
+  const restore = (options) => rig.client.restore(() => Readable.from([readFileSync(file)]), options);
+  for (const restart of [
+    () => rig.restore(file, '--restart-ttls'),
+    () => rig.restore(file, '--restart-ttls --prefix t'),
+    () => restore({ restartTtls: true }),
+    () => restore({ ttlsFromBackup: false }),
+  ]) {
+    await rig.client.delete('timed');
+    await restart();
+    expect(await hoursLeft(rig, 'timed')).toBe(3);
   }
-  expect(await pagesOf(whole)).toBe((await pagesOf(source)) / 2);
-  await run(usual.client, 'restore', file);
-  expect([await hoursLeft(usual, 'short'), await hoursLeft(usual, 'long')]).toEqual([1, 3]);
+  await expect(restore({ restartTtls: true, ttlsFromBackup: true })).rejects.toThrow('contradict');
+  expect((await rig.restore(file, '--restart-ttls --ttls-from-backup')).err).toContain('contradict');
 });
 
-it('a rerun with --ttls-from-backup completes an expired collection that the first run has written', async () => {
+it('a restore opens a backup with an expired collection only twice', async () => {
+  const [source, target] = await Promise.all([startRig(1), startRig(1)]);
+  await source.redis.call('rpush', 'list', ...items(101));
+  await source.redis.call('pexpire', 'list', String(HOUR_MS));
+  const bytes = readFileSync(await agedBackup(source, 2 * HOUR_MS));
+  const read = vi.fn(() => Readable.from([bytes]));
+  await target.client.restore(read);
+  expect(read).toHaveBeenCalledTimes(2);
+  expect(await target.client.du()).toMatchObject({ keys: 0, bytes: 0 });
+});
+
+it('a partial restore deletes a renewed key only with --overwrite and --delete', async () => {
+  const rig = await startRig();
+  await rig.client.put('session', 'text', { ttlMs: HOUR_MS });
+  const file = await agedBackup(rig, 2 * HOUR_MS);
+  for (const flag of ['--overwrite', '--delete']) await rig.restore(file, `--prefix s ${flag}`);
+  expect(await rig.contents()).toEqual({ session: 'text' });
+  await rig.restore(file, '--prefix s --overwrite --delete');
+  expect(await rig.contents()).toEqual({});
+});
+
+it('a partial restore omits a key that expires before the preview is confirmed', async () => {
+  const rig = await startRig();
+  await rig.client.put('session', 'text', { ttlMs: HOUR_MS });
+  const file = await rig.backUp();
+  await rig.client.delete('session');
+  const confirm = await rig.preview(file, '--prefix s');
+  const laterMs = Date.now() + 2 * HOUR_MS;
+  const now = vi.spyOn(Date, 'now').mockReturnValue(laterMs);
+  onTestFinished(() => now.mockRestore());
+  expect(await confirm('y')).toMatchObject({ status: 0, out: expect.stringContaining('OK 0 keys created') });
+});
+
+it('a rerun completes an expired collection that the first run has written', async () => {
   const [source, target] = await Promise.all([startRig(1), startRig(1)]);
   await source.redis.call('rpush', 'list', ...items(101));
   await source.redis.call('pexpire', 'list', String(HOUR_MS));
@@ -157,15 +211,15 @@ it('a rerun with --ttls-from-backup completes an expired collection that the fir
       yield encodeBlock(block);
     }
   }
-  await expect(target.client.restore(read)).rejects.toThrow('the source has gone');
+  await expect(target.client.restore(read, { restartTtls: true })).rejects.toThrow('the source has gone');
 
-  await target.client.restore(read, { ttlsFromBackup: true });
+  await target.client.restore(read);
   expect(await target.redis.call('lrange', 'list', '0', '-1')).toBe(
     await source.redis.call('lrange', 'list', '0', '-1'),
   );
 });
 
-it('--ttls-from-backup omits a key that expires while the restore runs', async () => {
+it('a restore omits a key that expires while the restore runs', async () => {
   const [source, target] = await Promise.all([startRig(), startRig()]);
   await source.client.put('session', 'text', { ttlMs: HOUR_MS });
   const bytes = readFileSync(await source.backUp());
@@ -182,12 +236,12 @@ it('--ttls-from-backup omits a key that expires while the restore runs', async (
   expect(await changesOf(target.client)).toEqual([]);
 });
 
-it('ttlsFromBackup is ignored unless it is true', async () => {
+it('ttlsFromBackup is ignored unless it is a boolean', async () => {
   const [source, target] = await Promise.all([startRig(), startRig()]);
   await source.client.put('timed', 'text', { ttlMs: HOUR_MS });
   const bytes = readFileSync(await agedBackup(source, 2 * HOUR_MS));
   await target.client.restore(() => Readable.from([bytes]), { ttlsFromBackup: 'no' });
-  expect(await target.client.get('timed')).toMatchObject({ text: 'text' });
+  expect(await target.client.get('timed')).toBeUndefined();
 });
 
 it('a backup from a clock that is ahead lengthens no TTL', async () => {

@@ -77,7 +77,7 @@ async function* checked(
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
   const writer = writable.getWriter();
-  const check = checkBackup(readable, undefined, onInstant);
+  const check = checkBackup(readable, { onInstant });
   // A failed check also fails the next write, which then reports it.
   check.catch(() => undefined);
   for await (const chunk of chunks) {

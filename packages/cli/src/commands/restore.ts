@@ -13,6 +13,7 @@ import { defineCommand } from '../command.ts';
 import { ownDetail } from '../explain-error.ts';
 import type { Report } from '../output/report.ts';
 import type { Word } from '../text/words.ts';
+import { UsageError } from '../text/words.ts';
 import { asPartialWrite } from '../process/partial-write.ts';
 import { explainFileError } from '../backup/file-error.ts';
 import { KINDS, outcomeOf } from '../backup/outcome.ts';
@@ -30,7 +31,8 @@ export const restore = defineCommand({
   arguments: [{ name: 'FILE', kind: 'text' }],
   flags: [
     { name: '--no-tokens', summary: "ignore the backup's tokens and revocations" },
-    { name: '--ttls-from-backup', summary: 'count TTLs from the backup, and omit the expired keys' },
+    { name: '--restart-ttls', summary: 'count TTLs from now, which revives the expired keys' },
+    { name: '--ttls-from-backup', summary: 'count TTLs from the backup and omit the expired keys; the default' },
     ...sourceFlags,
     ...partFlags,
   ],
@@ -60,25 +62,27 @@ export const restore = defineCommand({
 interface RestoreCommand extends Source {
   /** Present for --no-tokens. */
   readonly tokens?: false;
-  /** Present for --ttls-from-backup. */
-  readonly ttlsFromBackup?: true;
+  /** Present for --restart-ttls. */
+  readonly restartTtls?: true;
   /** Present for a partial restore, which prints as it goes. */
   readonly part?: PartOptions;
   readonly mode?: 'foreground';
 }
 
 function parseRestore(given: Given, file: Word): RestoreCommand {
+  if (given.flags.has('--restart-ttls') && given.flags.has('--ttls-from-backup'))
+    throw new UsageError('--restart-ttls and --ttls-from-backup contradict each other; pass one of them');
   const part = parsePart(given);
   return {
     ...parseSource(given, file),
     ...(part && { part, mode: 'foreground' }),
     ...(given.flags.has('--no-tokens') && { tokens: false }),
-    ...(given.flags.has('--ttls-from-backup') && { ttlsFromBackup: true }),
+    ...(given.flags.has('--restart-ttls') && { restartTtls: true }),
   };
 }
 
 async function restoreBackup(command: RestoreCommand, context: CommandContext): Promise<Report> {
-  const { tokens, ttlsFromBackup } = command;
+  const { tokens, restartTtls } = command;
   let { file } = command;
   const { client, timeoutMs, signal } = context;
   const name = file === '-' ? 'standard input' : file;
@@ -130,7 +134,7 @@ async function restoreBackup(command: RestoreCommand, context: CommandContext): 
     const keys = await withBackup(command, context, (read, chosen) => {
       file = chosen;
       const reports = { onProgress, onTokens, onKind, [ON_SUMMARY]: onSummary };
-      return client.restore(() => sampled(read()), { timeoutMs, signal, tokens, ttlsFromBackup, ...reports });
+      return client.restore(() => sampled(read()), { timeoutMs, signal, tokens, restartTtls, ...reports });
     });
     return reportOf(keys);
   } catch (error) {

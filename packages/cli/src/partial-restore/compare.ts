@@ -5,8 +5,11 @@
  * 2. A void link in the cluster counts as a missing key. One in the backup is created, but replaces nothing.
  * 3. A key with a lease is never written: backups omit such keys, so they say nothing about it.
  * 4. With --overwrite, an equal value is rewritten if only one side has a TTL.
+ * 5. A saved value that has expired is never written. The cluster's key of that name has been renewed since, so only
+ *    --overwrite together with --delete removes it.
  */
 import type { ScanResult, TtlResult } from '@kvorum/client';
+import { ageOf, hasExpired } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { keyOfId, linkOf } from '@kvorum/common/internal';
 import { fromBytes, parseItems, SavedCollection, toBytes } from '@kvorum/redis/internal';
@@ -27,8 +30,11 @@ type Pair =
 
 /** Yields the decisions in key order. */
 export async function* compare(job: Job): AsyncGenerator<Decision[], void, undefined> {
-  const decide = ({ key, saved, live }: Pair): Promise<Decision> =>
-    saved === undefined ? decideExtra(job, key, live) : decideSaved(job, key, saved, live);
+  const elapsedMs = job.options.restartsTtls ? 0 : ageOf(job.backup, Date.now());
+  const decide = ({ key, saved, live }: Pair): Promise<Decision> => {
+    if (saved === undefined) return decideExtra(job, key, live);
+    return hasExpired(saved.ttlMs, elapsedMs) ? decideExpired(job, key, live) : decideSaved(job, key, saved, live);
+  };
   let compared = 0;
   for await (const pairs of inBatches(pairsOf(job))) {
     yield await finishAll(pairs.map(decide));
@@ -70,6 +76,12 @@ async function decideExtra(job: Job, key: string, live: ScanResult): Promise<Dec
   if (!job.options.deletes) return { key, action: 'keep', reason: 'extra' };
   if ((await lifetimeOf(job, key))?.lease !== undefined) return { key, action: 'keep', reason: 'leased' };
   return { key, action: 'delete', version: live.version, head: await headOf(job, live) };
+}
+
+async function decideExpired(job: Job, key: string, live: ScanResult | undefined): Promise<Decision> {
+  const { overwrites, deletes } = job.options;
+  if (live !== undefined && overwrites && deletes) return decideExtra(job, key, live);
+  return { key, action: 'keep', reason: 'expired' };
 }
 
 async function decideSaved(job: Job, key: string, saved: SavedValue, live: ScanResult | undefined): Promise<Decision> {

@@ -25,6 +25,7 @@ const reasons: Record<(Skip | Keep)['reason'], string> = {
   equal: 'as in the backup',
   differs: 'differs from the backup',
   extra: 'not in the backup',
+  expired: 'the saved value has expired',
 };
 
 const counters = {
@@ -36,6 +37,7 @@ const counters = {
   differs: 'differing',
   extra: 'extra',
   leased: 'leased',
+  expired: 'expired',
 } as const;
 
 /** The number of keys with each outcome. The fields are those of the JSON output. */
@@ -48,6 +50,7 @@ export class Counts {
   differing = 0;
   extra = 0;
   leased = 0;
+  expired = 0;
 
   get writes(): number {
     return this.created + this.overwritten + this.deleted;
@@ -75,25 +78,21 @@ export function keyMessage(decision: Decision, preview: boolean): Message {
   };
 }
 
-export function summaryJson(
-  { options, backup, part: saved }: Job,
-  file: string,
-  counts: Counts,
-  preview: boolean,
-): object {
+export function summaryJson({ options, backup }: Job, file: string, counts: Counts, preview: boolean): object {
   const { kind, clusterId, madeMs } = backup;
   const part = { ...bytesToJson('prefix', options.prefix), database: options.database };
-  const expired = options.ttlsFromBackup ? saved.expired : undefined;
-  return { command: 'restore', preview, file, kind, clusterId, madeMs, ...part, ...counts, expired };
+  return { command: 'restore', preview, file, kind, clusterId, madeMs, ...part, ...counts };
 }
 
-export function planLines({ options, backup, part }: Job, counts: Counts): string[] {
-  const { created, overwritten, deleted, skipped, unchanged, differing, extra } = counts;
+export function planLines({ options, backup }: Job, counts: Counts): string[] {
+  const { created, overwritten, deleted, skipped, unchanged, differing, extra, expired } = counts;
   const origin = `${KINDS[backup.kind]} taken ${new Date(backup.madeMs).toJSON()}`;
   const writes = `create ${counted(created, 'key')}, overwrite ${overwritten}, delete ${deleted} and skip ${skipped}`;
   return [
     `Restore ${describePart(options)} from ${origin}: ${writes}; ${unchanged} unchanged.`,
-    ...(part.expired > 0 ? [`Omit ${counted(part.expired, 'key')} whose TTL has run out since the backup.`] : []),
+    ...(expired > 0
+      ? [`Omit ${counted(expired, 'key')} whose TTL has run out since the backup; --restart-ttls revives such keys.`]
+      : []),
     ...(differing > 0 ? [`Keep ${counted(differing, 'key')} with another value; --overwrite replaces such keys.`] : []),
     ...(extra > 0 ? [`Keep ${counted(extra, 'key')} that the backup lacks; --delete removes such keys.`] : []),
   ];

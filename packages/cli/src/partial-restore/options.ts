@@ -12,8 +12,8 @@ export interface PartOptions {
   readonly database: number;
   readonly overwrites: boolean;
   readonly deletes: boolean;
-  /** Whether TTLs count from the start of the backup. A key that has expired since is then absent from it. */
-  readonly ttlsFromBackup: boolean;
+  /** Whether TTLs count from the first write, and not from the start of the backup. */
+  readonly restartsTtls: boolean;
   readonly dryRun: boolean;
   readonly yes: boolean;
 }
@@ -48,7 +48,7 @@ export function parsePart({ flags }: Given): PartOptions | undefined {
     database: database ?? 0,
     overwrites: flags.has('--overwrite'),
     deletes: flags.has('--delete'),
-    ttlsFromBackup: flags.has('--ttls-from-backup'),
+    restartsTtls: flags.has('--restart-ttls'),
     dryRun: flags.has('--dry-run'),
     yes: flags.has('--yes'),
   };

@@ -5,7 +5,7 @@
  * record of the restore, and a rerun plans whatever is left.
  */
 import { setTimeout } from 'node:timers/promises';
-import { ttlAfter } from '@kvorum/client/internal';
+import { ageOf, hasExpired, ttlAfter } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { fromBytes, SavedCollection, toBytes } from '@kvorum/redis/internal';
 import { counted } from '../text/counted.ts';
@@ -31,11 +31,14 @@ export class PlanWriter {
   /** The time by which the quotas reflect all that this restore has removed. */
   #freedByMs = 0;
   #done = 0;
+  /** The time from which the saved TTLs count. */
+  readonly #ttlStart: { readonly madeMs: number };
 
-  /** `onDone` gets each write that took effect, and a skip for each of the others. */
+  /** `onDone` gets each write that took effect, and for each of the others why it did not. */
   constructor(job: Job, onDone: (decision: Decision) => void) {
     this.#job = job;
     this.#onDone = onDone;
+    this.#ttlStart = job.options.restartsTtls ? { madeMs: Date.now() } : job.backup;
   }
 
   async apply(plan: Plan, total: number): Promise<void> {
@@ -71,16 +74,28 @@ export class PlanWriter {
 
   async #attempt(write: Write): Promise<void> {
     try {
-      const isApplied = await this.#write(write);
-      if (isApplied) this.#noteApplied(write);
+      const outcome = await this.#outcomeOf(write);
       this.#done += 1;
-      this.#onDone(isApplied ? write : { key: write.key, action: 'skip', reason: 'changed' });
+      this.#onDone(outcome);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       this.mayHaveWritten ||= error.outcome === 'unknown';
       if (error.reason !== 'quota' || error.outcome === 'unknown') throw error;
       this.#refused.push({ write, error });
     }
+  }
+
+  async #outcomeOf(write: Write): Promise<Decision> {
+    const { key, saved } = write;
+    // The confirmation of the preview may have taken longer than the TTL.
+    if (hasExpired(saved?.ttlMs, this.#elapsedMs())) return { key, action: 'keep', reason: 'expired' };
+    if (!(await this.#write(write))) return { key, action: 'skip', reason: 'changed' };
+    this.#noteApplied(write);
+    return write;
+  }
+
+  #elapsedMs(): number {
+    return ageOf(this.#ttlStart, Date.now());
   }
 
   #noteApplied({ action, head }: Write): void {
@@ -92,10 +107,10 @@ export class PlanWriter {
 
   /** Returns false if the key has changed since the preview. */
   async #write({ key, version, head, saved, pagedBytes }: Write): Promise<boolean> {
-    const { backup, part, target, progress } = this.#job;
+    const { part, target, progress } = this.#job;
     const { client, timeoutMs } = target;
     const value = saved && part.read(saved);
-    const ttlNow = () => saved?.ttlMs && ttlAfter(saved.ttlMs, part.elapsedMs(backup));
+    const ttlNow = () => saved?.ttlMs && ttlAfter(saved.ttlMs, this.#elapsedMs());
     if (value !== undefined && pagedBytes !== undefined) {
       const collection = SavedCollection.unchecked(fromBytes(value), part.readPage) as SavedCollection;
       const onProgress = (pages: number): void =>

@@ -29,11 +29,14 @@ export interface Skip {
   readonly reason: 'changed' | 'leased' | 'missing' | 'void';
 }
 
-/** A key that stays, because it is as in the backup, the flags allow no write, or no backup would hold it. */
+/**
+ * A key that stays, because it is as in the backup, the flags allow no write, no backup would hold it, or
+ * its saved value has expired.
+ */
 export interface Keep {
   readonly key: string;
   readonly action: 'keep';
-  readonly reason: 'equal' | 'differs' | 'extra' | 'leased';
+  readonly reason: 'equal' | 'differs' | 'extra' | 'leased' | 'expired';
 }
 
 export type Decision = Write | Skip | Keep;

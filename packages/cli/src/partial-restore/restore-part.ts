@@ -110,7 +110,7 @@ async function preview(job: Job, plan: Plan, context: CommandContext): Promise<C
         requireFormat(job, decision);
         if (decision.saved?.ttlMs !== undefined) keyWithTtl = decision.key;
         await plan.add(decision);
-      } else if (decision.reason === 'equal') continue;
+      } else if (decision.reason === 'equal' || decision.reason === 'expired') continue;
       else if (decision.reason === 'missing' && job.options.deletes)
         throw deleteRefusal(`the backup is incomplete: it lacks the members of ${quote(nameOf(decision.key))}`);
       const isListed = count <= SHOWN_KEYS_MAX || job.options.dryRun || decision.action === 'skip';

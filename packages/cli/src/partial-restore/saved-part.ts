@@ -7,7 +7,7 @@
  * State, all in temporary files: the values, the sorted keys, and an index of the pages.
  */
 import type { BackupEntry, BackupFacts } from '@kvorum/client/internal';
-import { ageOf, hasExpired, openBackup, savedEntriesOf } from '@kvorum/client/internal';
+import { openBackup, savedEntriesOf } from '@kvorum/client/internal';
 import { fnv1a } from '@kvorum/common';
 import { isHidden, linkOf, nameStartOf } from '@kvorum/common/internal';
 import type { Entry, ReadSaved } from '@kvorum/redis/internal';
@@ -37,8 +37,6 @@ export class SavedPart {
   readonly keysByDatabase = new Map<number, number>();
   /** Whether a complete section has any hidden key. */
   hasHiddenKeys = false;
-  /** The number of selected keys that are left out, because they have expired since the backup. */
-  expired = 0;
   readonly #options: PartOptions;
   readonly #values = new ScratchFile();
   readonly #keys = new FileSorter();
@@ -57,25 +55,20 @@ export class SavedPart {
   /** Rejects unless the backup is intact. */
   async load(read: () => AsyncIterable<Uint8Array>, progress: Progress, signal: AbortSignal): Promise<BackupFacts> {
     let checked = 0;
-    const backup = await openBackup(read, signal, (entries) => {
+    const onEntries = (entries: readonly BackupEntry[]): void => {
       this.#noteLinks(entries);
       checked += entries.length;
       progress.show(() => `checked ${counted(checked, 'key')} of the backup`);
-    });
-    const elapsedMs = this.elapsedMs(backup);
+    };
+    const backup = await openBackup(read, signal, { onEntries, skipsMissing: true });
     let searched = 0;
     for await (const entries of savedEntriesOf(backup)) {
-      await this.#copy(entries, elapsedMs);
+      await this.#copy(entries);
       searched += entries.length;
       progress.show(() => `searched ${searched} of the backup's ${counted(backup.keys, 'key')}`);
     }
     await this.#pages.seal((pages) => progress.step(() => `indexed ${counted(pages, 'page')}`));
     return backup;
-  }
-
-  /** How much of each saved TTL has passed by now. */
-  elapsedMs(backup: BackupFacts): number {
-    return this.#options.ttlsFromBackup ? ageOf(backup, Date.now()) : 0;
   }
 
   /** Yields the selected keys in order. */
@@ -104,22 +97,17 @@ export class SavedPart {
     }
   }
 
-  async #copy(entries: readonly BackupEntry[], elapsedMs: number): Promise<void> {
+  async #copy(entries: readonly BackupEntry[]): Promise<void> {
     const keys: Entry[] = [];
     const pages: Entry[] = [];
     const values: Uint8Array[] = [];
     let position = this.#values.size;
-    for (const entry of entries) {
-      const { key, value, expiresInMs } = entry;
+    for (const { key, value, expiresInMs } of entries) {
       this.hasHiddenKeys ||= isHidden(key);
       const database = this.#databaseOf(key);
       if (database !== undefined) this.keysByDatabase.set(database, (this.keysByDatabase.get(database) ?? 0) + 1);
       const isSelected = database === this.#options.database;
       if (!isSelected && !this.#isSelectedPage(key)) continue;
-      if (isSelected && hasExpired(entry, elapsedMs)) {
-        this.expired += 1;
-        continue;
-      }
       const saved: SavedValue = {
         position,
         length: value.length,

@@ -9,7 +9,7 @@ import { asking } from '../core/procedures/requests.ts';
 import type { TokenReport } from './access/access.ts';
 import { prepareTokenRestore, saveTokens } from './access/token-backup.ts';
 import { enforceSecurity } from './access/token-management.ts';
-import { checkFlag, checkSignal } from './options/arguments.ts';
+import { badRequest, checkFlag, checkSignal } from './options/arguments.ts';
 import type { BackupKind } from './backup/check-backup.ts';
 import type { BackupOptions, BackupTokenOptions, RestoreOptions, TakeBackupOptions } from './backup/backup.ts';
 import { backupOf, warningOf } from './backup/backup.ts';
@@ -37,7 +37,7 @@ import type { RestoreTarget } from './backup/restore.ts';
 import { openBackup } from './backup/open-backup.ts';
 import { RestoreProbe } from './backup/restore-probe.ts';
 import { restoreInto } from './backup/restore.ts';
-import { ttlsFromBackup } from './backup/restored-ttls.ts';
+import { CollectionTtls, ttlsFromBackup, ttlsFromNow } from './backup/restored-ttls.ts';
 import type { SummaryOptions } from './backup/summary.ts';
 import { reportSummary } from './backup/summary.ts';
 import type { BackupSource } from './backup/verify-backup.ts';
@@ -122,16 +122,16 @@ export async function restore(
   refuseRiskyOptions<RestoreOptions>(
     'restore',
     options,
-    { ...TOKEN_OPTIONS, ttlsFromBackup: true },
+    { ...TOKEN_OPTIONS, restartTtls: true, ttlsFromBackup: true },
     { risks: ['dryRun', 'scope'] },
   );
   const { core } = context;
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
-  // Release 0.6 ignored this option, so no value may be refused.
-  const countsFromBackup = options.ttlsFromBackup === true;
+  const restartsTtls = wantsRestartedTtls(options);
   const settings = backupSettings(context, options);
   const { timeoutMs, signal, onProgress } = settings;
-  const backup = await openBackup(read, signal);
+  const collections = new CollectionTtls();
+  const backup = await openBackup(read, signal, { onEntries: (entries) => collections.add(entries) });
   options.onKind?.(backup.kind, warningOf(backup));
   const layout = core.layout ?? (await context.ready(options));
   const prepare = async () => prepareTokenRestore(await clusterContext(context, options), backup.tokens, wantsTokens);
@@ -143,7 +143,7 @@ export async function restore(
     await requireFeature(context, 'redisFormat3', `a backup of ${REDIS_FORMAT_3}`, { timeoutMs, signal });
   const installQuotas =
     backup.quotas && (await prepareQuotaRestore(context, await clusterContext(context, options), backup.quotas));
-  const ttls = countsFromBackup ? await ttlsFromBackup(backup, () => context.clock.wallMs()) : undefined;
+  const ttls = restartsTtls ? ttlsFromNow(context.clock) : ttlsFromBackup(backup, collections, context.clock);
   let outcome: SettingsOutcome | undefined;
   const expired = await withCommands(core, { timeoutMs, signal }, (execute) => {
     const target: RestoreTarget = {
@@ -166,12 +166,16 @@ export async function restore(
   });
   reportTokens(await tokens.finish(), options);
   const userKeys = backup.userKeys - expired - (backup.missing?.length ?? 0);
-  reportSummary(
-    { userKeys, expired: ttls && expired, settings: outcome?.restored, warning: outcome?.warning },
-    options,
-  );
+  reportSummary({ userKeys, expired, settings: outcome?.restored, warning: outcome?.warning }, options);
   if (backup.missing !== undefined) throw new IncompleteRestore(backup.keys - backup.missing.length, backup.missing);
   return backup.keys;
+}
+
+function wantsRestartedTtls(options: RestoreOptions): boolean {
+  const restarts = checkFlag('restartTtls', options.restartTtls);
+  if (restarts !== undefined && restarts === options.ttlsFromBackup)
+    throw badRequest('restartTtls and ttlsFromBackup contradict each other; pass one of them');
+  return restarts ?? options.ttlsFromBackup === false;
 }
 
 function warnOfKind(kind: BackupKind, warning?: string): void {

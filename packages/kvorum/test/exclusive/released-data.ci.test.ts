@@ -211,7 +211,7 @@ describe.concurrent('the fixture with TTLs, leases and locks', () => {
   it('has a backup of format 2, which restores', { tags: 'release' }, async ({ at }) => {
     const expected = unpack('format-5-coordination', at('.'));
     const prepare = async (client: Client): Promise<void> => {
-      await client.restore(() => createReadStream(at('backup')));
+      await client.restore(() => createReadStream(at('backup')), { restartTtls: true });
       await expectTtls(client, 'flushed');
     };
     expect(valuesOf(await served(at('new'), { prepare }))).toEqual(valuesOf(withoutLeased(expected)));
@@ -313,7 +313,9 @@ describe.concurrent('the data of release bef07cfe', () => {
 
   it('restores whole from a backup', { tags: 'release' }, async ({ at }) => {
     const prepare = async (client: Client): Promise<void> => {
-      expect(await client.restore(() => createReadStream(fixturePath('bef07cfe.backup')))).toBe(2705);
+      expect(await client.restore(() => createReadStream(fixturePath('bef07cfe.backup')), { restartTtls: true })).toBe(
+        2705,
+      );
       await expectTtls(client);
     };
     expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expectedValues(41));
@@ -326,7 +328,8 @@ it.concurrent.for(['directories', 'backup'])('opens the %s of release 6a8b7657',
     for (const place of [0, 1, 2]) renameSync(path.join(cwd, `d2510${place}`), at(`n${place + 1}`));
   }
   const prepare = async (client: Client): Promise<void> => {
-    if (source === 'backup') await client.restore(() => createReadStream(fixturePath('6a8b7657.backup')));
+    if (source === 'backup')
+      await client.restore(() => createReadStream(fixturePath('6a8b7657.backup')), { restartTtls: true });
     else expect(await client.cluster.finalize()).toEqual({ clusterVersion: 8, changed: true });
   };
   const values = valuesOf(await served(at('.'), { prepare }));

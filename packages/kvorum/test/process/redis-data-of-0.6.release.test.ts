@@ -196,7 +196,9 @@ async function restoreFromSeries(...flags: string[]): Promise<Opened> {
   const opened = await start(bench);
   extract(`${COMMIT}-series`, bench.directory('.'));
   const source = [bench.directory('series'), '--identity', bench.directory('test-only-identity.txt'), ...flags];
-  await outputOf(Release.current.kvorum('client', '-s', opened.cluster.addresses[0], 'restore', ...source));
+  await outputOf(
+    Release.current.kvorum('client', '-s', opened.cluster.addresses[0], 'restore', ...source, '--restart-ttls'),
+  );
   return opened;
 }
 

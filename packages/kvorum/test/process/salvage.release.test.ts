@@ -26,7 +26,7 @@ it('two directories of three restore with their TTLs, collections, databases, qu
   const { file, salvage } = salvagerOf('61d75fd2-killed');
   expect(await salvage(['d25301', 'd25302'])).toMatchObject({ status: 0 });
   const opened = await start(testBench());
-  await opened.client.restore(() => createReadStream(file));
+  await opened.client.restore(() => createReadStream(file), { restartTtls: true });
   await expectKeys(opened);
   await expectCollections(opened);
   expect(await opened.client.cluster.quotas()).toMatchObject([{ prefix: 'full/', keysMax: 2 }, { prefix: 'team/' }]);

@@ -41,6 +41,8 @@ export class ReplayedGroup {
   readonly tables: PinnedTables;
   /** Undefined if the group's state machine cannot be loaded. */
   readonly historyPolicy: HistoryPolicy | undefined;
+  /** The leader's wall-clock time at the last entry; 0 if the entries record none. */
+  readonly wallMs: number;
   readonly #logMs: number;
   readonly #readable: ReadableState | undefined;
   readonly #unreplayed: Pick<Unreadable, 'logEntries' | 'isPositionLost'>;
@@ -60,6 +62,7 @@ export class ReplayedGroup {
     this.hasUnfinishedRestore = restore !== undefined;
     this.tables = replayed?.machine.pin(pin) ?? storedTables({ group, storage });
     this.historyPolicy = replayed?.machine.history.view.policy;
+    this.wallMs = replayed?.machine.history.table.summary.header.wallMs ?? 0;
     this.#logMs = applied.logMs;
     this.#unreplayed = { logEntries: appliedIndex + tail.length - applied.index, isPositionLost };
     this.revision = isPositionLost ? this.#highestVersion() : applied.revision;

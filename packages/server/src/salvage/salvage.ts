@@ -10,12 +10,15 @@
  *    entry that reads a damaged record, because the outcome of that entry is unknown.
  * 5. A damaged WAL is read up to its first damage. A group uses that part only if it marks all of the stored state as
  *    decided, since a later leader may otherwise have replaced the entries.
+ * 6. The backup's time is that of the latest log entry, and its TTLs count from there. A restore thus leaves out the keys
+ *    that have expired while the servers were down.
  *
  * The data is read twice, to check it and to write it. Memory grows with the logs and with the number of large
  * collections and unreadable keys, not with the values. docs/operations/recovery.md explains the report.
  */
 import { accessSync, constants, existsSync, lstatSync, realpathSync } from 'node:fs';
 import path from 'node:path';
+import type { BackupEntry } from '@kvorum/client/core';
 import { encodeBackupBlock } from '@kvorum/client/core';
 import type { SavedSettings } from '@kvorum/client/internal';
 import {
@@ -117,6 +120,12 @@ function settingsOf({ layout, groups }: ClusterData): SavedSettings {
   return { history: policy ?? DEFAULT_HISTORY_POLICY, keyspaceEvents: eventFlagsIn(events) };
 }
 
+/** A TTL of 0 would stand for none. */
+function withShorterTtl(entry: BackupEntry, passedMs: number): BackupEntry {
+  const { expiresInMs } = entry;
+  return expiresInMs === undefined ? entry : { ...entry, expiresInMs: Math.max(1, expiresInMs - passedMs) };
+}
+
 async function writeBackup(
   cluster: ClusterData,
   options: SalvageOptions,
@@ -130,18 +139,20 @@ async function writeBackup(
   const settings = settingsBlocks(settingsOf(cluster));
   const tokens = options.tokens === true ? metadata?.tokens : undefined;
   const written: Salvaged['groups'][number][] = [];
+  const madeMs = Math.max(...Array.from(groups.values(), ({ wallMs }) => wallMs)) || Date.now();
   let total = 0;
   let userTotal = 0;
 
   async function* blocks(): AsyncIterable<Uint8Array> {
-    yield encodeBackupBlock({ type: 'begin', clusterId, madeMs: Date.now() });
+    yield encodeBackupBlock({ type: 'begin', clusterId, madeMs });
     for (const [group, replayed] of groups) {
       const { directory, revision, isComplete } = replayed;
+      const idleMs = madeMs - (replayed.wallMs || madeMs);
       let keys = 0;
       let userKeys = 0;
       yield encodeBackupBlock({ type: 'group', group });
       for (const page of inPages(replayed.entries())) {
-        const entries = page.filter(({ key }) => collections.keeps(key));
+        const entries = page.filter(({ key }) => collections.keeps(key)).map((entry) => withShorterTtl(entry, idleMs));
         keys += entries.length;
         userKeys += countUserKeys(entries);
         yield encodeBackupBlock({ type: 'entries', entries });

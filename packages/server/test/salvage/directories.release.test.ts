@@ -85,6 +85,13 @@ it('saves the settings of the history and of keyspace events', async () => {
   expect(await settingsOf('format-9-redis')).toMatchObject({ keyspaceEvents: 'xKE' });
 });
 
+it('dates the backup by the last log entry, so that a restore counts the downtime against TTLs', async () => {
+  const { nodes, output } = open('format-9');
+  const startMs = Date.now();
+  await salvage(nodes, { output });
+  expect((await checkBackup(createReadStream(output))).madeMs).toBeLessThan(startMs);
+});
+
 it('counts keys as du does', async () => {
   const [root, output] = [testBench().directory('.'), testBench().directory('salvaged')];
   extract('format-9-redis', root);

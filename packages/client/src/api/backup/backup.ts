@@ -1,9 +1,9 @@
 /**
  * Writes backups. A backup is a cluster snapshot. On request, or if the cluster cannot take snapshots, it
- * exports the groups one after another instead. A key is saved with its remaining TTL, and leased keys are left out.
- * The tokens are read last, so that a revocation during the backup is included.
+ * exports the groups one after another instead. Leased keys are left out. A saved TTL counts from the time in the
+ * header, also if its section began later. The tokens are read last, so that a revocation during the backup is included.
  */
-import type { GroupId, Layout } from '@kvorum/common';
+import type { Clock, GroupId, Layout } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import type { TokenSet } from '@kvorum/common/internal';
 import { dataGroups, supports } from '@kvorum/common/internal';
@@ -61,9 +61,12 @@ export interface BackupTokenOptions extends BackupOptions {
 /** Options of `restore`. */
 export interface RestoreOptions extends BackupTokenOptions {
   /**
-   * If true, TTLs count from the start of the backup, by this machine's clock, and the keys that have expired since are
-   * left out. By default, a key gets all the time that it had left at the backup.
+   * If true, each key gets the time that it had left at the backup, counted from the start of the restore, so keys that
+   * have expired since the backup come back. By default, TTLs count from the backup by this machine's clock, and
+   * expired keys are left out.
    */
+  readonly restartTtls?: boolean | undefined;
+  /** The opposite of `restartTtls`. Default: true. */
   readonly ttlsFromBackup?: boolean | undefined;
 }
 
@@ -84,6 +87,7 @@ export interface TakeBackupOptions extends BackupTokenOptions {
 
 /** The options, with their defaults filled in. */
 interface Settings extends ExportSettings {
+  readonly clock: Clock;
   readonly needsSnapshot: boolean | undefined;
   readonly onProgress: (keys: number) => void;
   readonly onKind: (kind: BackupKind, warning?: string) => void;
@@ -91,6 +95,11 @@ interface Settings extends ExportSettings {
   readonly readClusterSettings: () => Promise<SavedSettings>;
   readonly notices: WaitNotices;
   readonly restoreProbe: RestoreProbe;
+}
+
+interface SectionSettings extends Settings {
+  /** The time since the backup's header. */
+  readonly elapsedMs: () => number;
 }
 
 /** The entries of complete sections, and those among them that `du` counts. */
@@ -117,10 +126,13 @@ export const TAKEN_DURING_RESTORE =
 export async function* backupOf(
   core: ClientCore,
   layout: Layout,
-  settings: Settings,
+  given: Settings,
   readTokens: () => Promise<TokenSet | undefined>,
 ): Blocks<Summary> {
-  yield encodeBlock({ type: 'begin', clusterId: layout.clusterId, madeMs: Date.now() });
+  const { clock } = given;
+  const startMs = clock.monotonicMs();
+  const settings = { ...given, elapsedMs: () => Math.floor(clock.monotonicMs() - startMs) };
+  yield encodeBlock({ type: 'begin', clusterId: layout.clusterId, madeMs: clock.wallMs() });
   const settingsSection = beginSettingsSection(settings.readClusterSettings);
   const groups = dataGroups(layout);
   let totals: (Counts & { readonly groups: number }) | undefined;
@@ -171,7 +183,7 @@ function retries(settings: Settings): RetryPolicy {
   return { ...usual, mayRetry };
 }
 
-function snapshotSection(core: ClientCore, layout: Layout, settings: Settings): Blocks<Counts> {
+function snapshotSection(core: ClientCore, layout: Layout, settings: SectionSettings): Blocks<Counts> {
   const { timeoutMs, notices, timings } = settings;
   let wasPauseTooShort = false;
   const mayPauseLong = (): boolean => wasPauseTooShort;
@@ -195,7 +207,7 @@ function snapshotSection(core: ClientCore, layout: Layout, settings: Settings): 
 async function* groupSections(
   core: ClientCore,
   groups: readonly GroupId[],
-  settings: Settings,
+  settings: SectionSettings,
   pages: MissingPages,
 ): Blocks<Counts> {
   let keys = 0;
@@ -223,7 +235,7 @@ async function* section(
   group: GroupId,
   read: (attempt: number) => AsyncIterable<Part>,
   policy: RetryPolicy,
-  { signal, onProgress, notices, restoreProbe }: Settings,
+  { signal, onProgress, notices, restoreProbe, elapsedMs }: SectionSettings,
 ): Blocks<Counts> {
   // `retry` cannot run an attempt that yields blocks, so this loop calls its `backOff`.
   for (let attempt = 1; ; attempt += 1) {
@@ -232,11 +244,13 @@ async function* section(
     let revision = 0;
     try {
       yield encodeBlock({ type: 'group', group });
+      // The section's instant comes after this, so no deadline moves to a later time.
+      const delayMs = elapsedMs();
       for await (const part of restoreProbe.around(read(attempt))) {
         notices.onProgress();
         revision = Math.max(revision, part.revision);
         if (part.type === 'entries') {
-          const entries = part.entries.filter(isWorthSaving);
+          const entries = part.entries.filter(isWorthSaving).map((entry) => withLongerTtl(entry, delayMs));
           keys += entries.length;
           userKeys += countUserKeys(entries);
           yield encodeBlock({ type: 'entries', entries });
@@ -297,6 +311,10 @@ function kindWarning({ kind, isSalvaged, lostGroups }: BackupFacts): string | un
   return kind === 'snapshot'
     ? undefined
     : `${NO_SNAPSHOT}, and part of a transaction if the cluster had any across partitions`;
+}
+
+function withLongerTtl(entry: BackupEntry, extraMs: number): BackupEntry {
+  return entry.expiresInMs === undefined ? entry : { ...entry, expiresInMs: entry.expiresInMs + extraMs };
 }
 
 /** No lease survives a restore, and a key whose TTL has run out is about to be removed. */

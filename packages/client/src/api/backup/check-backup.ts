@@ -51,18 +51,19 @@ export interface BackupFacts {
   readonly sections: ReadonlySet<number>;
 }
 
-/** Gets the entries of each block, also those of abandoned attempts. */
-export type OnEntries = (entries: readonly BackupEntry[]) => void;
+export interface CheckOptions {
+  /** Gets the entries of each block, also those of abandoned attempts. */
+  readonly onEntries?: (entries: readonly BackupEntry[]) => void;
+  /** Called at each section's first data. In a backup that is being taken, that section holds no later write. */
+  readonly onInstant?: () => void;
+  /** Omits the search for `missing` pages, which keeps every link in memory. */
+  readonly skipsMissing?: boolean;
+}
 
-/**
- * Reads a backup to its end. Throws a KvorumError unless it is intact. `onEntries` replaces the search for `missing`
- * pages, which keeps every link in memory. `onInstant` is called at each section's first data: in a backup that is
- * being taken, that section holds no later write.
- */
+/** Reads a backup to its end. Throws a KvorumError unless it is intact. */
 export async function checkBackup(
   chunks: AsyncIterable<Uint8Array>,
-  onEntries?: OnEntries,
-  onInstant?: () => void,
+  { onEntries, onInstant, skipsMissing = false }: CheckOptions = {},
 ): Promise<BackupFacts> {
   const refuse = (why: string): never => {
     throw badRequest(`invalid or corrupt backup: ${why}; use another backup`);
@@ -110,8 +111,8 @@ export async function checkBackup(
         hasTtls ||= block.entries.some(({ expiresInMs }) => expiresInMs !== undefined);
         hasHiddenKeys ||= block.entries.some(({ key }) => isHidden(key));
         needsRedisFormat3 ||= block.entries.some(({ key, value }) => hasRedisFormat3(key, value));
-        if (onEntries !== undefined) onEntries(block.entries);
-        else for (const { key, value } of block.entries) ofAttempt.add(key, value);
+        onEntries?.(block.entries);
+        if (!skipsMissing) for (const { key, value } of block.entries) ofAttempt.add(key, value);
         break;
       case 'group-end':
         if (ofSection !== block.keys) refuse(`a group has ${ofSection} keys, expected ${block.keys}`);

@@ -8,7 +8,7 @@ import { throwIfAborted } from '../calls/bridge.ts';
 import { badRequest } from '../options/arguments.ts';
 import type { BackupEntry } from './backup-file.ts';
 import { readBlocks } from './backup-file.ts';
-import type { BackupFacts, OnEntries } from './check-backup.ts';
+import type { BackupFacts, CheckOptions } from './check-backup.ts';
 import { checkBackup } from './check-backup.ts';
 
 export interface VerifiedBackup extends BackupFacts {
@@ -20,7 +20,7 @@ export interface VerifiedBackup extends BackupFacts {
 export async function openBackup(
   open: () => AsyncIterable<Uint8Array>,
   signal: AbortSignal | undefined,
-  onEntries?: OnEntries,
+  options?: CheckOptions,
 ): Promise<VerifiedBackup> {
   let digest: string | undefined;
   async function* read(): AsyncGenerator<Uint8Array, void, undefined> {
@@ -34,7 +34,7 @@ export async function openBackup(
     digest ??= found;
     if (found !== digest) throw badRequest('the backup changed between verification and restore');
   }
-  const facts = await checkBackup(read(), onEntries);
+  const facts = await checkBackup(read(), options);
   return { ...facts, digest: digest as string, read };
 }
 

@@ -20,7 +20,7 @@ import type { Execute } from '../calls/command-scope.ts';
 import type { MarkedGroups } from './restore-markers.ts';
 import { FIRST_GROUP, RestoreMarkers } from './restore-markers.ts';
 import type { RestoredTtls } from './restored-ttls.ts';
-import { hasExpired, ttlAfter, TTLS_FROM_RESTORE } from './restored-ttls.ts';
+import { hasExpired, ttlAfter, UNCHANGED_TTLS } from './restored-ttls.ts';
 import { countUserKeys } from './summary.ts';
 
 export interface RestoreTarget {
@@ -48,7 +48,7 @@ export async function restoreInto(
   target: RestoreTarget,
   backup: VerifiedBackup,
   onProgress: (keys: number) => void,
-  ttls = TTLS_FROM_RESTORE,
+  ttls = UNCHANGED_TTLS,
 ): Promise<number> {
   const groups = dataGroups(target.layout);
   const markers = new RestoreMarkers(groups, target.execute);
@@ -181,9 +181,9 @@ async function writeKeys(
   const writePage = async (entries: readonly BackupEntry[]): Promise<void> => {
     const elapsedMs = ttls.elapsedMs();
     const whole = entries.filter(({ key }) => !isMissing(key));
-    const expired = whole.filter((entry) => hasExpired(entry, elapsedMs));
+    const expired = whole.filter(({ expiresInMs }) => hasExpired(expiresInMs, elapsedMs));
     const writes = whole
-      .filter((entry) => !hasExpired(entry, elapsedMs) && !ttls.isPageOfExpired(entry))
+      .filter((entry) => !hasExpired(entry.expiresInMs, elapsedMs) && !ttls.isPageOfExpired(entry))
       .map((entry) => execute(restoring(entry, tokenOf(groupOfKey(layout, entry.key)), elapsedMs)));
     await Promise.all(writes);
     onPage(entries, expired);

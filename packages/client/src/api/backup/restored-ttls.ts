@@ -1,12 +1,14 @@
 /**
- * The TTLs of restored keys. A backup has the time that each key had left. A restore counts it from the key's write, or
- * on request from the start of the backup. Stateless.
+ * The TTLs of restored keys. A backup has the time that each key had left when the backup began. A restore counts that
+ * time from the start of the backup, or on request from its own start.
+ *
+ * Invariant: all TTLs of a run count from one instant, so keys expire in their original order. An index entry thus
+ * outlives its record, however long the restore takes.
  */
+import type { Clock } from '@kvorum/common';
 import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN } from '@kvorum/common';
 import { attachmentIdOf, linkOf } from '@kvorum/common/internal';
 import type { BackupEntry } from './backup-file.ts';
-import type { VerifiedBackup } from './open-backup.ts';
-import { savedEntriesOf } from './open-backup.ts';
 
 export interface RestoredTtls {
   /** How much of each saved TTL has passed by now. */
@@ -15,14 +17,14 @@ export interface RestoredTtls {
   isPageOfExpired(entry: BackupEntry): boolean;
 }
 
-export const TTLS_FROM_RESTORE: RestoredTtls = { elapsedMs: () => 0, isPageOfExpired: () => false };
+export const UNCHANGED_TTLS: RestoredTtls = { elapsedMs: () => 0, isPageOfExpired: () => false };
 
 /** The TTL for a key that is written now. */
 export function ttlAfter(expiresInMs: number, elapsedMs: number): number {
   return Math.min(Math.max(expiresInMs - elapsedMs, KEY_TTL_MS_MIN), KEY_TTL_MS_MAX);
 }
 
-export function hasExpired({ expiresInMs }: BackupEntry, elapsedMs: number): boolean {
+export function hasExpired(expiresInMs: number | undefined, elapsedMs: number): boolean {
   return expiresInMs !== undefined && expiresInMs <= elapsedMs;
 }
 
@@ -31,22 +33,39 @@ export function ageOf({ madeMs }: { readonly madeMs: number }, wallMs: number): 
   return Math.max(0, Math.floor(wallMs - madeMs));
 }
 
-/** Reads a backup with large collections once more, because their pages have no TTL and may precede their link. */
-export async function ttlsFromBackup(backup: VerifiedBackup, wallMs: () => number): Promise<RestoredTtls> {
-  const atStartMs = ageOf(backup, wallMs());
-  const expiredIds = new Set<string>();
-  // A link may have been copied, so the pages stay if any link to them does.
-  const liveIds = new Set<string>();
-  for await (const entries of backup.hasTtls && backup.hasHiddenKeys ? savedEntriesOf(backup) : []) {
-    for (const entry of entries) {
-      const id = linkOf(entry.value);
-      if (id !== undefined) (hasExpired(entry, atStartMs) ? expiredIds : liveIds).add(id);
+/** The TTLs of a backup's large collections. Their pages have no TTL, and may precede the link that has it. */
+export class CollectionTtls {
+  readonly #byId = new Map<string, number>();
+
+  add(entries: readonly BackupEntry[]): void {
+    for (const { value, expiresInMs = Infinity } of entries) {
+      const id = linkOf(value);
+      // A link may have been copied, so the pages stay if any link to them does.
+      if (id !== undefined) this.#byId.set(id, Math.max(expiresInMs, this.#byId.get(id) ?? 0));
     }
   }
-  const isPageOfExpired = ({ key }: BackupEntry): boolean => {
+
+  /** The TTL of the collection whose page has this key; undefined for another key. */
+  ofPage(key: Uint8Array): number | undefined {
     const id = attachmentIdOf(key);
-    return id !== undefined && expiredIds.has(id) && !liveIds.has(id);
+    return id === undefined ? undefined : this.#byId.get(id);
+  }
+}
+
+export function ttlsFromBackup(
+  backup: { readonly madeMs: number },
+  collections: CollectionTtls,
+  clock: Clock,
+): RestoredTtls {
+  const atStartMs = ageOf(backup, clock.wallMs());
+  return {
+    // A clock that steps back must not revive a key whose pages are left out.
+    elapsedMs: () => Math.max(atStartMs, ageOf(backup, clock.wallMs())),
+    isPageOfExpired: ({ key }) => hasExpired(collections.ofPage(key), atStartMs),
   };
-  // A clock that steps back must not revive a key whose pages are left out.
-  return { elapsedMs: () => Math.max(atStartMs, ageOf(backup, wallMs())), isPageOfExpired };
+}
+
+export function ttlsFromNow(clock: Clock): RestoredTtls {
+  const startMs = clock.monotonicMs();
+  return { ...UNCHANGED_TTLS, elapsedMs: () => Math.floor(clock.monotonicMs() - startMs) };
 }

@@ -5,7 +5,7 @@ import type { BackupEntry } from './backup-file.ts';
 export interface Summary {
   /** The keys that were saved or restored, counted as `du` does. */
   readonly userKeys: number;
-  /** The keys that a restore with `ttlsFromBackup` has left out, counted in the same way. */
+  /** The keys that a restore has left out as expired, counted in the same way. */
   readonly expired?: number | undefined;
   /** The names of the restored settings. */
   readonly settings?: readonly string[] | undefined;

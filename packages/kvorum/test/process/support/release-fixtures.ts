@@ -48,7 +48,7 @@ export function openDirectories(commit: string, firstPort: number): Promise<Open
 
 export async function restoreBackup(commit: string): Promise<Opened> {
   const opened = await start(testBench());
-  await opened.client.restore(() => createReadStream(fixturePath(`${commit}.backup`)));
+  await opened.client.restore(() => createReadStream(fixturePath(`${commit}.backup`)), { restartTtls: true });
   return opened;
 }
 

@@ -1,5 +1,6 @@
 /** How backups and snapshot scans outlast outages, in virtual time. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { readBlocks } from '../../../../../client/src/api/backup/backup-file.ts';
 import { refusal } from '../../../../src/core/messages/replies.ts';
 import { PinReads } from '../../../../src/core/features/snapshots/pin-reads.ts';
 import { BackupRig, CLIENT, KEYS } from './backup-rig.ts';
@@ -24,6 +25,20 @@ describe('a backup', () => {
     expect(await rig.backUp(() => rig.resetConnections())).toMatchObject(AT_FIRST_ATTEMPT);
     await rig.wait(rig.sleep(100));
     expect(rig.openViews).toBe(0);
+  });
+
+  it('counts a TTL from its header, also if its snapshot is taken later', async () => {
+    const rig = await BackupRig.start();
+    await rig.wait(rig.client.put('timed', '', { ttlMs: 60_000 }));
+    const ttlsMs: number[] = [];
+    const read = async (): Promise<void> => {
+      for await (const block of readBlocks(rig.client.backup())) {
+        if (block.type === 'begin') await rig.sleep(5000);
+        if (block.type === 'entries') ttlsMs.push(...block.entries.flatMap(({ expiresInMs }) => expiresInMs ?? []));
+      }
+    };
+    await rig.wait(read());
+    expect(ttlsMs.map((ms) => Math.ceil(ms / 2000) * 2000)).toEqual([60_000]);
   });
 
   it('keeps its snapshot while the client reaches no node for 20 s', async () => {
