@@ -4,7 +4,7 @@
 import type { Given } from '../arguments/command-arguments.ts';
 import { atMostOne } from '../arguments/command-arguments.ts';
 import { prefixArgument, sections } from '../arguments/command-spec.ts';
-import type { CommandContext } from '../command.ts';
+import type { CommandContext, CommonArguments } from '../command.ts';
 import { defineCommand } from '../command.ts';
 import { ownDetail } from '../explain-error.ts';
 import { fileNameOf } from '../input/file-name.ts';
@@ -49,15 +49,17 @@ const importCommand = defineCommand({
     { name: '--key-column', value: 'COLUMN', summary: 'name or number of the CSV column with the keys' },
     { name: '--value-column', value: 'COLUMN', summary: 'name or number of the CSV column with the values' },
     { name: '--no-header', summary: 'the first CSV row is data' },
-    { name: '--all-shards', summary: 'copy every shard of a Redis Cluster' },
+    { name: '--leased-as-permanent', summary: 'import keys with a lease, which then never expire' },
+    { name: '--one-shard', summary: "copy only the URL's shard of a Redis Cluster" },
+    { name: '--all-shards', summary: 'copy every shard (the default)' },
   ],
   example: 'import users.csv --prefix user:',
   details: [
     'Reads the output of export, "scan --json", "etcdctl get -w json" and "consul',
     'kv export", also filtered with jq; a JSON object; CSV and TSV. With "-" as',
     'FILE it reads standard input. Nothing is written unless all of it is valid.',
-    'Without --overwrite, a key that exists is kept; the exit status is 3 if its',
-    'value differs. To complete an interrupted import, run it again.',
+    'Without --overwrite, a key that exists is kept. The exit status is 3 if its',
+    'value differs, or if anything is left out. If interrupted, run it again.',
     'With redis://[USER@]HOST[:PORT][/DATABASE], rediss://... or unix:///PATH as',
     'FILE, it copies a running Redis or Valkey. The URL may have the options of',
     'ioredis, redis-py or Celery. Put the password in REDISCLI_AUTH.',
@@ -70,18 +72,20 @@ const importCommand = defineCommand({
 
 export const transferCommands = [exportCommand, importCommand];
 
-async function runImport(given: ImportCommand, context: CommandContext): Promise<Report> {
-  const command = { ...given, keyPrefix: Buffer.concat([context.namespace, given.keyPrefix]) };
+async function runImport(args: ImportCommand & CommonArguments, context: CommandContext): Promise<Report> {
+  const command = { ...args, keyPrefix: Buffer.concat([context.namespace, args.keyPrefix]) };
   const url = await (await import('../transfer/redis/source-url.ts')).sourceUrl(command.file);
   if (url !== undefined)
     return (await import('../transfer/redis/import-redis.ts')).importRedis({ ...command, file: url }, context);
-  if (command.allShards) throw new UsageError('--all-shards applies only to a Redis URL, such as redis://HOST:PORT');
+  const redisFlag = ['--one-shard', '--all-shards'].find((flag) => args.given.flags.has(flag));
+  if (redisFlag) throw new UsageError(`${redisFlag} applies only to a Redis URL, such as redis://HOST:PORT`);
   return (await import('../transfer/import-keys.ts')).importKeys(command, context);
 }
 
 function parseImport({ flags }: Given, file: Word): ImportCommand {
-  for (const flag of ['--format', '--key-column', '--value-column', '--no-header'])
+  for (const flag of ['--format', '--key-column', '--value-column', '--no-header', '--leased-as-permanent'])
     if (flags.has(flag) && isRedisUrl(fileNameOf(file))) throw new UsageError(`${flag} applies only to a file`);
+  atMostOne(flags, ['--one-shard', '--all-shards']);
   const named = flags.get('--format')?.text;
   const format = formats.find((each) => each === named?.toLowerCase());
   if (named !== undefined && format === undefined)
@@ -93,7 +97,8 @@ function parseImport({ flags }: Given, file: Word): ImportCommand {
     keyPrefix: flags.get('--prefix')?.bytes ?? new Uint8Array(),
     overwrite: flags.has('--overwrite'),
     dryRun: flags.has('--dry-run'),
-    allShards: flags.has('--all-shards'),
+    oneShard: flags.has('--one-shard'),
+    leasedAsPermanent: flags.has('--leased-as-permanent'),
     format,
     keyColumn: flags.get('--key-column')?.text,
     valueColumn: flags.get('--value-column')?.text,

@@ -29,8 +29,14 @@ export type OnRecord = (members: Members, line: number) => void;
 /** Parses one format incrementally. Both methods throw a BadInput. */
 export interface RecordReader {
   write(text: string): void;
-  /** Returns warnings for the user. */
-  end(): readonly string[];
+  end(): Findings;
+}
+
+/** What the user must be told about a source. */
+export interface Findings {
+  readonly warnings: readonly string[];
+  /** Each names data that the import lacks although the user did not exclude it, which makes the exit status 3. */
+  readonly omissions: readonly string[];
 }
 
 export class BadInput extends Error {

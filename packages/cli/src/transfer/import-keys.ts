@@ -15,6 +15,7 @@ import { bytesToJson } from '../text/show-bytes.ts';
 import { UsageError } from '../text/words.ts';
 import { asPartialWrite } from '../process/partial-write.ts';
 import { EntrySpool } from './entry-spool.ts';
+import type { Findings } from './entry.ts';
 import { BadInput, quote } from './entry.ts';
 import { findDuplicates } from './find-duplicates.ts';
 import { relativeKey } from './redis/key-prefix.ts';
@@ -112,26 +113,32 @@ export function explainPartial(error: unknown, { done, written }: Tally, total: 
 
 export function report(
   { file, dryRun }: ImportCommand,
-  { format, warnings }: { readonly format: string | undefined; readonly warnings: readonly string[] },
+  {
+    format,
+    warnings,
+    omissions,
+    leased = 0,
+  }: Findings & { readonly format: string | undefined; readonly leased?: number },
   tally: Tally,
   fromRedis?: Readonly<Record<'leftOut' | 'gone' | 'changed', number>>,
 ): Report {
-  const { leftOut = tally.missing.length, changed = 0 } = fromRedis ?? {};
-  const { done: keys, written, unchanged, kept, keptNames, replaced, unusedTtls } = tally;
-  const skipped = kept + tally.missing.length + tally.omitted;
-  const isExact = kept + leftOut + changed === 0;
+  const { leftOut = tally.missing.length + leased, changed = 0 } = fromRedis ?? {};
+  const { written, unchanged, kept, keptNames, replaced, unusedTtls } = tally;
+  const keys = tally.done + leased;
+  const skipped = kept + tally.missing.length + tally.omitted + leased;
+  const isExact = kept + leftOut + changed + omissions.length === 0;
   const counts = [
     `${counted(written, 'key')} ${dryRun ? 'would be imported' : 'imported'}${format ? ` from ${format}` : ''}`,
     ...(replaced > 0 ? [`${replaced} of them overwritten`] : []),
     ...(unchanged > 0 ? [`${unchanged} unchanged`] : []),
-    ...(kept > 0 ? [`${skipped} skipped`] : []),
+    ...(kept > 0 ? [`${skipped - leased} skipped`] : []),
     ...(leftOut > 0 ? [`${leftOut} left out`] : []),
     ...(changed > 0 ? [`${changed} changed at the source`] : []),
   ];
   const names = `${keptNames.join(', ')}${kept > keptNames.length ? ' and more' : ''}`;
   const conflict = `${kept === 1 ? '1 key exists' : `${kept} keys exist`} with another value: ${names}; --overwrite replaces existing keys`;
   const ttls = `the TTL in the ${fromRedis ? 'source' : 'file'} was not applied to ${counted(unusedTtls, 'unchanged key')}; --overwrite applies it`;
-  const notices = [...warnings, ...(unusedTtls > 0 ? [ttls] : []), ...(kept > 0 ? [conflict] : [])];
+  const notices = [...warnings, ...omissions, ...(unusedTtls > 0 ? [ttls] : []), ...(kept > 0 ? [conflict] : [])];
   return {
     json: {
       command: 'import',

@@ -124,7 +124,7 @@ export function linesReader(onRecord: OnRecord): RecordReader {
     },
     end() {
       readLine(rest);
-      return [];
+      return { warnings: [], omissions: [] };
     },
   };
 }
@@ -182,13 +182,13 @@ function recordVisitor(depth: number, onRecord: OnRecord): Visitor {
   };
 }
 
-function readerOf(visitor: Visitor, warnings: () => readonly string[] = () => []): RecordReader {
+function readerOf(visitor: Visitor, omissions: () => readonly string[] = () => []): RecordReader {
   const walker = new JsonWalker(visitor);
   return {
     write: (text) => walker.write(text),
     end() {
       walker.end();
-      return warnings();
+      return { warnings: [], omissions: omissions() };
     },
   };
 }

@@ -10,6 +10,8 @@ export interface InputOptions {
   readonly keyColumn?: string | undefined;
   readonly valueColumn?: string | undefined;
   readonly noHeader?: boolean;
+  /** Whether keys with a lease or a session are imported without it, instead of being left out. */
+  readonly leasedAsPermanent?: boolean;
 }
 
 export interface ExportCommand {
@@ -22,5 +24,5 @@ export interface ImportCommand extends InputOptions {
   readonly keyPrefix: Uint8Array;
   readonly overwrite: boolean;
   readonly dryRun: boolean;
-  readonly allShards: boolean;
+  readonly oneShard: boolean;
 }

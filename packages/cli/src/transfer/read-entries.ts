@@ -5,14 +5,15 @@ import type { Format, InputOptions } from './options.ts';
 import type { Choice } from './choose-reader.ts';
 import { chooseReader } from './choose-reader.ts';
 import { decodeText } from './decode-text.ts';
-import type { OnEntry } from './entry.ts';
+import type { Findings, OnEntry } from './entry.ts';
 import { ENTRY_TEXT_MAX } from './entry.ts';
 import { NotEncoded, RecordDecoder } from './record-decoder.ts';
 
-export interface Parsed {
+export interface Parsed extends Findings {
   /** Undefined for an empty input. */
   readonly format: Format | undefined;
-  readonly warnings: readonly string[];
+  /** The number of keys that were left out because they have a lease. */
+  readonly leased: number;
 }
 
 export interface EntrySink {
@@ -39,9 +40,9 @@ export async function readEntries(
     }
     const head = pieces.join('');
     if (head.length <= ENTRY_TEXT_MAX && head.trim() === '')
-      return { format: undefined, warnings: ['the input is empty'] };
+      return { format: undefined, warnings: ['the input is empty'], omissions: [], leased: 0 };
     const choice = withPlainText(chooseReader(head, options), head);
-    const decoder = new RecordDecoder(choice, sink.add);
+    const decoder = new RecordDecoder(choice, sink.add, options.leasedAsPermanent);
     const reader = choice.open(decoder.add);
     for (const source of [pieces, texts]) {
       for await (const text of source) {
@@ -49,8 +50,13 @@ export async function readEntries(
         await sink.flush();
       }
     }
-    const warnings = [...(choice.warnings ?? []), ...reader.end(), ...decoder.end()];
-    return { format: decoder.format, warnings };
+    const findings = [reader.end(), decoder.end()];
+    return {
+      format: decoder.format,
+      warnings: [...(choice.warnings ?? []), ...findings.flatMap(({ warnings }) => warnings)],
+      omissions: findings.flatMap(({ omissions }) => omissions),
+      leased: decoder.leased,
+    };
   } finally {
     await texts.return();
   }

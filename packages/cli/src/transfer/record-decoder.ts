@@ -4,12 +4,12 @@
  *
  * State: whether each tool's records are still encoded, the evidence of base64 in what was taken as text, and counts of
  * what was left out.
- * Invariant: each member of a record is used, is a tool's bookkeeping, or is named in a warning.
+ * Invariant: each member of a record is used, is a tool's bookkeeping, or is named in a finding.
  */
 import { counted } from '../text/counted.ts';
 import type { Format } from './options.ts';
 import { Base64Evidence, isEncodedText, isLikelyWord, isPaddedBase64 } from './base64-evidence.ts';
-import type { Fields, Members, OnEntry } from './entry.ts';
+import type { Fields, Findings, Members, OnEntry } from './entry.ts';
 import { BadInput, entryOf, optionalFields, quote, quoteAll } from './entry.ts';
 import type { Tool } from './record-kinds.ts';
 import {
@@ -17,7 +17,9 @@ import {
   checkIsRecord,
   isAbsentKey,
   isChange,
+  isLeased,
   isOwnRecord,
+  isSet,
   KEY_NAMES,
   toolOf,
   USE_EXPORT,
@@ -26,7 +28,8 @@ import {
 
 const TOOL_NAMES = { etcd: 'etcd', consul: 'Consul' };
 const IGNORED_NAMES_MAX = 100;
-const KNOWN_NAMES = new Set<string>([...BOOKKEEPING, ...optionalFields]);
+const LEASED_NAMES_MAX = 5;
+const KNOWN_NAMES = new Set<string>([...BOOKKEEPING, ...optionalFields, 'lease']);
 
 export interface RecordOrigin {
   /** The format that the user has named, or that the text around the records proves. */
@@ -43,6 +46,7 @@ export class NotEncoded extends BadInput {}
 export class RecordDecoder {
   readonly #origin: RecordOrigin;
   readonly #onEntry: OnEntry;
+  readonly #leasedAsPermanent: boolean;
   /**
    * Whether each tool's records are base64. Its first record decides, because a filter may have decoded the keys and
    * values and kept the other members.
@@ -56,11 +60,18 @@ export class RecordDecoder {
   readonly #keys = new Base64Evidence();
   readonly #values = new Base64Evidence();
   readonly #ignored = new Set<string>();
-  readonly #counts = { etcd: 0, etcdValues: 0, absent: 0, nulls: 0, leased: 0, flagged: 0, locked: 0, changes: 0 };
+  readonly #counts = { etcd: 0, etcdValues: 0, absent: 0, nulls: 0, leased: 0, flagged: 0, changes: 0 };
+  readonly #leasedNames: string[] = [];
 
-  constructor(origin: RecordOrigin, onEntry: OnEntry) {
+  constructor(origin: RecordOrigin, onEntry: OnEntry, leasedAsPermanent = false) {
     this.#origin = origin;
     this.#onEntry = onEntry;
+    this.#leasedAsPermanent = leasedAsPermanent;
+  }
+
+  /** The number of keys that were left out because they have a lease. */
+  get leased(): number {
+    return this.#counts.leased;
   }
 
   get format(): Format {
@@ -96,7 +107,10 @@ export class RecordDecoder {
     if (decodedAs === 'etcd' || keyName === 'keyBase64') fields.keyEncoding ||= 'base64';
     if (decodedAs !== undefined || valueName === 'valueBase64') fields.encoding ||= 'base64';
     const entry = entryOf(line, fields);
-    this.#onEntry(members['found'] === 'false' ? { ...entry, isVoid: true } : entry);
+    if (isLeased(members, origin) && !this.#leasedAsPermanent) {
+      this.#counts.leased += 1;
+      if (this.#counts.leased <= LEASED_NAMES_MAX) this.#leasedNames.push(quote(entry.key));
+    } else this.#onEntry(members['found'] === 'false' ? { ...entry, isVoid: true } : entry);
 
     if (decodedAs === 'consul' && value !== '')
       this.#hasOnlyWords = this.#hasOnlyWords !== false && isLikelyWord(value);
@@ -111,13 +125,14 @@ export class RecordDecoder {
     this.#noteLeftOut(members, [keyName, valueName], origin);
   };
 
-  /** Ends the input, and returns warnings. Throws a BadInput if a tool's base64 would be stored as text. */
-  end(): string[] {
+  /** Ends the input. Throws a BadInput if a tool's base64 would be stored as text. */
+  end(): Findings {
     const doubt = this.#checkEvidence();
-    const { etcd, etcdValues, absent, nulls, leased, flagged, locked, changes } = this.#counts;
+    const { etcd, etcdValues, absent, nulls, leased, flagged, changes } = this.#counts;
     const tool = this.#origin.known === undefined ? this.#undecoded : undefined;
     const ignored = [...this.#ignored];
-    return [
+    const leasedNames = this.#leasedNames.join(', ') + (leased > LEASED_NAMES_MAX ? ' and more' : '');
+    const warnings = [
       doubt,
       changes > 0 &&
         `${counted(changes, 'record')} of a watch or the history may have been undone since; for the current keys, ${USE_EXPORT}`,
@@ -125,11 +140,14 @@ export class RecordDecoder {
       ignored.length > 0 && `ignored the member${ignored.length > 1 ? 's' : ''} ${quoteAll(ignored)}`,
       absent > 0 && `left out ${counted(absent, 'key')} that did not exist`,
       nulls > 0 && `null is stored as the text "null", for ${counted(nulls, 'key')}`,
-      leased > 0 && `${counted(leased, 'key')} had a lease${etcd > 0 ? ' in etcd' : ''} and will not expire here`,
-      flagged > 0 && `the Consul flags of ${counted(flagged, 'key')} are dropped`,
-      locked > 0 && `${counted(locked, 'key')} had a Consul session, and will be neither locked nor deleted with it`,
       etcd > 0 && etcdValues === 0 && 'all values are empty; was the file written with --keys-only?',
     ].filter((warning) => typeof warning === 'string');
+    const omissions = [
+      leased > 0 &&
+        `left out ${counted(leased, 'key')} with a lease or session, whose holder belongs to the source: ${leasedNames}; --leased-as-permanent imports such keys without it`,
+      flagged > 0 && `the Consul flags of ${counted(flagged, 'key')} are dropped, because keys have no flags here`,
+    ].filter((omission) => typeof omission === 'string');
+    return { warnings, omissions };
   }
 
   #decodingOf(tool: Tool | undefined, key: string, value: string, line: number): Tool | undefined {
@@ -147,12 +165,10 @@ export class RecordDecoder {
   }
 
   #noteLeftOut(members: Members, used: readonly (string | undefined)[], origin: Tool | undefined): void {
-    const isSet = (name: string): boolean => Number(members[name]) !== 0;
     for (const name in members) {
       if (used.includes(name) || members[name] === null) continue;
-      if (origin === 'consul' && /^[fF]lags$/.test(name)) this.#counts.flagged += Number(isSet(name));
-      else if (name === 'lease') this.#counts.leased += Number(isSet(name));
-      else if (name === 'Session' && origin === 'consul') this.#counts.locked += Number(isSet(name));
+      if (origin === 'consul' && /^[fF]lags$/.test(name)) this.#counts.flagged += Number(isSet(members[name]));
+      else if (origin === 'consul' && name === 'Session') continue;
       else if (!KNOWN_NAMES.has(name) && this.#ignored.size < IGNORED_NAMES_MAX) this.#ignored.add(name);
     }
   }

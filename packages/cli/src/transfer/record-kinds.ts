@@ -38,6 +38,16 @@ export function isAbsentKey(members: Members): boolean {
   return members['found'] === 'false' || members['version'] === '0';
 }
 
+/** Whether the key ends with a lease, or with Consul's counterpart, a session. */
+export function isLeased(members: Members, origin: Tool | undefined): boolean {
+  return isSet(members['lease']) || (origin === 'consul' && isSet(members['Session']));
+}
+
+/** Whether a member that is an id or a set of flags has a value. */
+export function isSet(member: string | null | undefined): boolean {
+  return Number(member ?? 0) !== 0;
+}
+
 /** Whether a watch or the history has printed the record. */
 export function isChange(members: Members): boolean {
   const { command, type, version } = members;

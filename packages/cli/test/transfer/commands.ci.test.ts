@@ -90,6 +90,19 @@ test('import reads get --json and mget --json', async () => {
   expect((await run(['scan'])).out).toBe('a\t1\nget/a\t1\nmget/a\t1\n');
 });
 
+test('import leaves out leased keys, and exits with 3 after any omission', async () => {
+  const kvs = [
+    { key: 'YQ==', value: 'MQ==', lease: 7 },
+    { key: 'Yg==', value: 'Mg==' },
+  ];
+  const etcd = (rest = {}): string => JSON.stringify({ header: { revision: 1 }, kvs, ...rest });
+  expect(await pipe(etcd())).toMatchObject({ status: 3, out: '1 key imported from etcd, 1 left out\n' });
+  expect((await run(['scan'])).out).toBe('b\t2\n');
+  expect(await pipe(etcd(), '--leased-as-permanent')).toMatchObject({ status: 0, err: '' });
+  expect((await run(['scan'])).out).toBe('a\t1\nb\t2\n');
+  expect((await pipe(etcd({ more: true }), '--leased-as-permanent')).status).toBe(3);
+});
+
 test('import warns that it does not apply a TTL to an unchanged key', async () => {
   await run('put a 1');
   expect((await pipe('{"key":"a","value":"1","ttlMs":5000}')).err).toContain('not applied to 1 unchanged key');

@@ -120,19 +120,37 @@ test.each([
   lines({ entries: entries.slice(0, 1), next: 'c2hvcA' }, { entries: entries.slice(1) }),
   json({ command: 'mget', results: entries }),
 ])('reads the complete listing %j', async (text) => {
-  expect(await parse(text)).toMatchObject({ pairs: PAIRS, warnings: [] });
+  expect(await parse(text)).toMatchObject({ pairs: PAIRS, warnings: [], omissions: [] });
 });
 
 test.each<[string, string]>([
   [json({ header, kvs: [name], more: true, count: 3 }), 'etcd has more keys'],
   [json({ entries, next: 'c2hvcA' }), 'the listing has more pages'],
   [json({ entries: [], folders: [{ prefix: 'a/' }, { prefix: 'b/' }] }), 'left out 2 folders'],
+  [lines({ ...consul('a', 'text'), flags: 42 }), 'the Consul flags of 1 key'],
+])('reports an omission in %j', async (text, omission) => {
+  expect(await parse(text)).toMatchObject({ warnings: [], omissions: [expect.stringContaining(omission)] });
+});
+
+test.each([
+  lines({ ...name, lease: 1551669014443840000 }, { ...price, lease: 0 }),
+  json({ header, kvs: [{ ...name, lease: '7587' }, price] }),
+  json([
+    { Key: 'a', Value: null, Flags: 0, Session: 'adf4238a' },
+    { Key: 'b', Value: null, Flags: 0, Session: '' },
+  ]),
+  lines({ key: 'a', value: '1', lease: '1-2f' }, { key: 'b', value: '2', lease: null }),
+])('leaves out the first key of %j for its lease, unless it is to become permanent', async (text) => {
+  const all = await parse(text, { leasedAsPermanent: true });
+  expect(all).toMatchObject({ pairs: { length: 2 }, warnings: [], omissions: [] });
+  const omissions = [expect.stringContaining('left out 1 key with a lease')];
+  expect(await parse(text)).toMatchObject({ pairs: all.pairs.slice(1), warnings: [], omissions });
+});
+
+test.each<[string, string]>([
   [json({ entries: [...entries, { key: 'gone', version: 0 }] }), 'left out 1 key that did not exist'],
   [json({ command: 'get', key: 'gone', found: false }), 'left out 1 key that did not exist'],
-  [lines({ ...name, lease: 1551669014443840000 }, price), '1 key had a lease in etcd'],
   [lines(empty), 'all values are empty'],
-  [lines({ ...consul('a', 'text'), flags: 42 }), 'the Consul flags of 1 key'],
-  [json([{ Key: 'a', Value: null, Flags: 0, Session: 'adf4238a' }]), '1 key had a Consul session'],
   [json([{ ...consul('a', 'text'), namespace: 'team' }]), 'ignored the member "namespace"'],
   [lines({ key: 'a', value: '1' }, { key: 'b', value: '2', expiresAt: 5, Value: '3' }), '"expiresAt", "Value"'],
   ['{"a":null,"b":"null"}', 'null is stored as the text "null", for 1 key'],

@@ -117,7 +117,7 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 200_000 },
   it('copies the entries, and warns of the groups, if the source denies XPENDING', async () => {
     const { send, run, to } = await setUp();
     await send(`${GROUP}, acl setuser default -xpending`);
-    expect(await run()).toMatchObject({ status: 0, err: expect.stringMatching(/left out.*XPENDING.*"x"/) });
+    expect(await run()).toMatchObject({ status: 3, err: expect.stringMatching(/left out.*XPENDING.*"x"/) });
     expect([await to.xlen('x'), await to.xinfo('GROUPS', 'x')]).toEqual([3, []]);
   });
 

@@ -111,15 +111,25 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 60_000 }, 
     await send('acl setuser reader on nopass ~* +@read');
     expect(await run(as('reader'))).toMatchObject(ended(2, 'never have synced'));
     await send(`replicaof no one, set own 1, replicaof 127.0.0.1 ${primary.port}`);
-    expect(await run()).toMatchObject({ ...ended(0, 'without a link'), out: 'OK 1 key imported from redis\n' });
+    expect(await run()).toMatchObject({ ...ended(3, 'without a link'), out: '1 key imported from redis\n' });
     await send('config set masterauth secret');
     await expect.poll(() => send('info'), PATIENCE).toContain('master_link_status:up');
     await send('config set masterauth wrong, client kill type master, save');
-    expect(await run()).toMatchObject(ended(0, 'without a link'));
+    expect(await run()).toMatchObject(ended(3, 'without a link'));
     const restarted = await setUp(...flags);
-    expect(await restarted.run()).toMatchObject(ended(0, 'without a link'));
+    expect(await restarted.run()).toMatchObject(ended(3, 'without a link'));
     await send('config set replica-serve-stale-data no');
     expect(await run()).toMatchObject(ended(2, 'import its primary'));
+  });
+
+  it('exits with 3 if it leaves out functions or databases, but not if the URL names one database', async () => {
+    const { send, run, as, url, redis } = await setUp();
+    await send('set a 1, select 2, set b 1, acl setuser reader on nopass ~* +@read');
+    expect(await run(as('reader'))).toMatchObject(ended(3, 'any databases from 1 on were left out'));
+    expect(await run(`${as('reader')}/0`)).toMatchObject({ status: 0 });
+    expect(await run(`${url}/2`)).toMatchObject({ status: 0 });
+    await redis.call('function', 'load', "#!lua name=lib\nredis.register_function('f', function() return 1 end)");
+    expect(await run()).toMatchObject(ended(3, 'functions of the source were left out'));
   });
 
   it('fails for a source that is loading', async () => {
@@ -149,63 +159,52 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 60_000 }, 
         .toMatchObject(ended(2, `${primary.url} (main)`));
   });
 
-  it(
-    'counts the shards of a Redis Cluster, and with --all-shards copies all of them or none',
-    { tags: 'release' },
-    async () => {
-      const node = async () => {
-        const bus = await freePort();
-        const server = await setUp(
-          '--cluster-enabled',
-          'yes',
-          '--cluster-port',
-          `${bus}`,
-          '--repl-diskless-sync',
-          'no',
-        );
-        await server.send('acl setuser u on >secret ~* +@read +select +info +cluster|nodes +readonly');
-        return { ...server, bus, id: (await server.send('cluster myid')).split('\r\n')[1] };
-      };
-      const a = await node();
-      const b = await node();
-      const replica = await node();
-      const meet = ({ port, bus }: typeof a) => `cluster meet 127.0.0.1 ${port} ${bus}`;
-      await a.send('cluster addslotsrange 0 8000');
-      await b.send(`cluster addslotsrange 8001 16383, ${meet(a)}`);
-      await replica.send(`${meet(a)}, ${meet(b)}`);
-      for (const { send } of [a, b, replica])
-        await expect.poll(() => send('cluster info'), PATIENCE).toContain('state:ok');
-      await a.send('set b 1');
-      await b.send('set a 1, set d 1');
-      await replica.send(`cluster replicate ${a.id}`);
-      await expect.poll(() => replica.send('info'), PATIENCE).toContain('master_link_status:up');
-      for (const { run, as } of [a, replica]) {
-        expect(await run(as('u:secret'))).toMatchObject({
-          status: 0,
-          out: 'OK 1 key imported from redis, 1 of 2 shards\n',
-        });
-        const { status, out } = await run(as('u:secret'), '--all-shards', '--json');
-        expect([status, JSON.parse(out)]).toMatchObject([0, { keys: 3, written: 2, shards: { copied: 2, total: 2 } }]);
-      }
-      // An aborted migration leaves an outdated copy of "b" behind.
-      await b.send(`cluster setslot 3300 importing ${a.id}, asking, set b outdated, cluster setslot 3300 stable`);
-      expect(await a.run(a.url, '--all-shards', '--overwrite')).toMatchObject(
-        ended(3, `${b.url} does not own the slot`),
-      );
-      expect(await a.run()).toMatchObject({ status: 0 });
-      await replica.send('acl setuser u -readonly');
-      expect(await replica.run(replica.as('u:secret'), '--dry-run')).toMatchObject(ended(2, 'name a primary'));
-      await a.send('acl setuser u -cluster -info');
-      expect((await a.run(a.as('u:secret'))).out).toContain('1 of an unknown number of shards');
-      expect(await b.run(b.as('u:secret'), '--all-shards')).toMatchObject(ended(5, `${a.url} answered: NOPERM`));
-      await a.send(`cluster setslot 1 migrating ${b.id}`);
-      expect(await b.run(b.url, '--all-shards')).toMatchObject(ended(2, 'resharding'));
-      expect(await a.run()).toMatchObject(ended(0, 'is being moved'));
-      await a[Symbol.asyncDispose]();
-      expect(await b.run(b.url, '--all-shards')).toMatchObject(ended(2, `cannot read ${a.url}`));
-      expect(await b.client.count({ prefix: '' })).toBe(0);
-    },
-  );
+  it('copies all shards of a Redis Cluster or none, and with --one-shard only one', { tags: 'release' }, async () => {
+    const node = async () => {
+      const bus = await freePort();
+      const server = await setUp('--cluster-enabled', 'yes', '--cluster-port', `${bus}`, '--repl-diskless-sync', 'no');
+      await server.send('acl setuser u on >secret ~* +@read +select +info +cluster|nodes +readonly');
+      return { ...server, bus, id: (await server.send('cluster myid')).split('\r\n')[1] };
+    };
+    const a = await node();
+    const b = await node();
+    const replica = await node();
+    const meet = ({ port, bus }: typeof a) => `cluster meet 127.0.0.1 ${port} ${bus}`;
+    await a.send('cluster addslotsrange 0 8000');
+    await b.send(`cluster addslotsrange 8001 16383, ${meet(a)}`);
+    await replica.send(`${meet(a)}, ${meet(b)}`);
+    for (const { send } of [a, b, replica])
+      await expect.poll(() => send('cluster info'), PATIENCE).toContain('state:ok');
+    await a.send('set b 1');
+    await b.send('set a 1, set d 1');
+    await replica.send(`cluster replicate ${a.id}`);
+    await expect.poll(() => replica.send('info'), PATIENCE).toContain('master_link_status:up');
+    for (const { run, as } of [a, replica]) {
+      expect(await run(as('u:secret'), '--one-shard')).toMatchObject({
+        status: 0,
+        out: 'OK 1 key imported from redis, 1 of 2 shards\n',
+      });
+      const { status, out } = await run(as('u:secret'), '--json');
+      expect([status, JSON.parse(out)]).toMatchObject([0, { keys: 3, written: 2, shards: { copied: 2, total: 2 } }]);
+    }
+    // An aborted migration leaves an outdated copy of "b" behind.
+    await b.send(`cluster setslot 3300 importing ${a.id}, asking, set b outdated, cluster setslot 3300 stable`);
+    expect(await a.run(a.url, '--all-shards', '--overwrite')).toMatchObject(ended(3, `${b.url} does not own the slot`));
+    expect(await a.run(a.url, '--one-shard')).toMatchObject({ status: 0 });
+    await replica.send('acl setuser u -readonly');
+    expect(await replica.run(replica.as('u:secret'), '--one-shard', '--dry-run')).toMatchObject(
+      ended(2, 'name a primary'),
+    );
+    await a.send('acl setuser u -cluster -info');
+    expect((await a.run(a.as('u:secret'), '--one-shard')).out).toContain('1 of an unknown number of shards');
+    expect(await b.run(b.as('u:secret'))).toMatchObject(ended(5, `${a.url} answered: NOPERM`));
+    await a.send(`cluster setslot 1 migrating ${b.id}`);
+    expect(await b.run()).toMatchObject(ended(2, 'resharding'));
+    expect(await a.run(a.url, '--one-shard')).toMatchObject(ended(3, 'is being moved'));
+    await a[Symbol.asyncDispose]();
+    expect(await b.run()).toMatchObject(ended(2, `cannot read ${a.url}`));
+    expect(await b.client.count({ prefix: '' })).toBe(0);
+  });
 
   it('exits with 1 if TMPDIR fails before the first write, and with 4 after it', async () => {
     const { send, run, redis } = await setUp();

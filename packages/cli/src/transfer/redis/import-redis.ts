@@ -41,7 +41,7 @@ interface Shard {
 export async function importRedis(command: ImportCommand, context: CommandContext): Promise<Report> {
   const { client, timeoutMs, signal } = context;
   const url = parseRedisUrl(command.file);
-  const servers = new Servers({ url, tls: await tlsOptions(url), allShards: command.allShards, timeoutMs, signal });
+  const servers = new Servers({ url, tls: await tlsOptions(url), oneShard: command.oneShard, timeoutMs, signal });
   const layout = await layoutOf(context);
   requireFeature(layout, 'hiddenKeys', 'an import from Redis');
   const takesFormat3 = supports(layout, 'redisFormat3');
@@ -53,7 +53,7 @@ export async function importRedis(command: ImportCommand, context: CommandContex
   const tally = new Tally();
   const shards: Shard[] = [];
   const counts = { leftOut: 0, gone: 0, changed: 0 };
-  const findings = new Map<string, { count: number; readonly names: string[] }>();
+  const findings = new Map<string, { count: number; readonly names: string[]; readonly isOmission: boolean }>();
   let [total, stage] = [0, 'listing keys'];
   const show = (detail?: string, key?: Listed): void =>
     context.onProgress(`import: ${stage}${detail ? `; ${detail}` : ''}${key ? ` for ${nameOf(key)}` : ''}`);
@@ -62,8 +62,9 @@ export async function importRedis(command: ImportCommand, context: CommandContex
     show();
   };
 
+  /** Without a `kind`, the key was copied but lacks some of its data. */
   function note(key: Listed, text: string, kind?: keyof typeof counts): void {
-    const finding = findings.get(text) ?? { count: 0, names: [] };
+    const finding = findings.get(text) ?? { count: 0, names: [], isOmission: kind !== 'gone' };
     finding.count += 1;
     if (finding.count <= NAMED_KEYS_MAX) finding.names.push(nameOf(key));
     findings.set(text, finding);
@@ -162,11 +163,13 @@ export async function importRedis(command: ImportCommand, context: CommandContex
     ...servers.warnings,
     ...new Set(shards.flatMap(({ source }) => [...source.warnings])),
   ];
-  for (const [text, { count, names }] of findings)
-    warnings.push(
+  const omissions = [...servers.omissions, ...new Set(shards.flatMap(({ source }) => [...source.omissions]))];
+  for (const [text, { count, names, isOmission }] of findings)
+    (isOmission ? omissions : warnings).push(
       `${counted(count, 'key')} ${text}: ${names.sort().join(', ')}${count > names.length ? ' and more' : ''}`,
     );
-  const parsed = { format: 'redis', warnings: warnings.map((warning) => escapeControls(warning)) };
+  const escapeAll = (texts: readonly string[]): string[] => texts.map((text) => escapeControls(text));
+  const parsed = { format: 'redis', warnings: escapeAll(warnings), omissions: escapeAll(omissions) };
   const result = report({ ...command, file: url.shown }, parsed, tally, counts);
   const { json, lines = [], notices = [] } = result;
   return {

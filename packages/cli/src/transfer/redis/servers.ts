@@ -1,5 +1,5 @@
 /**
- * Connects to the servers that an import reads: the one in the URL, or every primary of its Redis Cluster.
+ * Connects to the servers that an import reads: the one in the URL, and every other primary of its Redis Cluster.
  *
  * State: the connections, and the cluster's primaries as they were at the start.
  */
@@ -16,7 +16,7 @@ import { ServerInfo } from './server-info.ts';
 interface Options {
   readonly url: RedisUrl;
   readonly tls: ConnectionOptions | undefined;
-  readonly allShards: boolean;
+  readonly oneShard: boolean;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }
@@ -25,11 +25,12 @@ type Primary = Awaited<ReturnType<typeof primariesOf>>[number];
 
 export class Servers {
   readonly warnings: string[] = [];
+  readonly omissions: string[] = [];
   /** Undefined unless the source is a Redis Cluster. The total is null if the cluster does not tell it. */
   shards: { readonly copied: number; readonly total: number | null } | undefined;
   readonly #options: Options;
   readonly #connections: Connection[] = [];
-  /** The connection to each primary by its id. Empty without --all-shards. */
+  /** The connection to each primary by its id. Empty unless all shards are copied. */
   readonly #primaries = new Map<string, Connection>();
 
   constructor(options: Options) {
@@ -38,7 +39,7 @@ export class Servers {
 
   /** Returns a connection to each server whose keys are to be copied. */
   async open(): Promise<Connection[]> {
-    const { url, allShards } = this.#options;
+    const { url, oneShard } = this.#options;
     const login = await chooseLogin(url, () => this.#connect(url));
     if (url.password !== '' || login.user !== url.user)
       this.warnings.push(`a shell or npx may reveal a password in the URL; set ${PASSWORD_VARIABLE} instead`);
@@ -52,11 +53,12 @@ export class Servers {
     });
     const info = await ServerInfo.of(seed);
     info.refuseSentinel();
-    if (!(info.isCluster ?? allShards)) return [seed];
-    return allShards ? this.#openAllShards(seed, login) : this.#openOneShard(seed);
+    const isCluster = info.isCluster ?? (await primariesOf(seed).catch(unlessRefused)) !== undefined;
+    if (!isCluster) return [seed];
+    return oneShard ? this.#openOneShard(seed) : this.#openAllShards(seed, login);
   }
 
-  /** Fails if keys may be on their way to a primary that --all-shards does not read. */
+  /** Fails if keys may be on their way to a primary that the import does not read. */
   async refuseResharding(): Promise<void> {
     // Only a node itself reports its migrations.
     for (const connection of this.#primaries.values())
@@ -76,12 +78,8 @@ export class Servers {
     await seed.in(0)('readonly').catch(unlessRefused);
     const primaries = await primariesOf(seed).catch(unlessRefused);
     if (primaries?.some(({ isMigrating }) => isMigrating))
-      this.warnings.push('a slot of this shard is being moved, so keys may be missing; import again afterwards');
-    const total = primaries?.length ?? null;
-    this.shards = { copied: 1, total };
-    const remedy = `--all-shards copies them all${total === null ? ', given the right +cluster|nodes' : ''}`;
-    if (total !== 1)
-      this.warnings.push(`the source is one node of a Redis Cluster, and holds ${shardsText(this.shards)}; ${remedy}`);
+      this.omissions.push('a slot of this shard is being moved, so keys may be missing; import again afterwards');
+    this.shards = { copied: 1, total: primaries?.length ?? null };
     return [seed];
   }
 
@@ -102,7 +100,7 @@ export class Servers {
     if (host === '' || !(port > 0))
       throw new KvorumError(
         'unavailable',
-        `${url.shown} has no address for the primary ${id}; import each shard alone`,
+        `${url.shown} has no address for the primary ${id}; import each shard with --one-shard`,
       );
     const shown = `${url.usesTls ? 'rediss' : 'redis'}://${isIPv6(host) ? `[${host}]` : host}:${port}`;
     const connection = await this.#connect({ ...url, shown, endpoint: { host, port } });

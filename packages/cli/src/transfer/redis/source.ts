@@ -15,8 +15,11 @@ const STRAY_KEYS_REMEDY =
   'if slots were moving, import again afterwards; otherwise an earlier resharding has left keys on the wrong node, ' +
   'which "redis-cli --cluster check HOST:PORT --cluster-search-multiple-owners" shows';
 
-const infoWarnings = [
-  [/^master_link_status:down/m, 'the source is a replica without a link to its primary, and may lack data'],
+const infoOmissions = [
+  [
+    /^master_link_status:down/m,
+    'the source is a replica without a link to its primary, and may lack data; import the primary, or promote the replica with REPLICAOF NO ONE',
+  ],
   [FIELD_TTLS, 'the TTLs of hash fields were left out; those fields never expire'],
   [/^number_of_functions:[1-9]/m, 'the functions of the source were left out'],
 ] as const;
@@ -33,6 +36,7 @@ export type Found = (Description & { readonly content: Content }) | LeftOut | un
 
 export class Source {
   readonly warnings = new Set<string>();
+  readonly omissions = new Set<string>();
   readonly #connection: Connection;
   readonly #takesFormat3: boolean;
   readonly #onProgress: (detail: string, key?: Listed) => void;
@@ -50,7 +54,7 @@ export class Source {
     const info = await ServerInfo.of(this.#connection);
     info.refuseLoading();
     this.#isReplica = info.isReplica;
-    const databases = await this.#databases(info.text);
+    const databases = await this.#databases(info.text, onlyDatabase === undefined);
     info.refuseUnsyncedReplica(databases.length > 0);
     const others = databases.filter((database) => database !== (onlyDatabase ?? database));
     if (others.length > 0)
@@ -126,8 +130,8 @@ export class Source {
   }
 
   /** Returns the databases to list, even for a user who may not call INFO. */
-  async #databases(info: string): Promise<number[]> {
-    for (const [sign, warning] of infoWarnings) if (sign.test(info)) this.warnings.add(warning);
+  async #databases(info: string, wantsAll: boolean): Promise<number[]> {
+    for (const [sign, omission] of infoOmissions) if (sign.test(info)) this.omissions.add(omission);
     this.#mayHaveFieldTtls = info === '' || FIELD_TTLS.test(info);
     if (info === '')
       this.warnings.add(
@@ -141,8 +145,10 @@ export class Source {
         if (cursor !== '0' || names.length > 0) databases.push(database);
       } catch (error) {
         if (database === 0 || !(error instanceof Refusal)) throw error;
-        if (!/out of range|in cluster mode/.test(error.message))
-          this.warnings.add(`any databases from ${database} on were left out: ${error.message}`);
+        if (wantsAll && !/out of range|in cluster mode/.test(error.message))
+          this.omissions.add(
+            `any databases from ${database} on were left out: ${error.message}; ${RIGHTS_REMEDY}, or name one database in the URL`,
+          );
         break;
       }
     return databases;
