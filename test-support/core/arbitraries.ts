@@ -84,6 +84,7 @@ const expiry = fc.oneof(
   tagged('keep', {}),
   tagged('ttl', { ttlMs: uint }),
   tagged('initial-ttl', { ttlMs: uint }),
+  tagged('past-deadline', { ttlMs: uint, deadlineMs: uint }),
   tagged('lease', { lease: uint }),
 );
 const check = fc.oneof(

@@ -43,7 +43,12 @@ it('sends protocol 10 only the basic operations, wherever they are in a batch', 
     const known = ['put', 'cas', 'cas-version', 'delete', 'add', 'get', 'gets', 'scan'];
     const body = { type: 'group', forward: false, request } as const;
     expect(dialectOf(10).supports(body)).toBe(types.every((type) => known.includes(type)));
-    const steps = commands.map(unwrapped).flatMap((command) => (command.type === 'atomic' ? command.operations : []));
+    // A client restores a deadline only after a node has reported it, so that option is negotiated.
+    const steps = commands
+      .map(unwrapped)
+      .map((command) => (command.type === 'atomic' ? command.operations : []))
+      .filter((operations) => !operations.some((step) => step.expiry?.type === 'past-deadline'))
+      .flat();
     const hasNewerStep = steps.some(
       (step) =>
         step.type === 'expire' ||

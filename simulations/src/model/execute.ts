@@ -168,6 +168,7 @@ function operate(model: GroupModel, operation: TransactionOperation): void {
   if (!model.values.has(key)) return;
   model.dropStaleTimer(key);
   if (expiry.type === 'keep') return;
+  if (expiry.type === 'past-deadline') throw new Error('the model has no reverts');
   if (expiry.type !== 'initial-ttl') model.setLifetime(key, expiry);
   else if (isNew) model.setLifetime(key, { ...expiry, type: 'ttl' });
 }

@@ -1,4 +1,7 @@
-/** The dialect of client protocol 16, spoken by release 0.7. A node that joins with it supports cluster version 7. */
+/**
+ * The dialect of client protocol 16, spoken by release 0.7. It knows no deadlines in the history. A node that joins
+ * with it supports cluster version 7.
+ */
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 
 export const protocol16 = {
@@ -9,5 +12,5 @@ export const protocol16 = {
   upgradeRequest: (request: RequestBody): RequestBody =>
     request.type === 'check-in' ? { ...request, clusterVersionMax: 7 } : request,
 
-  downgradeReply: (reply: ReplyBody): ReplyBody => reply,
+  downgradeReply: (reply: ReplyBody): ReplyBody => (reply.type === 'history' ? { ...reply, logMs: undefined } : reply),
 };

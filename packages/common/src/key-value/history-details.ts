@@ -1,7 +1,13 @@
 /** The fields that a page of the history has from cluster version 4 on, with which a client can revert its changes. */
 import type { Reader, Writer } from '../encoding/codec.ts';
 import type { GroupId } from '../ids.ts';
-import { anyBytes, readExtendedBool, writeExtendedBool } from '../encoding/fields.ts';
+import {
+  anyBytes,
+  readExtendedBool,
+  readOptionalUint,
+  writeExtendedBool,
+  writeOptionalUint,
+} from '../encoding/fields.ts';
 import type { Version } from '../keys/records.ts';
 import { PAGE_KEYS_MAX } from './scan.ts';
 
@@ -25,6 +31,10 @@ export interface ChangeDetails {
   readonly wasAbsent: boolean;
   readonly expiry: PastExpiry;
   readonly previousExpiry: PastExpiry;
+  /** The log time at which the written value was to expire. Most changes before cluster version 8 lack both deadlines. */
+  readonly deadlineMs?: number | undefined;
+  /** The deadline that the previous value had when it was replaced, and so after any touch. */
+  readonly previousDeadlineMs?: number | undefined;
   /** The group that decided the change's transaction; 0 for the group that has the change. */
   readonly home: GroupId;
   /** The revision of that decision in the home group; 0 if the change was recorded before cluster version 4. */
@@ -85,6 +95,15 @@ export function readDetails(reader: Reader): ChangeDetails {
     home: reader.uint(),
     decidedAt: reader.uint(),
   };
+}
+
+export function writeDeadlines(writer: Writer, { deadlineMs, previousDeadlineMs }: ChangeDetails): void {
+  writeOptionalUint(writer, deadlineMs);
+  writeOptionalUint(writer, previousDeadlineMs);
+}
+
+export function readDeadlines(reader: Reader): Pick<ChangeDetails, 'deadlineMs' | 'previousDeadlineMs'> {
+  return { deadlineMs: readOptionalUint(reader), previousDeadlineMs: readOptionalUint(reader) };
 }
 
 /** @internal */

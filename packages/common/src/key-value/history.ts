@@ -1,5 +1,6 @@
 /** The query for a page of a group's past changes, and the commands that change how many of them the group keeps. */
 import type { Reader, Writer } from '../encoding/codec.ts';
+import { DecodeError } from '../encoding/codec.ts';
 import {
   HISTORY_AGE_MS_DEFAULT,
   HISTORY_AGE_MS_MAX,
@@ -22,7 +23,7 @@ import {
   writeOptionalUint,
 } from '../encoding/fields.ts';
 import type { ChangeDetails, HistoryReach } from './history-details.ts';
-import { readDetails, readReach, writeDetails, writeReach } from './history-details.ts';
+import { readDeadlines, readDetails, readReach, writeDeadlines, writeDetails, writeReach } from './history-details.ts';
 import type { Version, Versioned } from '../keys/records.ts';
 import { readFound, writeFound } from '../keys/records.ts';
 import { PAGE_KEYS_MAX } from './scan.ts';
@@ -80,6 +81,8 @@ export interface HistoryAnswer {
   readonly next: HistoryPosition | undefined;
   /** How far back the history is complete. Present if the query is detailed. Every change then has its details. */
   readonly reach?: HistoryReach | undefined;
+  /** The group's log time. A detailed page has it from cluster version 8 on. Without it, no deadlines are sent. */
+  readonly logMs?: number | undefined;
 }
 
 /** How much history a group keeps. @internal */
@@ -184,20 +187,35 @@ export function pastChangeBytes({ key, author, value, previous }: PastChange): n
   return CHANGE_HEAD_BYTES + key.length + author.length + (value?.length ?? 0) + (previous?.value.length ?? 0);
 }
 
+/** The flags that say which optional parts a page has. */
+const HAS_NEXT = 1;
+const HAS_DETAILS = 2;
+const HAS_DEADLINES = 4;
+
 export const historyAnswer: AnswerDefinition<HistoryAnswer> = {
-  write: (writer, { changes, next, reach }) => {
-    writeOptionalPosition(writer.list(changes, writeChange), next, reach !== undefined);
+  write: (writer, { changes, next, reach, logMs }) => {
+    const detail = logMs === undefined ? HAS_DETAILS : HAS_DETAILS | HAS_DEADLINES;
+    writer.list(changes, writeChange).u8((next ? HAS_NEXT : 0) | (reach ? detail : 0));
+    if (next !== undefined) writer.uint(next.segment).uint(next.offset);
     if (reach === undefined) return;
     writeReach(writer, reach);
     for (const { details } of changes) writeDetails(writer, details as ChangeDetails);
+    if (logMs === undefined) return;
+    writer.uint(logMs);
+    for (const { details } of changes) writeDeadlines(writer, details as ChangeDetails);
   },
   read: (reader) => {
     const changes = reader.list(PAGE_KEYS_MAX, readChange);
-    const [next, isDetailed] = readOptionalPosition(reader);
-    if (!isDetailed) return { type: 'history', changes, next };
+    const flags = reader.uint(HAS_NEXT | HAS_DETAILS | HAS_DEADLINES);
+    const next = flags & HAS_NEXT ? readPosition(reader) : undefined;
+    if (flags <= HAS_NEXT) return { type: 'history', changes, next };
+    if ((flags & HAS_DETAILS) === 0) throw new DecodeError('a page of the history has deadlines without details');
     const reach = readReach(reader);
     for (const change of changes) Object.assign(change, { details: readDetails(reader) });
-    return { type: 'history', changes, next, reach };
+    if ((flags & HAS_DEADLINES) === 0) return { type: 'history', changes, next, reach };
+    const logMs = reader.uint();
+    for (const { details } of changes) Object.assign(details as ChangeDetails, readDeadlines(reader));
+    return { type: 'history', changes, next, reach, logMs };
   },
   payloadBytes: ({ changes }) => changes.reduce((sum, change) => sum + pastChangeBytes(change), 0),
 };

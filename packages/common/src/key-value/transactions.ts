@@ -140,11 +140,19 @@ export const atomicCommand: CommandDefinition<AtomicCommand> = {
 
 export function newerOptionOf(command: Steps): Feature | undefined {
   const { operations } = command;
+  const newest = newestOptionOf(command);
+  if (newest !== undefined) return newest;
   if (operations.some(hasShortTtl)) return { clusterVersion: 4, displayName: `a TTL under ${KEY_TTL_MS_MIN} ms` };
   if (ordinaryExcess(command) !== undefined && namesHiddenKey(command))
     return { clusterVersion: SINCE.hiddenKeys, displayName: 'a large transaction', isNegotiated: true };
   const displayName = newerUseOf(operations.find(newerUseOf));
   return displayName === undefined ? undefined : { clusterVersion: 3, displayName };
+}
+
+/** The option, if any, that is newer than every kind of transaction. */
+export function newestOptionOf({ operations }: Steps): Feature | undefined {
+  if (!operations.some((step) => 'expiry' in step && step.expiry.type === 'past-deadline')) return undefined;
+  return { clusterVersion: SINCE.pastDeadlines, displayName: 'restoring a deadline', isNegotiated: true };
 }
 
 const VERSION_2_TTL_MS_MAX = 365 * 24 * 60 * 60 * 1000;

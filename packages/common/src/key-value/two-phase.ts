@@ -22,6 +22,7 @@ import type { Committed, Rejected, Steps } from './transactions.ts';
 import {
   groupsOfSteps,
   newerOptionOf,
+  newestOptionOf,
   readSteps,
   shareProblem,
   skipSteps,
@@ -196,7 +197,7 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
     ...stepsDefinition,
     ...feature,
     tag: 16,
-    newerOption: (command) => (command.yields ? NEWER_KIND : newerOptionOf(command)),
+    newerOption: (command) => (command.yields ? (newestOptionOf(command) ?? NEWER_KIND) : newerOptionOf(command)),
     write: (writer, command) => stepsDefinition.write(command.yields ? writer.uint(EXTENDED) : writer, command),
     read: (reader, key) => {
       const yields = reader.takeMarker(EXTENDED);

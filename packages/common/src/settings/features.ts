@@ -100,6 +100,9 @@ export const SINCE = {
   singleLeader: 7,
   /** A decision rides on the next frame, unless the follower has asked for it. */
   decisionRequests: 7,
+
+  /** The history records the deadlines of values, and a put can name the deadline that a revert restores. */
+  pastDeadlines: 8,
 } as const;
 
 /** @internal */

@@ -84,7 +84,8 @@ function withPrevious(change: PastChange, found: Previous): PastChange {
   const { details } = change;
   if (found === 'absent') return { ...change, details: details && { ...details, wasAbsent: true } };
   const previous = { version: found.version, value: copyBytes(found.value) };
-  return { ...change, previous, details: details && { ...details, previousExpiry: pastExpiryOf(found) } };
+  const lifetime = { previousExpiry: pastExpiryOf(found), previousDeadlineMs: found.deadlineMs };
+  return { ...change, previous, details: details && { ...details, ...lifetime } };
 }
 
 /**

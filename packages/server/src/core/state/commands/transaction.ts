@@ -206,6 +206,12 @@ class Transaction {
         const deadlineMs = this.#context.logMs + expiry.ttlMs;
         return supports(this.#context.header, 'undo') ? { deadlineMs, ttlMs: expiry.ttlMs } : { deadlineMs };
       }
+      case 'past-deadline': {
+        const { logMs } = this.#context;
+        // If the deadline has passed since the client read it, the key expires with the next entry.
+        const leftMs = Math.min(Math.max(1, expiry.deadlineMs - logMs), expiry.ttlMs);
+        return { deadlineMs: logMs + leftMs, ttlMs: expiry.ttlMs };
+      }
       case 'initial-ttl':
         return this.#lifetime(found === undefined ? { ...expiry, type: 'ttl' } : KEEP_EXPIRY, found);
       case 'lease':

@@ -7,7 +7,7 @@
  */
 import type { GroupId, Version } from '@kvorum/common';
 import type { Decision, HistoryPolicy } from '@kvorum/common/internal';
-import { isHidden, kindPrefixOf } from '@kvorum/common/internal';
+import { isHidden, kindPrefixOf, supports } from '@kvorum/common/internal';
 import type { EntryHeader } from '../batch.ts';
 import type { KeyRecord, Lifetime } from '../key-value/key-record.ts';
 import type { ApplyContext } from '../state-machine.ts';
@@ -21,6 +21,7 @@ import {
   PUT,
   voidRevision,
   writeAbsent,
+  writeDeadline,
   writeExpiry,
   writeOrigin,
   writePrevious,
@@ -187,7 +188,7 @@ export class HistoryRecorder {
       this.#table.previous.defer(this.#summary.openNumber, span.first, this.#deferredCount);
       this.#deferredCount += 1;
     }
-    if (lifetime !== undefined && timeline !== undefined) writeExpiry(open, lifetime);
+    if (lifetime !== undefined) this.#addLifetime(lifetime);
     open.u8(kind).uint(revision);
     open.uint(keyEnd - keyStart).part(key, keyStart, keyEnd);
     if (kind === PUT) open.uint(valueEnd - valueStart).part(value, valueStart, valueEnd);
@@ -240,9 +241,15 @@ export class HistoryRecorder {
     }
     this.#previousBytes += previous.value.length;
     if (start + previous.value.length > PREVIOUS_BYTES_MAX || (isLarge && timeline !== undefined)) return false;
-    if (timeline !== undefined) writeExpiry(open, previous);
+    this.#addLifetime(previous);
     writePrevious(open, previous);
     return true;
+  }
+
+  #addLifetime(lifetime: Lifetime): void {
+    const { open, header, timeline } = this.#summary;
+    if (timeline !== undefined) writeExpiry(open, lifetime);
+    if (supports(header, 'pastDeadlines')) writeDeadline(open, lifetime);
   }
 
   // ---- Intents ----

@@ -6,7 +6,7 @@
  *
  * Stored form (side record 13, from cluster version 3): the name is 2^53 - 1 minus the segment's number. The body has
  * the revision of the last change, and the items. An item begins with a tag. The tags from 10 to 13 need cluster
- * version 4.
+ * version 4, and tag 14 needs version 8.
  * - 0, 1, 2: a put, delete or expiry. An aborted change adds 16. An erased change adds 32, and its value and previous
  *   value are zeros.
  * - 8: the wall-clock time and the access token's name of the following changes.
@@ -15,6 +15,7 @@
  * - 11: like 10, for an intent: the time and the home's revision as `f64`, the home, and the access token's name.
  * - 12: the next change's key was absent.
  * - 13: the next item's value had a lease (1), an unknown TTL (2), or a TTL (its milliseconds plus 3).
+ * - 14: the deadline of the next item's value, in log time.
  */
 import type { GroupId, KeyRange, Version, Versioned } from '@kvorum/common';
 import { copyBytes, DecodeError, FRAME_BYTES_MAX, Reader, Writer } from '@kvorum/common';
@@ -39,6 +40,8 @@ const INTENT_ORIGIN = 0x0b;
 const ABSENT = 0x0c;
 /** Describes the value of the next item. */
 const EXPIRY = 0x0d;
+/** Like `EXPIRY`. It needs cluster version 8. */
+const DEADLINE = 0x0e;
 /** A flag that is added to the kind of a change whose intent was aborted. */
 const VOID = 0x10;
 /** The flag of a change whose values a purge has overwritten with zeros. It needs cluster version 4. */
@@ -106,6 +109,10 @@ export function writeExpiry(writer: Writer, lifetime: Lifetime): void {
   if (expiry !== undefined) writePastExpiry(writer.u8(EXPIRY), expiry);
 }
 
+export function writeDeadline(writer: Writer, { deadlineMs }: Lifetime): void {
+  if (deadlineMs !== undefined) writer.u8(DEADLINE).uint(deadlineMs);
+}
+
 export function writePrevious(writer: Writer, { version, value }: Versioned): void {
   writer.u8(PREVIOUS).uint(version).bytes(value);
 }
@@ -166,6 +173,8 @@ export class SegmentCursor {
   #deferredCount = 0;
   #expiry: PastExpiry;
   #previousExpiry: PastExpiry;
+  #deadlineMs: number | undefined;
+  #previousDeadlineMs: number | undefined;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
@@ -181,6 +190,8 @@ export class SegmentCursor {
       wasAbsent: this.#wasAbsent,
       expiry: this.#expiry,
       previousExpiry: this.#previousExpiry,
+      deadlineMs: this.#deadlineMs,
+      previousDeadlineMs: this.#previousDeadlineMs,
       home: this.#home,
       decidedAt: this.#isTimed ? this.revision : this.#decidedAt,
     };
@@ -199,9 +210,11 @@ export class SegmentCursor {
       if (tag === ORIGIN || tag === TIMED_ORIGIN || tag === INTENT_ORIGIN) this.#passOrigin(tag);
       else if (tag === ABSENT) this.#wasAbsent = true;
       else if (tag === EXPIRY) this.#expiry = readPastExpiry(reader);
+      else if (tag === DEADLINE) this.#deadlineMs = reader.uint();
       else if (tag === PREVIOUS) {
         this.#previousExpiry = this.#expiry;
-        this.#expiry = undefined;
+        this.#previousDeadlineMs = this.#deadlineMs;
+        this.#expiry = this.#deadlineMs = undefined;
         this.previousVersion = reader.uint();
         this.#previousAt = reader.offset;
         reader.skipBytes(FRAME_BYTES_MAX);
@@ -246,6 +259,7 @@ export class SegmentCursor {
     this.previousVersion = 0;
     this.#wasAbsent = false;
     this.#expiry = this.#previousExpiry = undefined;
+    this.#deadlineMs = this.#previousDeadlineMs = undefined;
   }
 
   #passOrigin(tag: number): void {

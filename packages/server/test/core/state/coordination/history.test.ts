@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import type { Command } from '@kvorum/common';
 import { bytesToMapKey, decodeChanges, Arena, keysWith, NO_EXPIRY } from '@kvorum/common';
 import type { HistoryQuery, PastChange } from '@kvorum/common/internal';
@@ -19,6 +20,7 @@ import {
   ttl,
 } from '@kvorum/test-support/core/rig';
 import { b, historyOf, put, remove, setHistory, text } from '@kvorum/test-support/core/values';
+import { fixturePath } from '@kvorum/test-support/fixture';
 import { runsOf } from '@kvorum/test-support/sample';
 import { decodeBatch, encodeBatch } from '../../../../src/core/state/batch.ts';
 import type { GroupHistory } from '../../../../src/core/state/history/group-history.ts';
@@ -146,6 +148,52 @@ it('keeps the previous values of the largest batch of a delete by prefix', () =>
   rig.run(setHistory({ prefixes: [b('app/')], purges: true }));
   rig.runAll([put('other', 'x'.repeat(30_000)), deleteRange('app/')]);
   expect(changesOf(rig).map(({ previous }) => previous?.value.length)).toEqual([1_048_576, 1_048_000, undefined]);
+});
+
+describe('deadlines', () => {
+  const detailed = historyOf('', undefined, { isDetailed: true });
+
+  /** Each key is written at log time 0. */
+  function replacing(clusterVersion: number): Rig {
+    const rig = new Rig();
+    rig.header = { ...HEADER, clusterVersion };
+    rig.runAll(['touched', 'persisted', 'overwritten', 'expired'].map((key) => putWith(key, ttl(900))));
+    rig.run(atomic([step.touch('touched', ttl(5000)), step.touch('persisted', NO_EXPIRY)]));
+    rig.runAll([remove('touched'), remove('persisted'), putWith('overwritten', ttl(7000))]);
+    rig.tick(1000);
+    return rig;
+  }
+  const openSegmentOf = (rig: Rig) => historyIn(rig).view.segment(historyIn(rig).view.openNumber)?.bytes ?? [];
+
+  it('are those that the values had when they were replaced, also after a restart', () => {
+    const changes = changesOf(replacing(8).reopen(), detailed).slice(0, 4);
+    expect(changes.map(({ key, details }) => [text(key), details?.previousDeadlineMs, details?.deadlineMs])).toEqual([
+      ['expired', 900, undefined],
+      ['overwritten', 900, 7000],
+      ['persisted', undefined, undefined],
+      ['touched', 5000, undefined],
+    ]);
+  });
+
+  it('are stored as in the fixture', () => {
+    const stored = readFileSync(fixturePath('history-deadlines.hex'), 'utf8').trim();
+    expect(Buffer.from(openSegmentOf(replacing(8))).toString('hex')).toBe(stored);
+  });
+
+  it('are neither stored nor reported before cluster version 8', () => {
+    const rig = replacing(7);
+    expect(changesOf(rig, detailed).filter(({ details }) => details?.deadlineMs)).toEqual([]);
+    expect(changesOf(rig, detailed)[0]?.details).toMatchObject({ previousExpiry: 900, previousDeadlineMs: undefined });
+    expect(rig.state.query(detailed)).not.toHaveProperty('logMs');
+  });
+
+  it('are restored exactly, but never beyond the TTL, and a passed one ends the key', () => {
+    const rig = replacing(8);
+    const until = (deadlineMs: number) => ({ type: 'past-deadline', deadlineMs, ttlMs: 9000 }) as const;
+    rig.runAll([putWith('ahead', until(5000)), putWith('far', until(1e9)), putWith('passed', until(900))]);
+    rig.tick(1);
+    expect(['ahead', 'far', 'passed'].map((key) => rig.ttl(key)?.expiresInMs)).toEqual([3999, 8999, undefined]);
+  });
 });
 
 describe('from cluster version 4', () => {
