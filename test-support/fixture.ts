@@ -1,6 +1,6 @@
 /** The stored fixtures of fixtures/README.md. */
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { cpSync, lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import * as tar from 'tar';
@@ -19,6 +19,11 @@ export function extract(name: string, directory: string): void {
 export function unpack(name: string, directory: string): Contents {
   extract(name, directory);
   return JSON.parse(readFileSync(path.join(directory, 'expected.json'), 'utf8')) as Contents;
+}
+
+/** Copies a data directory. `cpSync` refuses the sockets that a running or killed server has in it. */
+export function copyData(directory: string, copy: string): void {
+  cpSync(directory, copy, { recursive: true, filter: (file) => !lstatSync(file).isSocket() });
 }
 
 /** A hash of the names and contents of all files below the directory. */

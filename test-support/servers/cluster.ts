@@ -3,11 +3,11 @@
  *
  * State: its nodes by place, the bootstrap node first and spares last.
  */
-import { cpSync } from 'node:fs';
 import type { Client, ConnectOptions } from '@kvorum/client';
 import { connect } from '@kvorum/client';
 import type { Address } from '@kvorum/common';
 import { expect } from 'vitest';
+import { copyData } from '../fixture.ts';
 import type { Bench } from './bench.ts';
 import { freePort } from './bench.ts';
 import { HOST } from './platform.ts';
@@ -62,8 +62,7 @@ export class Cluster {
   /** A stopped cluster with the same ports and a copy of the data. This one must be stopped too. */
   copyTo(bench: Bench): Cluster {
     const copy = new Cluster(bench, this.ports, this.#options);
-    for (const [place, { directory }] of this.nodes.entries())
-      cpSync(directory, copy.node(place).directory, { recursive: true });
+    for (const [place, { directory }] of this.nodes.entries()) copyData(directory, copy.node(place).directory);
     return copy;
   }
 

@@ -200,3 +200,5 @@ export { type FeatureName, SINCE, supports } from './settings/features.ts';
 export { describeDamage, describeRebuild, isRebuildRecent, scrubStatusOf } from './status/scrub-status.ts';
 export { clientAdvice, inTermsOfFlags, inTermsOfOptions } from './errors/client-advice.ts';
 export { hideTokens } from './errors/hide-tokens.ts';
+export { isRunFolderName, RUN_FOLDER_PREFIX } from './transport/run-folder-name.ts';
+export { socketPath } from './transport/socket-path.ts';

@@ -7,7 +7,7 @@ import { statSync } from 'node:fs';
 import path from 'node:path';
 import type { GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { defaultLimits, hostsOf, METADATA_PROTOCOL } from '@kvorum/common';
-import { DirectoryInUse, lockInSystem, runningOwner } from '../adapters/storage/data-directory.ts';
+import { DirectoryInUse, isInUse, lockInSystem, runningOwner } from '../adapters/storage/directory-lock.ts';
 import { openRecords, openState } from '../adapters/storage/databases.ts';
 import { ERASED_LOG } from '../adapters/storage/erasure.ts';
 import { readDataFormat } from '../adapters/storage/format-file.ts';
@@ -180,6 +180,7 @@ function lockStopped(directory: string): () => void {
     );
   const pid = runningOwner(directory);
   if (pid !== undefined) throw inUse(`process ${pid}`);
+  if (isInUse(directory)) throw inUse('another process');
   try {
     return lockInSystem(directory);
   } catch (error) {

@@ -1,9 +1,20 @@
 /** Directories that cannot hold data: refused at once, by name, with what to do. */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { isLinux, isPosix } from '@kvorum/test-support/servers/platform';
 import { claimDirectory, DirectoryInUse, DirectoryUnusable } from '../../src/adapters/storage/data-directory.ts';
 
@@ -117,7 +128,9 @@ describe('a data directory is claimed', () => {
     const claimed = claimDirectory(directory);
     expect(statSync(path.join(base, 'a')).mode & 0o777).toBe(0o700);
     expect(statSync(directory).mode & 0o777).toBe(0o700);
-    expect(readdirSync(directory)).toEqual(['LOCK']);
+    const [runFolder = '', ...others] = readdirSync(directory).sort();
+    expect(others).toEqual(['LOCK']);
+    expect(statSync(path.join(directory, runFolder)).mode & 0o777).toBe(0o700);
     claimed.release();
     expect(readdirSync(directory)).toEqual([]);
   });
@@ -148,6 +161,48 @@ describe('a data directory is claimed', () => {
     expect(() => claimDirectory(base)).toThrow(DirectoryInUse);
     next.release();
     expect(readdirSync(base)).toEqual([]);
+  });
+});
+
+describe.runIf(isLinux).each([
+  ['short', 'data'],
+  ['too long for a socket', 'x'.repeat(120)],
+])('without flock, and with a path that is %s,', (_, name) => {
+  const UNSEEN = { pid: 2 ** 22 + 1, startedAt: '1' };
+  let directory: string;
+  let lock: string;
+  beforeEach(() => {
+    directory = path.join(base, name);
+    lock = path.join(directory, 'LOCK');
+    vi.stubEnv('PATH', base);
+    return () => void vi.unstubAllEnvs();
+  });
+
+  it('an owner in another container keeps the directory', () => {
+    const claimed = claimDirectory(directory);
+    writeFileSync(lock, JSON.stringify({ ...JSON.parse(readFileSync(lock, 'utf8')), ...UNSEEN }));
+    const before = readdirSync(directory);
+    expect(() => claimDirectory(directory)).toThrow('is in use by a process in another container');
+    expect(readdirSync(directory)).toEqual(before);
+    claimed.release();
+  });
+
+  it('a paused owner keeps the directory, and a killed one loses it with its socket', async () => {
+    const runFolder = '.run-abcdef';
+    mkdirSync(path.join(directory, runFolder), { recursive: true });
+    writeFileSync(lock, JSON.stringify({ ...UNSEEN, runFolder }));
+    const program = "require('node:net').createServer().listen({ path: 'lock', backlog: 1 }, () => console.log())";
+    const owner = spawn(process.execPath, ['-e', program], { cwd: path.join(directory, runFolder) });
+    onTestFinished(() => void owner.kill('SIGKILL'));
+    await once(owner.stdout, 'data');
+    owner.kill('SIGSTOP');
+    // The last of these finds the backlog full.
+    for (let claims = 0; claims < 3; claims += 1) expect(() => claimDirectory(directory)).toThrow(DirectoryInUse);
+
+    owner.kill('SIGKILL');
+    await once(owner, 'exit');
+    claimDirectory(directory).release();
+    expect(readdirSync(directory)).toEqual([]);
   });
 });
 

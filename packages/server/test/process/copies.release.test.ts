@@ -1,9 +1,10 @@
 /**
  * Copies of data directories, and nodes that move.
  */
-import { cpSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
+import { copyData } from '@kvorum/test-support/fixture';
 import { freePort, testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster, expectServing } from '@kvorum/test-support/servers/cluster';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
@@ -14,7 +15,7 @@ import { TestClient } from '@kvorum/test-support/servers/test-client';
 function pauseAndCopy(cluster: Cluster, place: number): string {
   const copy = cluster.bench.directory(`copy-${place}`);
   cluster.server(place).signal('SIGSTOP');
-  cpSync(cluster.node(place).directory, copy, { recursive: true });
+  copyData(cluster.node(place).directory, copy);
   rmSync(path.join(copy, 'LOCK'));
   return copy;
 }

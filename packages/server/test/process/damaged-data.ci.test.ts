@@ -2,9 +2,10 @@
  * Data that is damaged, or of another version: the node says so and stops, and changes nothing.
  */
 import { spawnSync } from 'node:child_process';
-import { chownSync, cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { chownSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { copyData } from '@kvorum/test-support/fixture';
 import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 import {
@@ -143,7 +144,7 @@ describe('damaged', () => {
     const foreign = await stoppedCluster(testBench(), 'SIGTERM');
     const { directory } = cluster.node(0);
     rmSync(path.join(directory, 'state'), { recursive: true });
-    cpSync(path.join(foreign.node(0).directory, 'state'), path.join(directory, 'state'), { recursive: true });
+    copyData(path.join(foreign.node(0).directory, 'state'), path.join(directory, 'state'));
     const server = await expectStop(cluster, directory);
     expect(server.output).toMatch(/the state in \S+ belongs to another node or another point in time/);
   });
@@ -180,7 +181,7 @@ describe('durable state that is lost', () => {
     };
     await writeAll(before);
     await three.server(2).end('SIGTERM');
-    cpSync(three.node(2).directory, bench.directory('older'), { recursive: true });
+    copyData(three.node(2).directory, bench.directory('older'));
     three.start(2);
     await three.healthy();
     await writeAll(after);
@@ -215,7 +216,7 @@ describe('durable state that is lost', () => {
   it('to a stale copy of the directory: the node learns so from a peer, recovers and votes again', async () => {
     const { cluster, client, directory, older } = stoppedThree();
     rmSync(directory, { recursive: true });
-    cpSync(older, directory, { recursive: true });
+    copyData(older, directory);
     cluster.startAll();
     await cluster
       .server(2)
@@ -251,7 +252,7 @@ describe('durable state that is lost', () => {
       const { cluster, client, directory } = stoppedThree();
       flipBitAt(path.join(directory, SEGMENT), after);
       const damaged = cluster.bench.directory('damaged');
-      cpSync(directory, damaged, { recursive: true });
+      copyData(directory, damaged);
       const stateAfterStart = async (): Promise<string> => {
         const server = cluster.start(2);
         await until('a start or a refusal', WAIT_MS_MAX, () => !server.alive || server.output.includes('is formed'));
@@ -263,7 +264,7 @@ describe('durable state that is lost', () => {
       let change = 0;
       for (change of changes) {
         rmSync(directory, { recursive: true });
-        cpSync(damaged, directory, { recursive: true });
+        copyData(damaged, directory);
         const { signal } = spawnSync(process.execPath, [
           ...killedAtChange(change),
           ...Release.current.server,
@@ -297,7 +298,7 @@ describe('durable state that is lost', () => {
       await expectVote(cluster, client);
       await cluster.server(2).end('SIGTERM');
       rmSync(directory, { recursive: true });
-      cpSync(older, directory, { recursive: true });
+      copyData(older, directory);
       const lost = cluster.start(2);
       await until('its removal', WAIT_MS_MAX, async () => (await lost.status()).state === 'removed');
     },
@@ -309,7 +310,7 @@ describe('durable state that is lost', () => {
     async () => {
       const { cluster, client, directory, older } = stoppedThree();
       rmSync(directory, { recursive: true });
-      cpSync(older, directory, { recursive: true });
+      copyData(older, directory);
       const other = cluster.node(1).directory;
       flipBitAt(path.join(other, SEGMENT), after);
       repair(other);

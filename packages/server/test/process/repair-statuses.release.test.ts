@@ -1,8 +1,9 @@
 /** Fails each write of `kvorum server repair`, and compares the exit status with the data directory. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
+import { copyData } from '@kvorum/test-support/fixture';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { preload } from '@kvorum/test-support/servers/planted';
@@ -36,7 +37,7 @@ test('a repair that fails after it began exits with 4, and can be repeated', { t
   const statuses = new Set<number | null>();
   for (let write = 1; !statuses.has(0); write += 1) {
     const directory = bench.directory(`copy-${write}`);
-    cpSync(cluster.node(2).directory, directory, { recursive: true });
+    copyData(cluster.node(2).directory, directory);
     const { status, stderr } = repair(directory, write);
     statuses.add(status);
     if (status === 1) {

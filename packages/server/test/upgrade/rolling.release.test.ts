@@ -1,9 +1,10 @@
 /**
  * The procedure of docs/operations/upgrades.md, on real servers and clients of this checkout and of earlier releases.
  */
-import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
+import { copyData } from '@kvorum/test-support/fixture';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
@@ -170,7 +171,7 @@ it('finalizes only with every member up, and refuses the binary of 0.2 afterward
   expect(refused.output).toMatch(/cannot reach n\d; start every member/);
   expect(formats(cluster)).toEqual([5, 5, 5]);
   const copy = cluster.bench.directory('before-finalize');
-  cpSync(cluster.node(2).directory, copy, { recursive: true });
+  copyData(cluster.node(2).directory, copy);
   await restart(cluster, 2, current);
   const finalized = await v02.kvorum('cluster', 'finalize', '-s', seed(cluster));
   expect(finalized).toEqual({ status: 0, output: 'OK the cluster version is now 8\n' });

@@ -1,24 +1,9 @@
-/**
- * A node's data directory, owned by one process at a time: a lock file names the owner. A lock whose owner is gone,
- * after a crash for instance, is taken over. An owner whose process is not visible, as in another container, is
- * protected by a `flock` on the directory.
- */
-import { spawnSync } from 'node:child_process';
-import { randomUUID } from 'node:crypto';
-import {
-  closeSync,
-  linkSync,
-  openSync,
-  readFileSync,
-  realpathSync,
-  renameSync,
-  statSync,
-  unlinkSync,
-  writeFileSync,
-} from 'node:fs';
+/** A node's data directory, which one process owns at a time. Explains why a directory cannot be used. */
+import { realpathSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { START_BYTES } from './ballast.ts';
-import { isOutOfDescriptors } from './descriptors.ts';
+import type { DirectoryLock } from './directory-lock.ts';
+import { DirectoryInUse, isInUse, lockDirectory, lockInSystem, runningOwner } from './directory-lock.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { refuseOtherFormats } from './format-file.ts';
 import { SpaceMeter } from './free-space.ts';
@@ -26,22 +11,9 @@ import { makeIgnoredDirectory } from './ignored-directory.ts';
 import { elsewhere } from './other-directory.ts';
 import { removeSpareFiles } from './start-space.ts';
 import { makeDirectory } from './sync-directory.ts';
-import { isOutOfSpace, systemErrorOf } from './system-error.ts';
+import { systemErrorOf } from './system-error.ts';
 
-export { DirectoryUnusable };
-
-/** Another process is using the directory. */
-export class DirectoryInUse extends Error {
-  override readonly name = 'DirectoryInUse';
-}
-
-interface Owner {
-  readonly pid: number;
-  /**
-   * Distinguishes the process from a later one with the same pid. Empty where the system does not report a start time.
-   */
-  readonly startedAt: string;
-}
+export { DirectoryInUse, DirectoryUnusable, runningOwner };
 
 export interface DataDirectory {
   readonly path: string;
@@ -60,11 +32,11 @@ export function claimDirectory(directory: string): DataDirectory {
  *
  * @internal
  */
-export function claimIgnoredDirectory(directory: string, note?: object): DataDirectory {
+export function claimIgnoredDirectory(directory: string, note?: object): DataDirectory & DirectoryLock {
   return claim(directory, makeIgnoredDirectory, note);
 }
 
-function claim(directory: string, make: (directory: string) => void, note: object = {}): DataDirectory {
+function claim(directory: string, make: (directory: string) => void, note: object = {}): DataDirectory & DirectoryLock {
   try {
     checkPath(directory);
     make(directory);
@@ -73,14 +45,15 @@ function claim(directory: string, make: (directory: string) => void, note: objec
     const unlockInSystem = lockInSystem(directory);
     try {
       checkRoom(directory);
-      const release = lockDirectory(directory, note);
+      const lock = lockDirectory(directory, note);
       let isReleased = false;
       return {
         path: directory,
+        runFolder: lock.runFolder,
         release: () => {
           if (isReleased) return;
           isReleased = true;
-          release();
+          lock.release();
           unlockInSystem();
         },
       };
@@ -126,7 +99,7 @@ function isThere(file: string): boolean {
 const FREE_BYTES_MIN = 1024 * 1024;
 
 function checkRoom(directory: string): void {
-  if (freeBytesIn(directory) >= FREE_BYTES_MIN || runningOwner(directory) !== undefined) return;
+  if (freeBytesIn(directory) >= FREE_BYTES_MIN || isInUse(directory)) return;
   removeSpareFiles(directory);
   const freeBytes = freeBytesIn(directory);
   // A node with data has its WAL already, and needs less.
@@ -170,175 +143,4 @@ function describeFault(directory: string, error: NodeJS.ErrnoException): string 
 function unusable(directory: string, reason: string, remedy?: string): string {
   const advice = remedy === undefined ? elsewhere(directory) : `${remedy}, or ${elsewhere(directory)}`;
   return `the data directory ${directory} cannot be used: ${reason}; ${advice}`;
-}
-
-/** The exit status of `flock` when another process holds the lock. */
-const LOCKED = 1;
-
-/**
- * Locks the directory until the returned function is called, or the process ends. Only on Linux, and only with the
- * program `flock`; elsewhere the lock file is the only lock.
- */
-export function lockInSystem(directory: string): () => void {
-  if (process.platform !== 'linux') return () => undefined;
-  const descriptor = openSync(directory, 'r');
-  // The lock belongs to the descriptor that was opened here, so it outlives the `flock` program.
-  const { status, error } = spawnSync('flock', ['-x', '-n', '3'], {
-    stdio: ['ignore', 'ignore', 'ignore', descriptor],
-  });
-  if (status !== LOCKED && !isOutOfDescriptors(error)) return () => closeSync(descriptor);
-  closeSync(descriptor);
-  if (error !== undefined) throw error;
-  const owner = readLock(path.join(directory, 'LOCK'));
-  if (owner === undefined) throw new DirectoryInUse(beingClaimed(directory));
-  throw inUse(directory, isRunning(owner) ? `process ${owner.pid}` : 'a process in another container');
-}
-
-/** Returns a function that releases the lock. */
-function lockDirectory(directory: string, note: object): () => void {
-  const lock = path.join(directory, 'LOCK');
-  const own = path.join(directory, `LOCK.${process.pid}.${randomUUID()}`);
-  const content = JSON.stringify({ pid: process.pid, startedAt: startOf(process.pid), ...note } satisfies Owner);
-  try {
-    writeMakingRoom(directory, () => writeFileSync(own, content));
-    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-      if (link(own, lock)) return () => releaseLock(lock, content);
-      const owner = readLock(lock);
-      if (owner === undefined) continue;
-      if (isRunning(owner)) throw inUse(directory, `process ${owner.pid}`, ifPidWasReused(lock, owner) + IF_COPIED);
-      removeStale(lock, owner);
-    }
-  } finally {
-    removeIfThere(own);
-  }
-  throw new DirectoryInUse(beingClaimed(directory));
-}
-
-/**
- * Writes, and retries without the spare files if space runs out. A quota is invisible to `checkRoom`, and shows only
- * when a write fails.
- */
-function writeMakingRoom(directory: string, write: () => void): void {
-  try {
-    write();
-  } catch (error) {
-    if (!isOutOfSpace(error) || runningOwner(directory) !== undefined) throw error;
-    removeSpareFiles(directory);
-    write();
-  }
-}
-
-function beingClaimed(directory: string): string {
-  return `the data directory ${directory} is being claimed by another process`;
-}
-
-const ATTEMPTS_MAX = 10;
-
-/** Creates the lock file atomically, with its content. Returns false if it exists. */
-function link(own: string, lock: string): boolean {
-  try {
-    linkSync(own, lock);
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
-    throw error;
-  }
-}
-
-/** Removes a stale lock file, and restores it if another process replaced it with a live one meanwhile. */
-function removeStale(lock: string, stale: Owner): void {
-  const aside = `${lock}.${process.pid}.${randomUUID()}`;
-  try {
-    renameSync(lock, aside);
-  } catch {
-    // Another process has removed it.
-    return;
-  }
-  const moved = readLock(aside);
-  if (moved !== undefined && JSON.stringify(moved) !== JSON.stringify(stale)) link(aside, lock);
-  removeIfThere(aside);
-}
-
-/** Removes the lock file, if it still belongs to this process. */
-function releaseLock(lock: string, content: string): void {
-  try {
-    if (readFileSync(lock, 'utf8') === content) unlinkSync(lock);
-  } catch {
-    // It is gone already.
-  }
-}
-
-/** Equivalent to `rmSync` with `force`, whose implementation is slow to load at startup. */
-function removeIfThere(file: string): void {
-  try {
-    unlinkSync(file);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-  }
-}
-
-/** A copy of a running node's directory includes its lock file. */
-const IF_COPIED = '. If this is a copy of its directory, restore a backup into a new cluster instead';
-
-function inUse(directory: string, owner: string, hint = ''): DirectoryInUse {
-  return new DirectoryInUse(
-    `the data directory ${directory} is in use by ${owner}; stop that one first, or choose another --data-dir${hint}`,
-  );
-}
-
-/** Without a start time, a process that got the pid of a crashed server looks like that server. */
-function ifPidWasReused(lock: string, { pid, startedAt }: Owner): string {
-  return startedAt === '' ? `. If process ${pid} is not a Kvorum server, delete ${lock}` : '';
-}
-
-/** Returns undefined if the lock file cannot be read. A malformed file yields pid 0, which never counts as running. */
-function readLock(lock: string): Owner | undefined {
-  let content: string;
-  try {
-    content = readFileSync(lock, 'utf8');
-  } catch (error) {
-    if (isOutOfDescriptors(error)) throw error;
-    return undefined;
-  }
-  try {
-    const owner = JSON.parse(content) as Partial<Owner> | null;
-    return { pid: Number(owner?.pid ?? 0) || 0, startedAt: owner?.startedAt ?? '' };
-  } catch {
-    return { pid: 0, startedAt: '' };
-  }
-}
-
-/** Returns the pid of the process that holds the directory's lock, if that process is visible from here. */
-export function runningOwner(directory: string): number | undefined {
-  const owner = readLock(path.join(directory, 'LOCK'));
-  return owner !== undefined && isRunning(owner) ? owner.pid : undefined;
-}
-
-function isRunning(owner: Owner): boolean {
-  if (owner.pid === 0) return false;
-  try {
-    process.kill(owner.pid, 0);
-  } catch (error) {
-    // EPERM means that the process exists, but may not be signalled.
-    if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false;
-  }
-  return owner.startedAt === startOf(owner.pid);
-}
-
-/** The state of a process that has ended, but has not been reaped. */
-const ZOMBIE = 'Z';
-
-/**
- * Returns the process's start time in clock ticks since boot, or 'dead' for a zombie (Linux, proc(5) fields 22 and 3).
- */
-function startOf(pid: number): string {
-  if (process.platform !== 'linux') return '';
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    const [state, ...fields] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    return state === ZOMBIE ? 'dead' : (fields[18] ?? '');
-  } catch (error) {
-    if (isOutOfDescriptors(error)) throw error;
-    return '';
-  }
 }
