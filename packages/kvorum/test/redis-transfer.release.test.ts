@@ -180,6 +180,20 @@ it('keeps the old value, names the key and exits with 3 if any line of its pages
   expect(await redis.pipeline(words('llen list, exists renamed'))).toEqual([':60\r\n', ':0\r\n']);
 });
 
+it('imports a large collection until its deadline, and none of its pages afterwards', async () => {
+  const [source, target] = await Promise.all([startRedis(2), startRedis(2)]);
+  await source.redis.pipeline([
+    ['rpush', 'list', ...items(100, 100)],
+    ['expire', 'list', 7200],
+  ]);
+  const { out } = await source.run(['export']);
+  const endingIn = (ms: number) => out.replace(/(?<="expiresAtMs":)\d+/, String(Date.now() + ms));
+  expect(await target.run(['import', '-'], endingIn(-1000))).toMatchObject({ status: 0 });
+  expect([await target.client.count(), await target.countOf('attachment')]).toEqual([0, 0]);
+  await target.run(['import', '-'], endingIn(3_600_000));
+  expect((await target.client.ttl('list')).expiresInMs).toBeCloseTo(3_600_000, -6);
+});
+
 it('keeps the old value if a quota stops the import among the pages of a collection', async () => {
   const { client, redis, run } = await startRedis(2);
   await redis.pipeline([1, 2].map(() => ['rpush', 'list', ...items(700, 1000)]));

@@ -15,6 +15,15 @@ import { isRedisUrl } from '../arguments/redis-url.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
 
+const FILE_FLAGS = [
+  '--format',
+  '--key-column',
+  '--value-column',
+  '--no-header',
+  '--restart-ttls',
+  '--leased-as-permanent',
+];
+
 const exportCommand = defineCommand({
   name: 'export',
   section: sections.data,
@@ -26,7 +35,7 @@ const exportCommand = defineCommand({
     'To write a file:',
     '  kvorum client export user: > users.jsonl',
     '',
-    'Binary keys and values are base64. A key keeps the TTL that it has left.',
+    'Binary keys and values are base64. A key with a TTL keeps its deadline.',
     'Keys with a lease are left out. Without --snapshot, writes made while',
     'the export runs may appear in it. --timeout applies to each request.',
   ],
@@ -49,6 +58,7 @@ const importCommand = defineCommand({
     { name: '--key-column', value: 'COLUMN', summary: 'name or number of the CSV column with the keys' },
     { name: '--value-column', value: 'COLUMN', summary: 'name or number of the CSV column with the values' },
     { name: '--no-header', summary: 'the first CSV row is data' },
+    { name: '--restart-ttls', summary: 'count TTLs from now, not from the export' },
     { name: '--leased-as-permanent', summary: 'import keys with a lease, which then never expire' },
     { name: '--one-shard', summary: "copy only the URL's shard of a Redis Cluster" },
     { name: '--all-shards', summary: 'copy every shard (the default)' },
@@ -83,7 +93,7 @@ async function runImport(args: ImportCommand & CommonArguments, context: Command
 }
 
 function parseImport({ flags }: Given, file: Word): ImportCommand {
-  for (const flag of ['--format', '--key-column', '--value-column', '--no-header', '--leased-as-permanent'])
+  for (const flag of FILE_FLAGS)
     if (flags.has(flag) && isRedisUrl(fileNameOf(file))) throw new UsageError(`${flag} applies only to a file`);
   atMostOne(flags, ['--one-shard', '--all-shards']);
   const named = flags.get('--format')?.text;
@@ -97,6 +107,7 @@ function parseImport({ flags }: Given, file: Word): ImportCommand {
     keyPrefix: flags.get('--prefix')?.bytes ?? new Uint8Array(),
     overwrite: flags.has('--overwrite'),
     dryRun: flags.has('--dry-run'),
+    restartTtls: flags.has('--restart-ttls'),
     oneShard: flags.has('--one-shard'),
     leasedAsPermanent: flags.has('--leased-as-permanent'),
     format,

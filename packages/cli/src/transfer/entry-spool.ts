@@ -2,8 +2,8 @@
  * Holds the checked entries of an import until they are written. The input is parsed once, so a pipe works like a file,
  * and a file that changes meanwhile does no harm.
  *
- * State: blocks of entries, all but the last in a temporary file. An entry is its line and TTL (48 bits each), the
- * lengths of its key (16 bits) and value (32 bits), whether it is a void link (8 bits), the key and the value.
+ * State: blocks of entries, all but the last in a temporary file. An entry is the lengths of its key (16 bits) and
+ * value (32 bits), whether it is a void link (8 bits), its line, TTL and deadline (a double each), the key and the value.
  */
 import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
@@ -11,12 +11,13 @@ import type { Bytes } from '@kvorum/client';
 import { defaultLimits } from '@kvorum/common';
 import { hasRedisFormat3, isHidden, isOfKind, limitsFor, withoutAlias } from '@kvorum/common/internal';
 import { failToSpool, openSpoolFile } from '../scratch/spool.ts';
+import { hasTtl } from './entry-expiry.ts';
 import type { Entry } from './entry.ts';
 import { BadInput, quote } from './entry.ts';
 import { withPrefixedOwner } from './redis/key-prefix.ts';
 
 const BLOCK_BYTES = 256 * 1024;
-const HEAD_BYTES = 19;
+const HEAD_BYTES = 31;
 const NO_PREFIX = new Uint8Array();
 
 export interface SpooledEntry extends Required<Entry<Buffer>> {
@@ -53,7 +54,14 @@ export class EntrySpool {
 
   /** Throws a BadInput for an entry that no cluster would accept. */
   readonly add = (entry: Entry): void => {
-    const { line, key, value, ttlMs, isVoid = false } = withPrefixedOwner(this.#prefix, withoutAliases(entry));
+    const {
+      line,
+      key,
+      value,
+      ttlMs,
+      expiresAtMs,
+      isVoid = false,
+    } = withPrefixedOwner(this.#prefix, withoutAliases(entry));
     const isHiddenKey = typeof key !== 'string' && isHidden(key);
     const prefix = isHiddenKey ? NO_PREFIX : this.#prefix;
     const { keyBytesMax, valueBytesMax } = typeof key === 'string' ? defaultLimits : limitsFor(key, defaultLimits);
@@ -77,15 +85,16 @@ export class EntrySpool {
       this.#used = 0;
     }
     const block = this.#block;
-    let at = block.writeUIntLE(line, this.#used, 6);
-    at = block.writeUIntLE(ttlMs ?? 0, at, 6);
-    at = block.writeUInt16LE(keyBytes, at);
+    let at = block.writeUInt16LE(keyBytes, this.#used);
     at = block.writeUInt32LE(valueBytes, at);
     at = block.writeUInt8(Number(isVoid), at);
+    at = block.writeDoubleLE(line, at);
+    at = block.writeDoubleLE(ttlMs ?? 0, at);
+    at = block.writeDoubleLE(expiresAtMs ?? 0, at);
     put(block, at, prefix);
     put(block, at + prefix.length, key);
     put(block, at + keyBytes, value);
-    if (ttlMs !== undefined) this.#keyWithTtl ??= block.subarray(at, at + keyBytes);
+    if (hasTtl(entry)) this.#keyWithTtl ??= block.subarray(at, at + keyBytes);
     // Redis data is recognized by bytes that no text has.
     if (typeof key !== 'string' || typeof value !== 'string')
       this.hasRedisFormat3 ||= hasRedisFormat3(
@@ -165,19 +174,20 @@ function put(block: Buffer, at: number, data: Bytes): void {
 }
 
 function sizeAt(block: Buffer, at: number): number {
-  return HEAD_BYTES + block.readUInt16LE(at + 12) + block.readUInt32LE(at + 14);
+  return HEAD_BYTES + block.readUInt16LE(at) + block.readUInt32LE(at + 2);
 }
 
 function entriesOf(block: Buffer, blockPosition: number): SpooledEntry[] {
   const entries: SpooledEntry[] = [];
   for (let at = 0; at < block.length;) {
-    const keyEnd = at + HEAD_BYTES + block.readUInt16LE(at + 12);
+    const keyEnd = at + HEAD_BYTES + block.readUInt16LE(at);
     const end = at + sizeAt(block, at);
     entries.push({
       position: blockPosition + at,
-      isVoid: block[at + 18] === 1,
-      line: block.readUIntLE(at, 6),
-      ttlMs: block.readUIntLE(at + 6, 6) || undefined,
+      isVoid: block[at + 6] === 1,
+      line: block.readDoubleLE(at + 7),
+      ttlMs: block.readDoubleLE(at + 15) || undefined,
+      expiresAtMs: block.readDoubleLE(at + 23) || undefined,
       key: block.subarray(at + HEAD_BYTES, keyEnd),
       value: block.subarray(keyEnd, end),
     });

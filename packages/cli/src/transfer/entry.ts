@@ -12,6 +12,8 @@ export interface Entry<Data extends Bytes = Bytes> {
   readonly key: Data;
   readonly value: Data;
   readonly ttlMs: number | undefined;
+  /** When the TTL ends, in milliseconds since the Unix epoch. */
+  readonly expiresAtMs?: number | undefined;
   /** Whether the value is a link that had no pages in the exported cluster. */
   readonly isVoid?: boolean;
 }
@@ -49,7 +51,7 @@ export class BadInput extends Error {
 export const ENTRY_TEXT_MAX = 7 * defaultLimits.valueBytesMax;
 
 /** The optional fields of a JSON record, which a table may have as columns. */
-export const optionalFields = ['keyEncoding', 'encoding', 'ttlMs', 'ttlSeconds', 'ttl'] as const;
+export const optionalFields = ['keyEncoding', 'encoding', 'ttlMs', 'ttlSeconds', 'ttl', 'expiresAtMs'] as const;
 
 export type Fields = Record<'key' | 'value', string> & {
   [Name in (typeof optionalFields)[number]]?: string | undefined;
@@ -62,6 +64,7 @@ export function entryOf(line: number, fields: Fields): Entry {
     key: decode(line, 'key', key, fields.keyEncoding),
     value: decode(line, 'value', value, fields.encoding),
     ttlMs: ttlOf(line, fields),
+    expiresAtMs: deadlineOf(line, fields),
   };
 }
 
@@ -90,9 +93,30 @@ function ttlOf(line: number, { ttlMs, ttlSeconds, ttl }: Fields): number | undef
   const text = (ttlMs || ttlSeconds)?.trim();
   // Redis reports -1 for a key that does not expire.
   if (!text || text === '-1') return undefined;
-  const ms = /^\d+(?:\.0)?$/.test(text) ? Number(text) * (ttlMs ? 1 : 1000) : NaN;
+  const ms = wholeNumberOf(text) * (ttlMs ? 1 : 1000);
   if (ms >= KEY_TTL_MS_MIN && ms <= KEY_TTL_MS_MAX) return ms;
   throw new BadInput(line, `the TTL ${quote(text)} is not a whole number, from ${KEY_TTL_MS_MIN} ms to 10,000 years`);
+}
+
+/** A smaller number is a time in seconds or a duration, and would make its key count as expired. */
+const DEADLINE_MS_MIN = Date.UTC(2001, 0);
+/** A larger number is a time in microseconds. */
+const DEADLINE_MS_MAX = Date.UTC(20_000, 0);
+
+function deadlineOf(line: number, { expiresAtMs }: Fields): number | undefined {
+  const text = expiresAtMs?.trim();
+  if (!text || text === '-1') return undefined;
+  const ms = wholeNumberOf(text);
+  if (ms >= DEADLINE_MS_MIN && ms <= DEADLINE_MS_MAX) return ms;
+  throw new BadInput(
+    line,
+    `"expiresAtMs" is ${quote(text)}; give whole milliseconds since 1970, such as 1798761600000`,
+  );
+}
+
+/** Returns NaN for any other text. */
+function wholeNumberOf(text: string): number {
+  return /^\d+(?:\.0)?$/.test(text) ? Number(text) : NaN;
 }
 
 const QUOTED_BYTES_MAX = 80;

@@ -6,7 +6,7 @@
 import type { RangeOptions, ScanResult } from '@kvorum/client';
 import type { WholeResult } from '@kvorum/client/internal';
 import { scanWholeOf } from '@kvorum/client/internal';
-import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
 import { inTermsOfFlags, isOfKind, linkOf } from '@kvorum/common/internal';
 import { counted } from '../text/counted.ts';
 import type { CommandContext } from '../command.ts';
@@ -18,6 +18,7 @@ import { bytesToJson } from '../text/show-bytes.ts';
 import { isTerminal } from '../text/style.ts';
 import { toJsonLine } from '../text/terminal-text.ts';
 import { isEncodedText } from './base64-evidence.ts';
+import { withinTtlLimits } from './entry-expiry.ts';
 import { relativeTo } from './redis/key-prefix.ts';
 
 const BATCH_KEYS_MAX = 500;
@@ -34,6 +35,8 @@ export async function exportKeys({ prefix, snapshot }: ExportCommand, context: C
   const { client, namespace, output, signal, timeoutMs, isJson } = context;
   let [exported, leased] = [0, 0];
   let hasTtls = true;
+  /** The time at which the snapshot's first key arrived. All TTLs of a snapshot count from its instant. */
+  let snapshotMs: number | undefined;
 
   /**
    * Adds a key's TTL or lease. Only a snapshot has lifetimes. Otherwise each is read separately, and belongs to the
@@ -68,21 +71,27 @@ export async function exportKeys({ prefix, snapshot }: ExportCommand, context: C
     const { lease, expiresInMs } = found?.lifetime ?? {};
     if (lease !== undefined) leased += 1;
     if (found === undefined || lease !== undefined || expiresInMs === 0) return '';
-    const ttlMs = expiresInMs && Math.min(Math.max(expiresInMs, KEY_TTL_MS_MIN), KEY_TTL_MS_MAX);
+    const ttlMs = expiresInMs && withinTtlLimits(expiresInMs);
+    const expiresAtMs = expiresInMs && (snapshotMs ?? Date.now()) + expiresInMs;
     exported += 1;
     const { key, value } = relativeTo(namespace, { key: scanned.key, value: found.value });
     const record = { ...bytesToJson('key', key), ...bytesToJson('value', value) };
     // Without this member, `import` could not tell the line from one that was cut out of the output of etcd or Consul.
     const isAmbiguous = [record['key'], record['value']].some((text = '') => isEncodedText(text));
     const command = isAmbiguous && !record['encoding'] && !record['keyEncoding'] ? 'export' : undefined;
-    return `${toJsonLine({ ...record, ttlMs, command, found: scanned.isVoid ? false : undefined })}\n`;
+    return `${toJsonLine({ ...record, ttlMs, expiresAtMs, command, found: scanned.isVoid ? false : undefined })}\n`;
+  }
+
+  async function* scan(): AsyncIterable<ScanResult> {
+    for await (const entry of scanWholeOf(client, { ...rangeOf(namespace, prefix), snapshot, signal, timeoutMs })) {
+      if (snapshot) snapshotMs ??= Date.now();
+      yield entry;
+    }
   }
 
   try {
     await layoutOf(context);
-    for await (const batch of inBatches(
-      scanWholeOf(client, { ...rangeOf(namespace, prefix), snapshot, signal, timeoutMs }),
-    )) {
+    for await (const batch of inBatches(scan())) {
       output.writeData((await Promise.all(batch.map(lineOf))).join(''));
       if (!(await isWritten(context))) throw new KvorumError('cancelled', 'the export was cancelled');
     }

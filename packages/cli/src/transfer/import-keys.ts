@@ -14,8 +14,9 @@ import type { Report } from '../output/report.ts';
 import { bytesToJson } from '../text/show-bytes.ts';
 import { UsageError } from '../text/words.ts';
 import { asPartialWrite } from '../process/partial-write.ts';
+import { withRestartedTtl } from './entry-expiry.ts';
 import { EntrySpool } from './entry-spool.ts';
-import type { Findings } from './entry.ts';
+import type { Entry, Findings } from './entry.ts';
 import { BadInput, quote } from './entry.ts';
 import { findDuplicates } from './find-duplicates.ts';
 import { relativeKey } from './redis/key-prefix.ts';
@@ -74,10 +75,23 @@ async function check(command: ImportCommand, spool: EntrySpool, context: Command
     context.onProgress(`import: checked ${counted(spool.count, 'key')}`);
     return spool.flush();
   };
-  const parsed = await readEntries(readOnce(command.file, context), command, { add: spool.add, flush });
-  const duplicates = await findDuplicates(spool, DUPLICATES_NAMED_MAX + 1, context.signal);
+  let undated = 0;
+  const add = (entry: Entry): void => {
+    if (entry.ttlMs !== undefined && entry.expiresAtMs === undefined) undated += 1;
+    spool.add(command.restartTtls ? withRestartedTtl(entry) : entry);
+  };
+  const parsed = await readEntries(readOnce(command.file, context), command, { add, flush });
+  await refuseDuplicates(command, spool, context.signal);
+  // Only JSON Lines can be an export of format 1, whose TTLs were running when it was written.
+  if (undated === 0 || command.restartTtls || parsed.format !== 'jsonl') return parsed;
+  const warning = `the file has no deadline for ${counted(undated, 'key')} with a TTL, which therefore counts from now`;
+  return { ...parsed, warnings: [...parsed.warnings, warning] };
+}
+
+async function refuseDuplicates(command: ImportCommand, spool: EntrySpool, signal: AbortSignal): Promise<void> {
+  const duplicates = await findDuplicates(spool, DUPLICATES_NAMED_MAX + 1, signal);
   const [first] = duplicates;
-  if (first === undefined) return parsed;
+  if (first === undefined) return;
   const named = duplicates
     .slice(0, DUPLICATES_NAMED_MAX)
     .map(({ key, lines }) => `${quote(relativeKey(command.keyPrefix, key))} (lines ${lines.join(' and ')})`);
@@ -123,7 +137,7 @@ export function report(
   fromRedis?: Readonly<Record<'leftOut' | 'gone' | 'changed', number>>,
 ): Report {
   const { leftOut = tally.missing.length + leased, changed = 0 } = fromRedis ?? {};
-  const { written, unchanged, kept, keptNames, replaced, unusedTtls } = tally;
+  const { written, unchanged, kept, keptNames, replaced, expired, unusedTtls } = tally;
   const keys = tally.done + leased;
   const skipped = kept + tally.missing.length + tally.omitted + leased;
   const isExact = kept + leftOut + changed + omissions.length === 0;
@@ -132,13 +146,21 @@ export function report(
     ...(replaced > 0 ? [`${replaced} of them overwritten`] : []),
     ...(unchanged > 0 ? [`${unchanged} unchanged`] : []),
     ...(kept > 0 ? [`${skipped - leased} skipped`] : []),
+    ...(expired > 0 ? [`${expired} expired`] : []),
     ...(leftOut > 0 ? [`${leftOut} left out`] : []),
     ...(changed > 0 ? [`${changed} changed at the source`] : []),
   ];
   const names = `${keptNames.join(', ')}${kept > keptNames.length ? ' and more' : ''}`;
   const conflict = `${kept === 1 ? '1 key exists' : `${kept} keys exist`} with another value: ${names}; --overwrite replaces existing keys`;
   const ttls = `the TTL in the ${fromRedis ? 'source' : 'file'} was not applied to ${counted(unusedTtls, 'unchanged key')}; --overwrite applies it`;
-  const notices = [...warnings, ...omissions, ...(unusedTtls > 0 ? [ttls] : []), ...(kept > 0 ? [conflict] : [])];
+  const expiry = `${counted(expired, 'key')} expired after the file was written; --restart-ttls counts TTLs from now`;
+  const notices = [
+    ...warnings,
+    ...omissions,
+    ...(expired > 0 ? [expiry] : []),
+    ...(unusedTtls > 0 ? [ttls] : []),
+    ...(kept > 0 ? [conflict] : []),
+  ];
   return {
     json: {
       command: 'import',
@@ -150,6 +172,7 @@ export function report(
       unchanged,
       skipped,
       ...fromRedis,
+      ...(expired > 0 && { expired }),
       ...(tally.missing.length > 0 && { missing: tally.missing.map((key) => bytesToJson('key', key)) }),
       warnings: notices,
     },

@@ -24,5 +24,7 @@ export interface ImportCommand extends InputOptions {
   readonly keyPrefix: Uint8Array;
   readonly overwrite: boolean;
   readonly dryRun: boolean;
+  /** Whether a TTL counts from the import although its record has a deadline. */
+  readonly restartTtls: boolean;
   readonly oneShard: boolean;
 }

@@ -4,12 +4,13 @@ import type { CommandContext } from '../command.ts';
 import type { Bounds } from './bounded-writer.ts';
 import { BoundedWriter } from './bounded-writer.ts';
 import type { ImportCommand } from './options.ts';
+import { hasExpired, hasTtl, ttlNow } from './entry-expiry.ts';
 import type { Entry } from './entry.ts';
 import { quote } from './entry.ts';
 
-export type Outcome = 'written' | 'replaced' | 'unchanged' | 'kept';
+export type Outcome = 'written' | 'replaced' | 'unchanged' | 'kept' | 'expired';
 
-/** In a dry run, what would happen. */
+/** Counts the results of an import. A dry run counts the predicted results. */
 export class Tally {
   written = 0;
   /** Keys that existed with the value of the input. */
@@ -19,6 +20,8 @@ export class Tally {
   /** Keys that existed with another value, and the first few of them. */
   kept = 0;
   readonly keptNames: string[] = [];
+  /** Keys whose deadline had passed. */
+  expired = 0;
   /** The links that were left out, because the input lacks their pages. */
   readonly missing: Buffer[] = [];
   /** The attachments of the links that were not written. */
@@ -27,13 +30,13 @@ export class Tally {
   replaced = 0;
 
   get done(): number {
-    return this.written + this.unchanged + this.kept + this.missing.length + this.omitted;
+    return this.written + this.unchanged + this.kept + this.expired + this.missing.length + this.omitted;
   }
 
-  count(outcome: Outcome, quoteKey: () => string, hasTtl: boolean): void {
+  count(outcome: Outcome, quoteKey: () => string, isExpiring: boolean): void {
     this[outcome] += 1;
     if (outcome === 'replaced') this.written += 1;
-    if (outcome === 'unchanged' && hasTtl) this.unusedTtls += 1;
+    if (outcome === 'unchanged' && isExpiring) this.unusedTtls += 1;
     if (outcome === 'kept' && this.kept <= NAMED_KEYS_MAX) this.keptNames.push(quoteKey());
   }
 }
@@ -56,8 +59,10 @@ export function plainWrite(
   { overwrite, dryRun }: ImportCommand,
   { client, timeoutMs }: CommandContext,
 ): Write {
-  const { key, value, ttlMs } = entry;
+  const { key, value } = entry;
   const send = async (): Promise<Outcome> => {
+    if (hasExpired(entry)) return 'expired';
+    const ttlMs = ttlNow(entry);
     let existing: Uint8Array | undefined;
     if (dryRun) existing = (await client.get(key, { timeoutMs }))?.value;
     else if (overwrite) await client.put(key, value, { timeoutMs, ttlMs });
@@ -83,7 +88,7 @@ export async function writeEntries(
     try {
       const outcome = await send();
       if (outcome === 'missing') tally.missing.push(entry.key.subarray(namespace.length));
-      else tally.count(outcome, () => quote(entry.key.subarray(namespace.length)), entry.ttlMs !== undefined);
+      else tally.count(outcome, () => quote(entry.key.subarray(namespace.length)), hasTtl(entry));
     } catch (error) {
       throw located(error, entry);
     } finally {

@@ -45,7 +45,12 @@ test('export --snapshot has the values and TTLs of one instant, and no leased ke
   ]);
   const { out, err } = await run(['export', '--snapshot']);
   expect(objectsOf(out)).toEqual([
-    { key: 'a', value: '1', ttlMs: expect.closeTo(3_600_000, -5) as number },
+    {
+      key: 'a',
+      value: '1',
+      ttlMs: expect.closeTo(3_600_000, -5) as number,
+      expiresAtMs: expect.closeTo(Date.now() + 3_600_000, -6) as number,
+    },
     { key: 'b', value: '2' },
   ]);
   expect(err).toContain('left out 1 key with a lease');
@@ -115,8 +120,12 @@ test('the largest key and value survive the round trip', { tags: 'release' }, as
   expect((await pipe(out)).out).toContain('1 unchanged');
 });
 
-test('the export fixture imports, and exports again in the same format', async () => {
-  expect((await run(['import', fixture('export-1.jsonl')])).out).toBe('OK 5 keys imported from jsonl\n');
+test('an export of format 1 imports, and its TTLs count from the import', async () => {
+  expect(await run(['import', fixture('export-1.jsonl')])).toEqual({
+    status: 0,
+    out: 'OK 5 keys imported from jsonl\n',
+    err: 'the file has no deadline for 1 key with a TTL, which therefore counts from now\n',
+  });
   expect(await contents()).toEqual({
     '61': ['47c3b67465626f7267', undefined],
     '62': ['00ff', undefined],
@@ -124,8 +133,13 @@ test('the export fixture imports, and exports again in the same format', async (
     '64': ['310a32', 8760],
     ff00: ['78', undefined],
   });
-  const withoutTimes = (text: string): string => text.replace(/"ttlMs":\d+/, '"ttlMs":');
-  expect(withoutTimes((await run(['export'])).out)).toBe(withoutTimes(readFileSync(fixture('export-1.jsonl'), 'utf8')));
+});
+
+test('an export of format 2 imports with --restart-ttls, and exports again in the same format', async () => {
+  expect(await run(['import', fixture('export-2.jsonl'), '--restart-ttls'])).toMatchObject({ status: 0, err: '' });
+  expect(await contents()).toMatchObject({ '64': ['310a32', 8760], '65': ['73657373696f6e', 1] });
+  const withoutTimes = (text: string): string => text.replaceAll(/Ms":\d+/g, 'Ms":');
+  expect(withoutTimes((await run(['export'])).out)).toBe(withoutTimes(readFileSync(fixture('export-2.jsonl'), 'utf8')));
 });
 
 test('export takes a prefix, leaves out leased keys, and prints only keys with --json', async () => {

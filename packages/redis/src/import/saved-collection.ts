@@ -93,7 +93,7 @@ export class SavedCollection {
    * Copies the collection into the cluster under a new id. The old one may be in use under another key, or in the
    * middle of its removal.
    */
-  async writeTo(target: Target, ttlMs: number | undefined, onProgress: (pages: number) => void): Promise<Outcome> {
+  async writeTo(target: Target, ttlMs: PagedCopy['ttlMs'], onProgress: (pages: number) => void): Promise<Outcome> {
     const { client, timeoutMs, signal, overwrite, dryRun } = target;
     const { key } = this;
     const found = await client.get(toBytes(key), { timeoutMs });
@@ -105,11 +105,12 @@ export class SavedCollection {
       if (!overwrite) return isEqual ? 'unchanged' : 'kept';
       signal.throwIfAborted();
       // An equal collection needs only its TTL, so a repeated import takes no room under a quota.
-      const setTtl = () => client.cas(toBytes(key), { expectedVersion: version }, found.value, { timeoutMs, ttlMs });
+      const setTtl = () =>
+        client.cas(toBytes(key), { expectedVersion: version }, found.value, { timeoutMs, ttlMs: ttlMs() });
       if (isEqual && (await setTtl()).applied) return 'written';
     }
     if (dryRun) return 'written';
-    return this.stage(target, { version, ttlMs: () => ttlMs, onProgress });
+    return this.stage(target, { version, ttlMs, onProgress });
   }
 
   /** Like `writeTo`, for a caller that has already compared the key. */

@@ -12,6 +12,7 @@ import { attachmentIdOf, linkOf } from '@kvorum/common/internal';
 import type { ReadSaved, Target } from '@kvorum/redis/internal';
 import { fromBytes, SavedCollection, shapeOf, STAGING_SPACE } from '@kvorum/redis/internal';
 import type { CommandContext } from '../../command.ts';
+import { hasExpired, ttlNow } from '../entry-expiry.ts';
 import type { EntrySpool, SpooledEntry } from '../entry-spool.ts';
 import { quote, quoteAll } from '../entry.ts';
 import type { ImportCommand } from '../options.ts';
@@ -99,21 +100,21 @@ export class FileCollections {
     };
   }
 
-  async #writeCollection(
-    collection: SavedCollection,
-    { key, ttlMs }: SpooledEntry,
-    attachments: number,
-  ): Promise<Outcome> {
+  async #writeCollection(collection: SavedCollection, link: SpooledEntry, attachments: number): Promise<Outcome> {
     const onProgress = (pages: number): void =>
-      this.#context.onProgress(`import: ${pages} of ${attachments} pages of ${quote(key)}`);
-    const outcome = await collection.writeTo(this.#target, ttlMs, onProgress);
-    if (outcome === 'kept') this.#tally.omitted += attachments;
+      this.#context.onProgress(`import: ${pages} of ${attachments} pages of ${quote(link.key)}`);
+    const outcome = hasExpired(link)
+      ? 'expired'
+      : await collection.writeTo(this.#target, () => ttlNow(link), onProgress);
+    if (outcome === 'kept' || outcome === 'expired') this.#tally.omitted += attachments;
     else if (outcome === 'unchanged') this.#tally.unchanged += attachments;
     else this.#tally.written += attachments;
     return outcome;
   }
 
-  async #writeBareLink({ key, value, ttlMs }: SpooledEntry, isVoid: boolean): Promise<Outcome | 'missing'> {
+  async #writeBareLink(link: SpooledEntry, isVoid: boolean): Promise<Outcome | 'missing'> {
+    if (hasExpired(link)) return 'expired';
+    const { key, value } = link;
     const { client, timeoutMs, overwrite, dryRun } = this.#target;
     const found = await client.get(key, { timeoutMs });
     const isEqual = found !== undefined && value.equals(found.value);
@@ -121,7 +122,8 @@ export class FileCollections {
       if (!isVoid) this.#uncompared.push(key.subarray(this.#context.namespace.length));
       return 'unchanged';
     }
-    const write = () => client.cas(key, { expectedVersion: found?.version ?? 0 }, value, { timeoutMs, ttlMs });
+    const write = () =>
+      client.cas(key, { expectedVersion: found?.version ?? 0 }, value, { timeoutMs, ttlMs: ttlNow(link) });
     const mayWrite = isVoid && (found === undefined || isEqual);
     return mayWrite && (dryRun || (await write()).applied) ? 'written' : 'missing';
   }
