@@ -35,7 +35,7 @@ interface Found {
 }
 
 export const sourceFlags: readonly FlagSpec[] = [
-  { name: '--identity', value: 'FILE', summary: 'decrypt with the secret keys in this file of age-keygen' },
+  { name: '--identity', value: 'FILE', summary: 'decrypt with the keys in this file of age-keygen; refuses plaintext' },
   {
     name: '--before',
     value: 'TIME',
@@ -100,16 +100,13 @@ export async function openBackup(
   return { file, chunks: firstPass(stored, identities, context) };
 }
 
-/** Shows progress, and warns a user who expects encryption if the backup has none. */
+/** Shows progress. */
 function firstPass(
   stored: AsyncIterable<Uint8Array>,
   identities: readonly string[],
   context: CommandContext,
 ): AsyncIterable<Uint8Array> {
-  return decrypted(withProgress(stored, 'checking', context.onProgress), identities, () => {
-    if (identities.length > 0)
-      context.print({ warning: 'the backup is not encrypted, so --identity is unused; "backup --recipient" encrypts' });
-  });
+  return decrypted(withProgress(stored, 'checking', context.onProgress), identities);
 }
 
 async function find(source: Source, context: CommandContext): Promise<Found> {

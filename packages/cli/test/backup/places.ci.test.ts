@@ -87,13 +87,16 @@ describe('encryption', () => {
     expect((await run(['verify', FIXTURE, '--identity', second])).err).toContain('encrypted for another key');
   });
 
-  test('verify and restore warn once if --identity is given for an unencrypted backup', async () => {
+  test('verify and both kinds of restore refuse an unencrypted backup with --identity', async () => {
     const folder = await folderWith(-1);
     const client = await newClient();
-    for (const command of ['verify', 'restore']) {
-      const { status, err } = await run([command, folder, '--identity', KEY_FILE], { client });
-      expect([status, err.match(/not encrypted/g)?.length]).toEqual([0, 1]);
-    }
+    for (const words of [['verify'], ['restore'], ['restore', '--prefix', 'a']])
+      expect(await run([...words, folder, '--identity', KEY_FILE], { client })).toEqual({
+        status: 1,
+        out: '',
+        err: expect.stringMatching(/not encrypted.*omit --identity/),
+      });
+    expect(await client.count()).toBe(0);
     for (const words of [[folder], [FIXTURE, '--identity', KEY_FILE]])
       expect((await run(['verify', ...words])).err).not.toContain('not encrypted');
   });

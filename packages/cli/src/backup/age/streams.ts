@@ -41,16 +41,15 @@ export async function* encrypted(chunks: AsyncIterable<Uint8Array>, recipients: 
   }
 }
 
-/** A stream that is not encrypted passes unchanged. Of one that is, only authenticated bytes are yielded. */
-export async function* decrypted(
-  chunks: AsyncIterable<Uint8Array>,
-  identities: readonly string[],
-  onPlain?: () => void,
-): Chunks {
+/**
+ * Without `identities`, a stream that is not encrypted passes unchanged. Of an encrypted one, only authenticated bytes
+ * are yielded.
+ */
+export async function* decrypted(chunks: AsyncIterable<Uint8Array>, identities: readonly string[]): Chunks {
   const reader = new ByteReader(chunks);
   try {
     if (!(await isEncrypted(reader))) {
-      onPlain?.();
+      if (identities.length > 0) throw notEncrypted();
       return yield* reader.rest();
     }
     const key = await openHeader(reader, identities);
@@ -146,6 +145,13 @@ function nonceOf(index: number, isLast: boolean): Buffer {
   nonce.writeUIntBE(index, 5, 6);
   nonce[11] = Number(isLast);
   return nonce;
+}
+
+function notEncrypted(): KvorumError {
+  return new KvorumError(
+    'bad-request',
+    'the backup is not encrypted, although --identity expects that; omit --identity to read it, and encrypt backups with "backup --recipient"',
+  );
 }
 
 function damaged(): KvorumError {
