@@ -41,6 +41,7 @@ export { IncompleteRestore, missingPagesText } from './api/backup/missing-pages.
 export { openBackup, savedEntriesOf } from './api/backup/open-backup.ts';
 export type { BackupFacts } from './api/backup/check-backup.ts';
 export type { BackupEntry } from './api/backup/backup-file.ts';
+export { unlessForeign } from './api/pages/unless-foreign.ts';
 export type { WholeResult } from './api/reads/whole-scan.ts';
 export type { KeyStep } from './core/procedures/large-transaction.ts';
 export { formOf } from './core/procedures/transaction-form.ts';

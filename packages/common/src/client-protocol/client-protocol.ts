@@ -98,6 +98,8 @@ export interface ExecuteRequest {
   readonly principal?: number;
   /** The name of the principal's token, for the history. It needs cluster version 3. @internal */
   readonly author?: string;
+  /** The prefixes of that token, if the commands name attachments. They need cluster version 8. @internal */
+  readonly prefixes?: readonly Uint8Array[];
   /**
    * The reservation that a `reserve` command is about, or that a commit ends. It needs cluster version 4, and is not
    * logged.

@@ -12,8 +12,8 @@
  *    bounds of a range, and for the key in an owner record.
  *
  * A _link_ is a value that names its attachments by a random id. The attachment without a suffix is the _head_. It is
- * freed first, and a link without its head is void. An access token with prefixes may use the attachments whose id it
- * knows, and the named keys and events under its prefixes, but no temporary key.
+ * freed first, and a link without its head is void. An access token with prefixes may use the named keys and events
+ * under its prefixes, and the attachments of a key under them, but no temporary key.
  */
 import { bytesToMapKey, mapKeyToBytes } from '../encoding/codec.ts';
 import type { KeyRange } from './records.ts';
@@ -53,7 +53,7 @@ export const UNLINKED_NOTES = `${hiddenKinds.temporary}u`;
  */
 export const KEYSPACE_EVENTS_KEY: Uint8Array = mapKeyToBytes(`${hiddenKinds.temporary}{e}notify`);
 
-/** The length of an attachment id with its braces. Only those who may read the linking value know the id. @internal */
+/** The length of an attachment id with its braces. @internal */
 export const ATTACHMENT_ID_BYTES = 18;
 /** @internal */
 export const EVENT_NONCE_BYTES = 8;
@@ -112,7 +112,12 @@ export function visibleParts(range: KeyRange): KeyRange[] {
   return last !== undefined && last <= bytesToMapKey(ALL.end) ? [before] : [before, { start: ALL.end, end }];
 }
 
-/** Translates a token's prefixes for a hidden key, or for a range that starts at one. @internal */
+/**
+ * Translates a token's prefixes for a hidden key, or for a range that starts at one. The attachments of any one id
+ * pass, because only their group knows their owner.
+ *
+ * @internal
+ */
 export function hiddenPrefixes(prefixes: readonly Uint8Array[], key: Uint8Array): Uint8Array[] {
   const kind = key[PREFIX.length];
   const idEnd = KIND_BYTES + ATTACHMENT_ID_BYTES;

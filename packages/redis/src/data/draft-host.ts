@@ -13,6 +13,12 @@ export interface Stored {
   readonly expiresInMs: number | undefined | 'unread';
 }
 
+/**
+ * Stands for a head that the caller may not read, because its owner is beyond the caller's prefixes. It names no owner,
+ * and no commit checks it.
+ */
+export const FOREIGN_HEAD: Stored = { value: '', version: 0, expiresInMs: undefined };
+
 /** The results of reads, by key or query. Undefined stands for an absent key. */
 export type Reads = ReadonlyMap<string, Stored | undefined>;
 

@@ -14,7 +14,7 @@ import { bytesOf } from '../resp/request-parser.ts';
 import { ConsumerTest } from './consumer-test.ts';
 import { cursorOf } from './cursor.ts';
 import type { Change, DraftHost, Stored, Ttl } from './draft-host.ts';
-import { checkKeyCount, requireHiddenKeys } from './draft-host.ts';
+import { checkKeyCount, FOREIGN_HEAD, requireHiddenKeys } from './draft-host.ts';
 import { Glob } from './glob.ts';
 import { encodeItems, parseItems } from './items.ts';
 import { LongText } from './long-text.ts';
@@ -305,6 +305,8 @@ export class Draft {
     const link = stored && decodeLink(stored.value);
     if (link === undefined) return stored && this.#writes.openWhole(key, stored.value);
     const head = this.#read(headKeyOf(link.id));
+    // The pages can return to this key only with a write of the key itself.
+    if (head?.version === FOREIGN_HEAD.version) return undefined;
     this.used.add(headKeyOf(link.id));
     return head && this.#writes.open(link, key, head.value);
   }

@@ -24,6 +24,11 @@ export function isOverQuota(cause: unknown): boolean {
   return cause instanceof KvorumError && cause.reason === 'quota' && cause.outcome === 'not-applied';
 }
 
+/** Whether the caller's access token has refused the request, which has had no effect. */
+export function isForbidden(cause: unknown): boolean {
+  return cause instanceof KvorumError && cause.code === 'forbidden' && cause.outcome === 'not-applied';
+}
+
 /** Returns the encoded reply, which is the same in both protocol versions. */
 export function failureReply(cause: unknown, writes: boolean): string {
   const text = cause instanceof ReplyError ? cause.message : failureText(cause, writes);

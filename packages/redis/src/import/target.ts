@@ -1,5 +1,6 @@
 /** The cluster that an import writes to. Stateless. */
 import type { Client } from '@kvorum/client';
+import { unlessForeign } from '@kvorum/client/internal';
 import type { Layout } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import type { Shape } from '../data/draft-host.ts';
@@ -37,6 +38,7 @@ export function digestIn(
   return storedDigest(key, fromBytes(stored), counterpart, async (page) => {
     signal.throwIfAborted();
     await onPage?.();
-    return fromBytes((await client.get(toBytes(page), { timeoutMs }))?.value ?? new Uint8Array());
+    const found = await unlessForeign(client.get(toBytes(page), { timeoutMs }));
+    return fromBytes(found?.value ?? new Uint8Array());
   });
 }

@@ -5,7 +5,9 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
 import type { Client } from '@kvorum/client';
-import { keyOfId } from '@kvorum/common/internal';
+import { transactionPartsOf } from '@kvorum/client/internal';
+import { encodeUtf8 } from '@kvorum/common';
+import { keyOfId, linkOf } from '@kvorum/common/internal';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { start } from '@kvorum/test-support/cli/cluster-session';
 import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
@@ -168,6 +170,65 @@ describe('a secured server', () => {
       [':200', 'llen', 'foreign'],
       [':199', 'llen', 'app/renamed'],
     ]);
+  });
+
+  it.each([
+    ['list', 'rpush', Array.from({ length: 200 }, (_, at) => `${at}`.padEnd(100))],
+    ['string', 'set', ['x'.repeat(1_200_000)]],
+  ])('gives the pages of a renamed %s only to the tokens of its present name', async (type, command, values) => {
+    const [from, to] = [`old-${type}/`, `new-${type}/`];
+    const [oldToken, newToken] = await Promise.all(
+      [from, to].map((prefix) =>
+        admin.tokens.create({ name: prefix.slice(0, -1), role: 'writer', prefixes: [prefix] }),
+      ),
+    );
+    const former = await connectWith(oldToken.token);
+    const present = await connectWith(newToken.token);
+    using owner = await logIn(`renamer-${type}`, 'writer');
+    using redis = await open();
+    await redis.call('auth', oldToken.token);
+    await redis.call(command, `${from}key`, ...values);
+    const link = await transactionPartsOf(former).pages.get(encodeUtf8(`${from}key`));
+    const id = linkOf(link.value);
+    const [head, record] = [keyOfId('attachment', id), keyOfId('owner', id)];
+    const collect = (entries: AsyncIterable<unknown>) => Readable.from(entries).toArray();
+    const page = (await collect(admin.keys({ prefix: head }))).at(-1).key;
+    const uses = (client: Client, name: string) => [
+      () => client.get(head),
+      () => client.get(page, { level: 'sequential' }),
+      () => client.getMany([page, record]),
+      () => collect(client.scan({ prefix: head })),
+      () => collect(client.scan({ prefix: head, snapshot: true })),
+      () => client.count({ prefix: head }),
+      () => client.atomic().get(page).commit(),
+      () => client.put(record, name),
+      // Some of these transactions have their home in another partition than the pages.
+      ...['a', 'b', 'c', 'd'].map(
+        (other) => () =>
+          client
+            .atomic()
+            .put(name + other, '')
+            .put(record, name)
+            .commit(),
+      ),
+    ];
+    for (const use of uses(former, `${from}key`)) await use();
+
+    await expectReplies(owner, [['+OK', 'rename', `${from}key`, `${to}key`]]);
+    const removals = [() => former.delete(page), () => former.deletePrefix(head)];
+    for (const use of [...uses(former, `${from}key`), ...removals])
+      await expect(use(), String(use)).rejects.toMatchObject({ code: 'forbidden' });
+    await expect(former.watch({ prefix: head }).ready).rejects.toMatchObject({ code: 'forbidden' });
+    for (const use of uses(present, `${to}key`)) await use();
+
+    // A copy of the link is void.
+    await former.put(`${from}copy`, link.value);
+    await former.du({ prefix: from });
+    await expectReplies(redis, [
+      [':0', 'exists', `${from}copy`],
+      [':1', 'rpush', `${from}copy`, 'own'],
+    ]);
+    await expectReplies(owner, [[`+${type}`, 'type', `${to}key`]]);
   });
 
   it("applies a token's role, its prefixes and a full quota to HyperLogLogs", async () => {

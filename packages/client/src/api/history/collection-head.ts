@@ -12,6 +12,7 @@ import type { GroupId, TransactionOperation, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes, NO_EXPIRY } from '@kvorum/common';
 import { keyOfId, retainedHeadKeyOf } from '@kvorum/common/internal';
 import type { PageStore } from '../pages/page-store.ts';
+import { unlessForeign } from '../pages/unless-foreign.ts';
 
 /** The most heads that are read at once. */
 export const HEAD_READS_MAX = 256;
@@ -40,8 +41,8 @@ export interface CollectionHead {
 /** Returns undefined if the pages are freed, or belong to another key. */
 export async function readHead(store: PageStore, owner: Uint8Array, id: string): Promise<CollectionHead | undefined> {
   const key = keyOfId('attachment', id);
-  const inPlace = await store.get(key);
-  const found = inPlace ?? (await store.get(retainedHeadKeyOf(id)));
+  const inPlace = await unlessForeign(store.get(key));
+  const found = inPlace ?? (await unlessForeign(store.get(retainedHeadKeyOf(id))));
   if (found === undefined) return undefined;
   const text = bytesToMapKey(found.value);
   const ownerItem = `${owner.length}:${bytesToMapKey(owner)}`;

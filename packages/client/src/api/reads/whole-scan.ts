@@ -10,6 +10,7 @@ import { hiddenKinds, keyAfter, linkOf } from '@kvorum/common/internal';
 import { keyRange } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { RangeOptions, ScanResult } from '../key-value.ts';
+import { unlessForeign } from '../pages/unless-foreign.ts';
 import type { Source } from './range-reads.ts';
 import { scanResultOf, sourceOf } from './range-reads.ts';
 import type { Scanned } from './scan.ts';
@@ -64,8 +65,12 @@ async function* withAttachments(whole: WholeScan, source: Source, entry: Scanned
   const group = groupOfKey(context.core.layout ?? (await context.ready(options)), range.start);
   const read = ({ start: key, end }: KeyRange, keysMax: number) =>
     source.ask(group, { type: 'scan', key, end, reverse: false, detail: 'values', keysMax });
-  const { entries, next, served } = await read(range, source.snapshot === undefined ? PAGE_KEYS_MAX : 1);
-  const [owner] = (await read(keysWith(mapKeyToBytes(hiddenKinds.owner + id)), 1)).entries;
+  const first = await unlessForeign(read(range, source.snapshot === undefined ? PAGE_KEYS_MAX : 1));
+  const records = first && (await unlessForeign(read(keysWith(mapKeyToBytes(hiddenKinds.owner + id)), 1)));
+  if (first === undefined || records === undefined)
+    return source.snapshot === undefined ? yield* inSnapshot(whole, entry.key) : yield { ...entry, isVoid: true };
+  const { entries, next, served } = first;
+  const [owner] = records.entries;
   // Freeing begins with the first attachment, so its presence shows that none is missing. A copy of a link does not own
   // the attachments.
   const isWhole = entries[0]?.key.length === range.start.length;

@@ -17,6 +17,7 @@ import {
   supports,
 } from '@kvorum/common/internal';
 import { checkInteger, rangeBytes } from '../options/arguments.ts';
+import { unlessForeign } from '../pages/unless-foreign.ts';
 import type { ClientContext } from '../context.ts';
 import { requireFeature } from '../current-layout.ts';
 import { textDecoder, unexpected } from '../calls/results.ts';
@@ -87,6 +88,8 @@ export async function du({ context, scope }: View, options: UsageOptions): Promi
   return { ...total, entries, others, isEstimate: reader.hasSeenWrites };
 }
 
+type Page = UsageAnswer & { readonly rest: KeyRange | undefined };
+
 class UsageReader {
   hasSeenWrites = false;
   readonly #context: ClientContext;
@@ -146,7 +149,9 @@ class UsageReader {
     const links = rows.flatMap((row) => row.heads.map((head) => ({ row, head })));
     const add = async ({ row, head }: (typeof links)[number]): Promise<void> => {
       for (let range: KeyRange | undefined = keysWith(head); range !== undefined;) {
-        const page = await this.#ask(groupOfKey(this.#layout, head), range, ONE_ROW);
+        const group = groupOfKey(this.#layout, head);
+        const page: Page | undefined = await unlessForeign(this.#ask(group, range, ONE_ROW));
+        if (page === undefined) return;
         for (const use of page.rows) addUse(row, use);
         range = page.rest;
       }
@@ -154,11 +159,7 @@ class UsageReader {
     while (links.length > 0) await Promise.all(links.splice(0, HEADS_AT_ONCE).map(add));
   }
 
-  async #ask(
-    group: GroupId,
-    { start, end }: KeyRange,
-    segments: Segments,
-  ): Promise<UsageAnswer & { rest: KeyRange | undefined }> {
+  async #ask(group: GroupId, { start, end }: KeyRange, segments: Segments): Promise<Page> {
     const { reply } = await this.#context.submit(
       { type: 'usage', key: start, end, ...segments },
       this.#options,

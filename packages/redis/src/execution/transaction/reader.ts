@@ -8,12 +8,14 @@ import type { RecordRead, Reservation } from '@kvorum/client/internal';
 import { isSnapshot } from '@kvorum/client/internal';
 import { CHUNK_BYTES } from '../../data/chunks.ts';
 import type { Stored } from '../../data/draft-host.ts';
+import { FOREIGN_HEAD } from '../../data/draft-host.ts';
 import { parseItems } from '../../data/items.ts';
 import { isPageOrMessage, isReadAhead, KEPT_PREFIXES, parseQuery, queryOf } from '../../data/names.ts';
 import { headKeyOf, smallPagesOf, STAMP_BYTES } from '../../data/pages.ts';
 import { decodeLink } from '../../data/value.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
 import type { Tables } from '../../services/pubsub/subscriber-counts.ts';
+import { isForbidden } from '../failures.ts';
 import type { DirectReads } from './direct-reads.ts';
 import { confirmLeaders, isDirect } from './direct-reads.ts';
 import type { Hold } from './read-budget.ts';
@@ -30,6 +32,7 @@ const GUESS_WAIT_MS = 20;
  */
 const GUESS_SHARE = 1 / 2;
 const MANY_KEYS = 4096;
+const HEAD_PREFIX = headKeyOf('');
 const CHUNK_QUERY = queryOf('chunk', '');
 
 /** The result of a failed validation. */
@@ -55,6 +58,8 @@ export class Reader {
   hasStalePage = false;
   /** Whether the attempt has asked for a chunk. */
   needsChunks = false;
+  /** Whether a key has linked to a large value. */
+  hasLink = false;
   /** Whether the next run may assume that keys are absent. Wrong assumptions may cost one run at most. */
   mayAssume = true;
   /** Whether any TTL was read. */
@@ -248,14 +253,16 @@ export class Reader {
     const direct = this.#shortcuts.directReads?.read(toBytes(need));
     this.#hasIndirectRead ||= direct === undefined;
     const resident = direct ? undefined : this.#shortcuts.residents?.get(this.#store, need);
-    const record = resident ? undefined : (direct ?? (await this.#readKey(need, this.#withTtl)));
-    const stored = record ? this.#storedOf(record) : resident?.stored;
+    const record = resident ? undefined : (direct ?? (await this.#readKeyOrHead(need)));
     if (this.values.has(need)) return;
+    if (record === 'foreign') return this.#setValue(need, FOREIGN_HEAD);
+    const stored = record ? this.#storedOf(record) : resident?.stored;
     if (isGuess && this.#exceedsGuessBudget(stored?.value.length ?? 0)) return;
     this.#addKey(need, stored, record);
     const link = stored && !isPageOrMessage(need) ? decodeLink(stored.value) : undefined;
     if (link === undefined) return;
     const headKey = headKeyOf(link.id);
+    this.hasLink = true;
     if (!isGuess) return this.#require(headKey);
     await this.#guess(headKey);
     const head = this.values.get(headKey)?.value ?? '';
@@ -287,6 +294,15 @@ export class Reader {
     const text = textOf(this.#shortcuts.directReads?.read(toBytes(key))) ?? textOf(await this.#readKey(key, false));
     if (text === undefined) this.hasStalePage = true;
     return text;
+  }
+
+  #readKeyOrHead(key: string): Promise<RecordRead | 'foreign'> {
+    const reading = this.#readKey(key, this.#withTtl);
+    if (!key.startsWith(HEAD_PREFIX)) return reading;
+    return reading.catch((cause: unknown) => {
+      if (isForbidden(cause)) return 'foreign';
+      throw cause;
+    });
   }
 
   #readKey(key: string, withTtl: boolean): Promise<RecordRead> {

@@ -13,6 +13,8 @@
  *    that runs out of time or memory, or keeps conflicting.
  * 7. An attempt that a quota has refused runs again, unless it has already found out whether it may use the slack.
  * 8. An attempt that has read too much from a deposed leader runs again, because such a refusal is not validated.
+ * 9. An attempt that is forbidden after it has followed a link runs once more, because a RENAME may have moved the pages
+ *    beyond the caller's prefixes meanwhile.
  *
  * Invariant: the steps run again only after an attempt that certainly wrote nothing.
  */
@@ -28,7 +30,7 @@ import { LARGE_RETRY_MS_MAX, RETRY_MS_MAX } from '../../limits.ts';
 import { encodeReply } from '../../resp/encode-reply.ts';
 import { error } from '../../resp/reply.ts';
 import { ignoreOutage } from '../../services/cluster/own-cluster.ts';
-import { isOverQuota } from '../failures.ts';
+import { isForbidden, isOverQuota } from '../failures.ts';
 import type { Done } from '../run-batch.ts';
 import type { Outcome, TransactionHost } from './attempt.ts';
 import { Attempt, isTooLarge, Oversized } from './attempt.ts';
@@ -71,6 +73,7 @@ class Transaction {
   #steps: Step[];
   #latestAttempt: Attempt | undefined;
   #deadlineMs = 0;
+  #wasForbidden = false;
 
   constructor(host: TransactionHost, steps: readonly Step[], hold: Hold, onWaited: () => void) {
     this.#host = host;
@@ -138,9 +141,15 @@ class Transaction {
     return attempt.run(expected, this.#deadlineMs).catch((cause: unknown) => this.#onFailure(attempt, cause));
   }
 
-  /** Revises an attempt that has failed, by rule 5, 7 or 8. Rethrows if none applies. */
+  /** Revises an attempt that has failed, by rule 5, 7, 8 or 9. Rethrows if none applies. */
   async #onFailure(attempt: Attempt, cause: unknown): Promise<Outcome> {
     if (isTooLarge(cause) && (await attempt.reader.wasDeposed())) return { type: 'revised', steps: this.#steps };
+    if (isForbidden(cause) && attempt.reader.hasLink && !this.#wasForbidden) {
+      this.#wasForbidden = true;
+      for (const key of attempt.reader.keys) this.#host.residents.drop(key);
+      this.#claims.release();
+      return { type: 'revised', steps: this.#steps };
+    }
     if (!isOverQuota(cause)) return this.#makeSmaller(attempt, cause);
     this.#host.store.noteQuotaRefusal();
     if (attempt.isAtQuota) throw cause;

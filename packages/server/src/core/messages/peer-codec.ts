@@ -25,6 +25,7 @@ import type { CommitCount, PeerMessage, PeerMessageOf } from './peer-protocol.ts
 import { INCARNATION_MAX } from './peer-protocol.ts';
 import { readPinMessage, writePinMessage } from './pin-protocol.ts';
 import { readRedisReport, writeRedisReport } from './redis-report.ts';
+import { readPrefixes, writePrefixes } from './token-prefixes.ts';
 
 const kinds = [
   'heartbeat-request',
@@ -69,6 +70,8 @@ const kinds = [
   'sync-time-reply',
   'complaint',
   'decision-request',
+  // A `forward-by` whose request also has prefixes. It needs cluster version 8.
+  'forward-within',
 ] as const;
 
 /** The longest key that a storage accepts. */
@@ -86,7 +89,9 @@ export function beginReplicaMessage(writer: Writer, group: GroupId): number {
 export function writePeerMessage(writer: Writer, message: PeerMessage): void {
   const principal =
     message.type === 'forward' && 'principal' in message.request ? message.request.principal : undefined;
-  const author = message.type === 'forward' && message.request.type === 'execute' ? message.request.author : undefined;
+  const execute = message.type === 'forward' && message.request.type === 'execute' ? message.request : undefined;
+  const author = execute?.author;
+  const prefixes = execute?.prefixes;
   const isChanges = message.type === 'snapshot-part' && message.isChanges === true;
   if (message.type === 'forward' && message.reader !== undefined) {
     writer.u8(kinds.indexOf('forward-for'));
@@ -95,7 +100,8 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
     writer.u8(kinds.indexOf('snapshot-request-sized')).uint(message.bytes);
   } else if (principal === undefined) writer.u8(kinds.indexOf(isChanges ? 'snapshot-changes' : message.type));
   else if (author === undefined) writer.u8(kinds.indexOf('forward-as')).uint(principal);
-  else writer.u8(kinds.indexOf('forward-by')).uint(principal).text(author);
+  else if (prefixes === undefined) writer.u8(kinds.indexOf('forward-by')).uint(principal).text(author);
+  else writePrefixes(writer.u8(kinds.indexOf('forward-within')).uint(principal).text(author), prefixes);
   switch (message.type) {
     case 'heartbeat-request':
       writer.uint(message.round);
@@ -257,8 +263,10 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       const client = [reader.u32(), reader.u32(), reader.u32(), reader.u32()] as const;
       return extended(readForward(reader), { reader: client });
     }
-    case 'forward-by': {
-      const sender = { principal: reader.uint(), author: reader.text(AUTHOR_BYTES_MAX) };
+    case 'forward-by':
+    case 'forward-within': {
+      const token = { principal: reader.uint(), author: reader.text(AUTHOR_BYTES_MAX) };
+      const sender = type === 'forward-by' ? token : extended(token, { prefixes: readPrefixes(reader) });
       const forward = readForward(reader);
       if (forward.request.type !== 'execute') throw new DecodeError('only commands have an author');
       return { ...forward, request: extended(forward.request, sender) };

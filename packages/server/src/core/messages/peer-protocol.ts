@@ -5,8 +5,8 @@
  *
  * Every message tolerates loss, duplication and reordering. These rules complete the types below:
  * - `forward-as` is a `forward` of an authorized `open-session` or `execute`, preceded by the client's principal.
- *   `forward-by` also names the client's access token. `forward-for` is a `forward` of a read, preceded by 32-bit
- *   hashes of its client's access token, address, name and connection.
+ *   `forward-by` also names the client's access token, and `forward-within` adds that token's prefixes.
+ *   `forward-for` is a `forward` of a read, preceded by 32-bit hashes of its client's access token, address, name and connection.
  * - A `snapshot-part` that covers only deleted keys holds a placeholder record, because an empty part ends the
  *   transfer. In `snapshot-changes`, an empty value deletes a record. `snapshot-request-sized` is a `snapshot-request`,
  *   preceded by the size that the part may have. The sender may choose a smaller size.

@@ -3,7 +3,8 @@
  * leads. replication/reads/direct-reader.ts says when a leader declines. Stateless.
  *
  * Invariant: a key is read only if the same `get` from the caller would be authorized and valid. Any other read is
- * declined, and the caller's ordinary request then gets the refusal.
+ * declined, and the caller's ordinary request then gets the refusal. The owner of an attachment is not checked: a
+ * gateway shows pages only through the key that their head names.
  */
 import type { Credential, GroupId, GroupRequest, Served, Version } from '@kvorum/common';
 import { groupOfKey } from '@kvorum/common';

@@ -5,10 +5,12 @@
  * the report is built once per turn, however many requests ask for it, and again only if a scrub is added.
  */
 import type { GroupReply, GroupRequest, Layout, PeerTransport, ReplyBody, RequestBody } from '@kvorum/common';
+import { clusterVersionOf } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
 import { extended, supports } from '@kvorum/common/internal';
 import type { AccessControl } from './access/access-control.ts';
 import { keepsPagesOwned, UNOWNED } from './access/owned-pages.ts';
+import { checkingPageOwners } from './access/page-reads.ts';
 import { hasOperation } from './access/prefixes.ts';
 import { seesQuota, withVisibleQuotas } from './access/visible-quotas.ts';
 import type { JoinRequestHost } from './lifecycle/join-requests.ts';
@@ -18,6 +20,8 @@ import type { Waiter } from '../replication/group-replica.ts';
 import { refusal, wrongGroup } from '../messages/replies.ts';
 import type { ClientLink, Responder } from '../requests/client-endpoint.ts';
 import type { Scrub } from '../storage/scrub.ts';
+import { namesAttachments } from '../state/page-rights.ts';
+import type { HostedGroups } from './member/hosted-groups.ts';
 import { finalize } from '../cluster/changes/finalize.ts';
 import { refusalIfWide } from '../requests/narrow-clients.ts';
 
@@ -73,17 +77,8 @@ export class RequestDispatcher {
       case 'group':
         if (groups === undefined) responder.reply(NOT_A_MEMBER);
         else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
-        else if (body.request.type === 'read' && body.request.snapshot !== undefined) {
-          const invalid = groups.router.check(body.request);
-          if (invalid === undefined)
-            groups.parts.snapshots.read(body.request, this.#waiterOf(body.request, responder, link), link);
-          else responder.reply(invalid);
-        } else
-          groups.router.submit(
-            this.#withSender(body.request, link, groups.layout),
-            body.forward,
-            this.#waiterOf(body.request, responder, link),
-          );
+        else
+          this.#submit(groups, body.request, body.forward, this.#waiterOf(groups, body.request, responder, link), link);
         return;
       case 'export':
       case 'snapshot':
@@ -139,10 +134,23 @@ export class RequestDispatcher {
     return this.#handlers.status();
   }
 
-  /** Leaves the quotas that the sender may not see out of the reply. */
-  #waiterOf(request: GroupRequest, waiter: Waiter, link: ClientLink): Waiter {
-    if (!('query' in request) || request.query.type !== 'quota-use') return waiter;
+  #submit(groups: HostedGroups, request: GroupRequest, forward: boolean, waiter: Waiter, link: ClientLink): void {
+    if (request.type !== 'read' || request.snapshot === undefined)
+      return groups.router.submit(this.#withSender(request, link, groups.layout), forward, waiter);
+    const invalid = groups.router.check(request);
+    if (invalid === undefined) groups.parts.snapshots.read(request, waiter, link);
+    else waiter.reply(invalid);
+  }
+
+  /** Keeps the quotas and the attachments that the sender may not see out of the reply. */
+  #waiterOf(groups: HostedGroups, request: GroupRequest, waiter: Waiter, link: ClientLink): Waiter {
+    if (!('query' in request) || link.credential.type !== 'token') return waiter;
     const prefixes = this.#prefixesOf(link);
+    if (prefixes.length === 0) return waiter;
+    if (request.query.type !== 'quota-use')
+      return checkingPageOwners(prefixes, groups.layout, request, waiter, (read, next) =>
+        this.#submit(groups, read, true, next, link),
+      );
     const reply = (answer: GroupReply): void =>
       waiter.reply(
         answer.type === 'quota-use'
@@ -198,7 +206,7 @@ export class RequestDispatcher {
 
   /**
    * Binds a request that uses a session to its sender. The log holds a principal from cluster version 2 on, and its
-   * name from 3 on.
+   * name from 3 on. From 8 on, it holds the prefixes of a token whose commands name attachments.
    */
   #withSender(request: GroupRequest, { principal, credential }: ClientLink, layout: Layout): GroupRequest {
     if (
@@ -207,10 +215,10 @@ export class RequestDispatcher {
       (request.type !== 'execute' && request.type !== 'open-session')
     )
       return request;
-    const author =
-      request.type === 'execute' && supports(layout, 'history')
-        ? this.#handlers.access.tokenOf(credential)?.name
-        : undefined;
-    return extended(request, author === undefined ? { principal } : { principal, author });
+    const token = supports(layout, 'history') ? this.#handlers.access.tokenOf(credential) : undefined;
+    if (request.type !== 'execute' || token === undefined) return extended(request, { principal });
+    const { name: author, prefixes } = token;
+    const needsPrefixes = prefixes.length > 0 && clusterVersionOf(layout) >= 8 && namesAttachments(request.commands);
+    return extended(request, needsPrefixes ? { principal, author, prefixes } : { principal, author });
   }
 }

@@ -17,6 +17,7 @@
 import type { Arena, CommandBlock, Version } from '@kvorum/common';
 import { decodeAll, OtherFormat, readCommandBlock, Reader, writeCommandBlock, Writer } from '@kvorum/common';
 import { AUTHOR_BYTES_MAX } from '@kvorum/common/internal';
+import { readPrefixes, writePrefixes } from '../messages/token-prefixes.ts';
 
 /**
  * `principal` is the authenticated sender, who must own the session. It is absent for an anonymous client, and needs
@@ -35,6 +36,8 @@ export type LoggedCommand =
       readonly principal?: number;
       /** The name of the principal's token. It needs cluster version 3. @internal */
       readonly author?: string;
+      /** The prefixes of that token, if the commands name attachments. They need cluster version 8. @internal */
+      readonly prefixes?: readonly Uint8Array[];
     }
   /** Only raises the revision above `after`. */
   | { readonly type: 'advance'; readonly after: Version }
@@ -101,6 +104,7 @@ const kinds = [
   'open-session-as',
   'execute-as',
   'execute-by',
+  'execute-within',
 ] as const;
 /**
  * The cap on an entry's elapsed time: longer than any cluster lives, and small enough to keep the sum of all entries a
@@ -180,11 +184,14 @@ function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Ver
     return;
   }
   if (logged.principal !== undefined) {
+    const { author, prefixes } = logged;
+    const kind = author === undefined ? 'execute-as' : prefixes === undefined ? 'execute-by' : 'execute-within';
     writer
-      .u8(kinds.indexOf(logged.author === undefined ? 'execute-as' : 'execute-by'))
+      .u8(kinds.indexOf(kind))
       .uint(after <= revision ? 0 : after)
       .uint(logged.principal);
-    if (logged.author !== undefined) writer.text(logged.author);
+    if (author !== undefined) writer.text(author);
+    if (author !== undefined && prefixes !== undefined) writePrefixes(writer, prefixes);
   } else if (after <= revision) writer.u8(kinds.indexOf('execute'));
   else writer.u8(kinds.indexOf('execute-after')).uint(after);
   writer.uint(logged.session).uint(logged.floor);
@@ -193,7 +200,8 @@ function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Ver
 
 /** The approximate size of the logged command in an entry. */
 export function loggedBytes(logged: LoggedCommand): number {
-  return logged.type === 'execute' ? logged.commands.weight : 1;
+  if (logged.type !== 'execute') return 1;
+  return logged.commands.weight + (logged.prefixes?.reduce((sum, { length }) => sum + length, 0) ?? 0);
 }
 
 /** The number of commands that it holds. */
@@ -271,6 +279,17 @@ export function decodeBatch(payload: Uint8Array): Batch {
             after,
             commands: readCommandBlock(r),
             principal,
+          };
+        }
+        if (type === 'execute-within') {
+          const sender = { principal: r.uint(), author: r.text(AUTHOR_BYTES_MAX), prefixes: readPrefixes(r) };
+          return {
+            type: 'execute',
+            session: r.uint(),
+            floor: r.uint(),
+            after,
+            commands: readCommandBlock(r),
+            ...sender,
           };
         }
         if (type === 'execute-by') {

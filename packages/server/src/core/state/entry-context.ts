@@ -12,6 +12,7 @@ export class EntryContext implements ApplyContext {
   leaseMs = 0;
   principal = 0;
   author = '';
+  prefixes: readonly Uint8Array[] | undefined;
   isLarge = false;
   header: EntryHeader | undefined;
   workBytes = 0;

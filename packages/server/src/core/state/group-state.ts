@@ -263,6 +263,7 @@ export class GroupState {
         const { after, commands } = logged;
         this.#context.principal = logged.principal ?? 0;
         this.#context.author = logged.author ?? '';
+        this.#context.prefixes = logged.prefixes;
         const results = new Array<CommandOutcome>(commands.length);
         const command = new CommandCursor(commands);
         for (let place = 0; command.next(); place += 1) {

@@ -314,7 +314,8 @@ export class KeyValueMachine implements StateMachine {
     context.isLarge = false;
     this.#unflushedBytes = undefined;
     // A put is not decoded, so that it allocates nothing.
-    if (cursor.type === 'put' && (intents.size === 0 || !intents.isLocked(keyLock(keyOf(cursor))))) {
+    const isPlainPut = cursor.type === 'put' && context.prefixes === undefined;
+    if (isPlainPut && (intents.size === 0 || !intents.isLocked(keyLock(keyOf(cursor))))) {
       keys.put(cursor, version, context);
       return { type: 'written', version };
     }

@@ -56,6 +56,8 @@ export interface ApplyContext extends LogTime {
   readonly principal: number;
   /** The name of the sender's token, or empty. @internal */
   readonly author: string;
+  /** The prefixes of that token, if its commands name attachments (page-rights.ts). @internal */
+  readonly prefixes?: readonly Uint8Array[] | undefined;
   /**
    * Whether the entry's latest command nearly fills a segment of the history. The machine sets it. It stays set for
    * the expiries before the next command, as in earlier releases: the bytes of the history depend on it. @internal

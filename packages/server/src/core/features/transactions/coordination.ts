@@ -376,9 +376,10 @@ function isOverQuota(problem: Problem): boolean {
 }
 
 /** Gives a coordinator's request the sender of the client's. */
-export function onBehalfOf({ principal, author }: ExecuteRequest, request: ExecuteRequest): ExecuteRequest {
+export function onBehalfOf({ principal, author, prefixes }: ExecuteRequest, request: ExecuteRequest): ExecuteRequest {
   if (principal === undefined) return request;
-  return extended(request, author === undefined ? { principal } : { principal, author });
+  if (author === undefined) return extended(request, { principal });
+  return extended(request, prefixes === undefined ? { principal, author } : { principal, author, prefixes });
 }
 
 /**
@@ -388,7 +389,7 @@ export function onBehalfOf({ principal, author }: ExecuteRequest, request: Execu
 export function voteIn(result: CommandOutcome, { group }: Pick<Share, 'group'>): Vote | Problem {
   if (result.type === 'verdict' && result.intents[0]?.group === group)
     return { outcome: result.outcome, intent: result.intents[0], timeMs: result.timeMs };
-  if (result.type === 'refused' && ['conflict', 'busy', 'too-large'].includes(result.code)) return result;
+  if (result.type === 'refused' && ['conflict', 'busy', 'too-large', 'forbidden'].includes(result.code)) return result;
   const reason = result.type === 'refused' ? result.message : 'its reply is malformed';
   return { code: 'unavailable', message: `group ${group} did not vote on the transaction: ${reason}` };
 }

@@ -6,7 +6,7 @@
  */
 import type { AccessRequest, CommandBlock, GroupRequest, RequestBody, Role } from '@kvorum/common';
 import { CommandCursor } from '@kvorum/common';
-import { definitionOfCommand } from '@kvorum/common/internal';
+import { attachmentIdOf, definitionOfCommand } from '@kvorum/common/internal';
 import { isLeaseFeed } from '../../features/watch/check-watch.ts';
 import { hasCommands, hasKey, hasKeys, hasOperation, hasRange } from './prefixes.ts';
 
@@ -86,9 +86,10 @@ const requestRules: Rules<RequestBody> = {
       // The lease feed reveals only revisions.
       if (isLeaseFeed(target)) return true;
       if (target.type === 'expiries') return false;
-      if (target.type === 'range') return hasRange(prefixes, target.start, target.end);
-      const key = target.type === 'key' ? target.key : target.name;
-      return hasKey(prefixes, key, 0, key.length);
+      const key = target.type === 'range' ? target.start : target.type === 'key' ? target.key : target.name;
+      // A watch of attachments would outlast a rename of their owner.
+      if (attachmentIdOf(key) !== undefined) return false;
+      return target.type === 'range' ? hasRange(prefixes, key, target.end) : hasKey(prefixes, key, 0, key.length);
     },
   },
   finalize: keyless('admin'),

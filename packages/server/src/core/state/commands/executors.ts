@@ -18,6 +18,7 @@ import { lifetimeOf } from './lifetime-of.ts';
 import { commit, prepare } from './transaction.ts';
 import { grant, link, list, renew, revoke } from './lease-commands.ts';
 import { claimLock, listLocks, lockState } from './lock-commands.ts';
+import { FOREIGN_PAGES, mayUsePages } from '../page-rights.ts';
 import type { ApplyContext, Execution, QueryTime } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';
 import type { Tables } from '../tables.ts';
@@ -132,9 +133,12 @@ export function execute(tables: Tables, command: Command, revision: Version, con
   const executor = executorOf(command);
   const wanted = tables.intents.size === 0 ? undefined : executor.locks?.(tables, command, context);
   const conflict = conflictOfCommand(tables, command, wanted);
-  return conflict === undefined
-    ? executor.run(tables, command, revision, context)
-    : { type: 'not-executed', ...conflict };
+  if (conflict !== undefined) return { type: 'not-executed', ...conflict };
+  // The command within an idempotent one is checked when it runs, so that a repeat still gets the stored result.
+  const prefixes = command.type === 'idempotent' ? undefined : context.prefixes;
+  if (prefixes !== undefined && !mayUsePages(prefixes, tables.keys, command))
+    return { type: 'not-executed', ...FOREIGN_PAGES };
+  return executor.run(tables, command, revision, context);
 }
 
 export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
