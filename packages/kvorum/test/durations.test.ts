@@ -123,6 +123,7 @@ const settings: [string, Read, Rule][] = [
   ]),
   ['backup --every', command('backup d --every %', 'everyMs'), { min: SECOND }],
   ['backup --keep', command('backup d --keep %', 'keepMs'), {}],
+  ['prune --older-than', command('prune d --older-than %', 'ageMs'), {}],
   ['touch', command('touch k %', 'ttlMs'), {}],
   ['history --since', command('history k --since %', 'sinceMs'), {}],
   ['cluster set history --age', (age) => parseHistoryChange({ age }).ageMs, { min: SECOND }],

@@ -23,6 +23,7 @@ const PATIENT = ['--election-timeout', '5s'];
 const CLIENT_SCRIPT = String.raw`
 backup empty.kvorum
 restore empty.kvorum
+backup backups/
 put user:{tag} 1
 put \xff \xff
 get \xff

@@ -7,12 +7,13 @@ import type { CommandContext } from '../command.ts';
 import { layoutOf } from '../command.ts';
 import type { Report } from '../output/report.ts';
 import { exitStatus } from '../process/exit-status.ts';
-import { counted } from '../text/counted.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import type { BackupSettings } from './backup-run.ts';
 import { BackupRun } from './backup-run.ts';
 import { detailOf } from './file-error.ts';
 import { newName } from './names.ts';
+import type { Schedule } from './retention.ts';
+import { beyondOwnKeep } from './retention.ts';
 import type { Series } from './series.ts';
 
 export async function addBackup(
@@ -20,22 +21,10 @@ export async function addBackup(
   settings: BackupSettings,
   context: CommandContext,
 ): Promise<{ name: string; report: Report }> {
-  const { keepMs, everyMs, recipients } = settings;
+  const { keepMs, recipients } = settings;
   const warn = (what: string, error: unknown): undefined => {
     const warning = escapeControls(`${what}: ${detailOf(error)}`);
     if (!context.signal.aborted) context.print({ warning });
-  };
-  const prune = async (): Promise<{ pruned: number; hasFailed: boolean }> => {
-    const result = { pruned: 0, hasFailed: false };
-    const onFailure = (error: unknown): void => {
-      result.hasFailed = true;
-      warn('some old backups were not pruned', error);
-    };
-    const onDelete = (): void => {
-      result.pruned += 1;
-    };
-    if (keepMs !== undefined) await series.prune(keepMs, everyMs, { ...context, onDelete }, onFailure).catch(onFailure);
-    return result;
   };
   const onLeftover = (error: unknown): void => warn('some unfinished uploads were not cleaned up', error);
 
@@ -54,19 +43,42 @@ export async function addBackup(
   const onInstant = (): void => {
     delayMs = Math.max(delayMs, Date.now() - timeMs);
   };
-  try {
-    await series.add(name, run.encode(checked(run.read(), onInstant, context)), () => delayMs, context);
-  } catch (error) {
-    // A failed backup ages no other one. Pruning now only lets a shortened --keep make room in a full place.
-    const pruned = context.signal.aborted ? 0 : (await prune()).pruned;
-    if (pruned) context.print({ warning: `pruned ${counted(pruned, 'backup')} beyond --keep` });
-    throw error;
-  }
+  await series.add(name, run.encode(checked(run.read(), onInstant, context)), () => ({ delayMs, keepMs }), context);
   const refusal = await run.record();
   if (refusal !== undefined) warn('the backup is stored, but "status" will not show it', refusal);
-  const { pruned, hasFailed } = await prune();
+  const { pruned, hasFailed } = await pruneExpired(series, settings, context, (error) =>
+    warn('some old backups were not pruned', error),
+  );
   const status = hasFailed ? exitStatus.unknown : exitStatus.done;
   return { name, report: { ...run.report(series.place.locate(name), pruned), status, hasWritten: true } };
+}
+
+/** A run without --keep deletes nothing. */
+async function pruneExpired(
+  series: Series,
+  schedule: Schedule,
+  context: CommandContext,
+  onError: (error: unknown) => void,
+): Promise<{ pruned: number; hasFailed: boolean }> {
+  const result = { pruned: 0, hasFailed: false };
+  if (schedule.keepMs === undefined) return result;
+  const onFailure = (error: unknown): void => {
+    result.hasFailed = true;
+    onError(error);
+  };
+  const onDelete = (): void => {
+    result.pruned += 1;
+  };
+  try {
+    const backups = [];
+    for (const backup of await series.list())
+      backups.push({ ...backup, keepMs: await series.keepMsOf(backup, onFailure) });
+    const doomed = await series.prunable(backups, beyondOwnKeep(backups, schedule), context, onFailure);
+    await series.prune(doomed, { ...context, onDelete }, onFailure);
+  } catch (error) {
+    onFailure(error);
+  }
+  return result;
 }
 
 /** Passes a backup on. If it is unfit, the stream fails in place of ending, so that nothing is published. */

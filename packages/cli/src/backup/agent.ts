@@ -29,11 +29,11 @@ const RETRY_MS_MAX = 300_000;
 const TAKEOVER_INTERVALS = 1.5;
 const SETUP_CODES = new Set(['unauthenticated', 'forbidden', 'bad-request', 'unsupported']);
 
-type Schedule = BackupSettings & { readonly everyMs: number };
+type AgentSettings = BackupSettings & { readonly everyMs: number };
 
 export class Agent {
   readonly #place: Place;
-  readonly #settings: Schedule;
+  readonly #settings: AgentSettings;
   readonly #context: CommandContext;
   #series: Series | undefined;
   /** The name of the last backup that this agent has stored or waited for. */
@@ -43,7 +43,7 @@ export class Agent {
   #hasStored = false;
   #failures = 0;
 
-  constructor(place: Place, settings: Schedule, context: CommandContext) {
+  constructor(place: Place, settings: AgentSettings, context: CommandContext) {
     this.#place = place;
     this.#settings = settings;
     this.#context = context;
@@ -66,9 +66,9 @@ export class Agent {
     const series = this.#series;
     // The schedule is recorded first, so that the alert fires even if no backup ever succeeds.
     await recordBackup(client, { everyMs, signal });
-    const [latest] = await series.list();
-    this.#warnOfLoss(latest);
-    const postponedMs = await this.#postponement(series, latest);
+    const backups = await series.list();
+    this.#warnOfLoss(backups[0]);
+    const postponedMs = await this.#postponement(series, await this.#latestAlike(series, backups));
     if (postponedMs > 0) return postponedMs;
     const { name, report } = await withSpinner(
       output,
@@ -96,13 +96,24 @@ export class Agent {
     this.#sequence = sequence;
   }
 
+  /** Returns the latest backup that is recent and could be this agent's. One of another schedule may expire too soon. */
+  async #latestAlike(series: Series, backups: readonly StoredBackup[]): Promise<StoredBackup | undefined> {
+    const { everyMs, keepMs, recipients } = this.#settings;
+    const encrypts = recipients.length > 0;
+    for (const backup of backups) {
+      const ageMs = Date.now() - backup.timeMs;
+      if (ageMs < 0 || ageMs >= everyMs) break;
+      // Pruning reports an unreadable receipt.
+      if (backup.isEncrypted === encrypts && (await series.keepMsOf(backup, () => undefined)) === keepMs) return backup;
+    }
+    return undefined;
+  }
+
   /** Returns how long a recent backup of an earlier run or of another agent lets this agent wait. */
   async #postponement(series: Series, latest: StoredBackup | undefined): Promise<number> {
-    const { everyMs, recipients } = this.#settings;
-    const encrypts = recipients.length > 0;
-    if (latest === undefined || latest.name === this.#known || latest.isEncrypted !== encrypts) return 0;
+    const { everyMs } = this.#settings;
+    if (latest === undefined || latest.name === this.#known) return 0;
     const ageMs = Date.now() - latest.timeMs;
-    if (ageMs < 0 || ageMs >= everyMs) return 0;
     const intervals = this.#known === undefined ? 1 : TAKEOVER_INTERVALS;
     const dueMs = performance.now() + intervals * everyMs - ageMs;
     this.#known = latest.name;

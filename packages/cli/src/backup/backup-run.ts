@@ -10,15 +10,14 @@ import { ok } from '../output/report.ts';
 import { counted } from '../text/counted.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import { encrypted } from './age/streams.ts';
+import type { Schedule } from './retention.ts';
 
-export interface BackupSettings {
+export interface BackupSettings extends Schedule {
   /** Present for --no-tokens. */
   readonly tokens?: false;
   readonly snapshot?: boolean;
   /** The public keys to encrypt for, if any. */
   readonly recipients: readonly string[];
-  readonly everyMs: number | undefined;
-  readonly keepMs: number | undefined;
 }
 
 export class BackupRun {

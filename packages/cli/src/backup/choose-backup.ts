@@ -1,4 +1,4 @@
-/** Chooses the backup of a place that `restore` or `verify` reads. */
+/** Chooses the backup of a place that `restore` or `verify` reads, and the cluster whose backups a command takes. */
 import type { CommandContext } from '../command.ts';
 import { counted } from '../text/counted.ts';
 import { UsageError } from '../text/words.ts';
@@ -19,19 +19,8 @@ export async function chooseBackup(
   { clusterId, beforeMs }: Choice,
   { print }: Pick<CommandContext, 'print'>,
 ): Promise<StoredBackup> {
-  if (all.length === 0)
-    throw new UsageError(`there are no backups in ${location}; check the path, or name a backup's file`);
-  const ids = [...new Set(all.map((backup) => backup.clusterId))];
-  const ofCluster = (id: string | undefined) => all.filter((backup) => backup.clusterId === id);
-  const refusal = (problem: string) =>
-    new UsageError(
-      [`${location} holds ${problem}:`, ...ids.map((id) => `  ${id}  ${spanOf(ofCluster(id))}`)].join('\n'),
-    );
-  if (clusterId === undefined && ids.length > 1)
-    throw refusal(
-      `backups of ${ids.length} clusters, and the latest may be of an empty replacement; choose with --cluster-id ID`,
-    );
-  let fitting = ofCluster(clusterId ?? ids[0]);
+  const id = chooseCluster(location, all, clusterId);
+  let fitting = ofCluster(all, id);
   if (beforeMs !== undefined)
     fitting = fitting.filter(({ timeMs }) => timeMs < beforeMs).sort((a, b) => b.timeMs - a.timeMs);
   for (const backup of fitting) {
@@ -40,7 +29,34 @@ export async function chooseBackup(
     print({ warning: `--before skips ${place.locate(backup.name)}: ${doubt}; to use it anyway, name the file` });
   }
   const when = beforeMs === undefined ? '' : ` from before ${new Date(beforeMs).toJSON()}`;
-  throw refusal(`no backup of cluster ${clusterId ?? ids[0]}${when}, only these`);
+  throw refusal(location, all, `no backup of cluster ${id}${when}, only these`);
+}
+
+/** Returns the id of the only cluster that has backups, or else the `given` id if that cluster has any. */
+export function chooseCluster(location: string, all: readonly StoredBackup[], given: string | undefined): string {
+  const ids = clusterIdsOf(all);
+  const id = given ?? ids[0];
+  if (id === undefined || all.length === 0)
+    throw new UsageError(`there are no backups in ${location}; check the path, or name a backup's file`);
+  if (given === undefined && ids.length > 1) {
+    const problem = `backups of ${ids.length} clusters, and the latest may be of an empty replacement; choose with --cluster-id ID`;
+    throw refusal(location, all, problem);
+  }
+  if (!ids.includes(id)) throw refusal(location, all, `no backup of cluster ${id}, only these`);
+  return id;
+}
+
+function clusterIdsOf(all: readonly StoredBackup[]): string[] {
+  return [...new Set(all.map(({ clusterId }) => clusterId))];
+}
+
+function ofCluster(all: readonly StoredBackup[], id: string): StoredBackup[] {
+  return all.filter(({ clusterId }) => clusterId === id);
+}
+
+function refusal(location: string, all: readonly StoredBackup[], problem: string): UsageError {
+  const rows = clusterIdsOf(all).map((id) => `  ${id}  ${spanOf(ofCluster(all, id))}`);
+  return new UsageError([`${location} holds ${problem}:`, ...rows].join('\n'));
 }
 
 /** Returns why a backup that began before a time may still hold later writes; undefined if it cannot. */

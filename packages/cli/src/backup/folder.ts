@@ -8,13 +8,15 @@
 import type { Stats } from 'node:fs';
 import { createReadStream } from 'node:fs';
 import fs from 'node:fs/promises';
+import { constants } from 'node:os';
 import path from 'node:path';
 import { writeNewFile } from '@kvorum/client/new-file';
+import { nameSystemError } from '@kvorum/common/internal';
 import { UsageError } from '../text/words.ts';
 import { explainFileError } from './file-error.ts';
 import { NAME_START, parseName, PART_NAME } from './names.ts';
 import type { Place, StoredFile, UnfinishedWrite } from './place.ts';
-import { DiskOutage, MissingFile } from './place.ts';
+import { DiskOutage, MAKE_ROOM, MissingFile } from './place.ts';
 
 /** A running backup writes to its file more often than this. */
 const STALE_AFTER_MS = 3_600_000;
@@ -76,7 +78,8 @@ export class Folder implements Place {
         throw error;
       });
     } catch (error) {
-      throw explain(error, `cannot write to ${this.#directory}`);
+      const remedy = isFull(error) ? ` (${MAKE_ROOM})` : '';
+      throw explain(error, `cannot write to ${this.#directory}${remedy}`);
     }
   }
 
@@ -129,6 +132,12 @@ export class Folder implements Place {
 
 function ignoreMissing(error: NodeJS.ErrnoException): undefined {
   if (error.code !== 'ENOENT') throw error;
+}
+
+function isFull(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  const { code } = nameSystemError(error, constants.errno);
+  return code === 'ENOSPC' || code === 'EDQUOT';
 }
 
 function explain(error: unknown, what: string): unknown {

@@ -30,6 +30,9 @@ export interface Place {
   remove(name: string): Promise<void>;
 }
 
+/** The remedy for a full place. */
+export const MAKE_ROOM = 'to make room, run "kvorum client prune DESTINATION --older-than DURATION"';
+
 /** A fault of a folder's disk that can pass, such as a lack of space. */
 export class DiskOutage extends UsageError {}
 

@@ -1,4 +1,4 @@
-/** The file beside a backup. It holds what was not yet known when the backup got its name. */
+/** The file beside a backup. It holds what the backup's name does not, and is readable without a secret key. */
 import { Readable } from 'node:stream';
 import { ByteReader } from './byte-reader.ts';
 import { RECEIPT } from './names.ts';
@@ -12,6 +12,8 @@ export interface Receipt {
   readonly crc32: number;
   /** The backup holds no write from later than this long after the time in its name. */
   readonly delayMs: number;
+  /** The --keep that the backup was taken with, if any. */
+  readonly keepMs?: number | undefined;
 }
 
 export function writeReceipt(place: Place, name: string, receipt: Receipt): Promise<void> {
@@ -33,6 +35,6 @@ export async function readReceipt(place: Place, name: string): Promise<Receipt |
 }
 
 function isReceipt(value: unknown): value is Receipt {
-  const { bytes, crc32, delayMs } = Object(value) as Record<string, unknown>;
-  return [bytes, crc32, delayMs].every((field) => typeof field === 'number' && field >= 0);
+  const { bytes, crc32, delayMs, keepMs = 0 } = Object(value) as Record<string, unknown>;
+  return [bytes, crc32, delayMs, keepMs].every((field) => typeof field === 'number' && field >= 0);
 }

@@ -2,7 +2,8 @@
  * The backups of one cluster in a place. A backup is good if its bytes match its receipt, which is written once the
  * backup has been read back. That check needs no secret key.
  *
- * State: the backups that this process has found good, each with the stamp that its file had then.
+ * State: the backups that this process has found good, each with the stamp that its file had then, and the
+ * --keep in each receipt that it has read.
  * Invariant: a backup is pruned only if three later ones are good. This holds for any number of agents, without a lock.
  */
 import { crc32 } from 'node:zlib';
@@ -10,15 +11,14 @@ import { KvorumError } from '@kvorum/common';
 import type { CommandContext } from '../command.ts';
 import { detailOf } from './file-error.ts';
 import type { StoredBackup } from './names.ts';
-import { backupsAmong, positionOf, RECEIPT } from './names.ts';
+import { backupsAmong, parseName, positionOf, RECEIPT } from './names.ts';
 import type { Place, UnfinishedWrite } from './place.ts';
 import { MissingFile } from './place.ts';
 import { withProgress } from './progress.ts';
 import type { Receipt } from './receipt.ts';
 import { readReceipt, writeReceipt } from './receipt.ts';
-import { expiredAmong } from './retention.ts';
 
-const GOOD_BACKUPS_MIN = 3;
+export const GOOD_BACKUPS_MIN = 3;
 
 type Observer = Pick<CommandContext, 'onProgress' | 'print'>;
 /** Is told the error of an item that was skipped. */
@@ -36,6 +36,7 @@ export class Series {
   readonly place: Place;
   readonly clusterId: string;
   #good = new Map<string, string | undefined>();
+  #keepsMs = new Map<string, number | undefined>();
 
   constructor(place: Place, clusterId: string) {
     this.place = place;
@@ -47,18 +48,25 @@ export class Series {
     const backups = backupsAmong(await this.place.list()).filter(({ clusterId }) => clusterId === this.clusterId);
     const unchanged = backups.filter(({ name, stamp }) => this.#good.get(name) === stamp);
     this.#good = new Map(unchanged.map(({ name, stamp }) => [name, stamp]));
+    const names = new Set(backups.map(({ name }) => name));
+    this.#keepsMs = new Map([...this.#keepsMs].filter(([name]) => names.has(name)));
     return backups;
   }
 
-  /** Stores a backup, reads it back, and writes its receipt. `delayMs` is called after the last chunk. */
-  async add(name: string, chunks: AsyncIterable<Uint8Array>, delayMs: () => number, observer: Observer): Promise<void> {
+  /** Stores a backup, reads it back, and writes its receipt. `facts` is called after the last chunk. */
+  async add(
+    name: string,
+    chunks: AsyncIterable<Uint8Array>,
+    facts: () => Pick<Receipt, 'delayMs' | 'keepMs'>,
+    observer: Observer,
+  ): Promise<void> {
     const sent = new Checksum();
     await this.place.write(name, sent.through(chunks));
     const file = this.place.locate(name);
     try {
       const listed = (await this.list()).find((backup) => backup.name === name);
       if ((await this.#measure(name, observer)).matches(sent)) {
-        await writeReceipt(this.place, name, { bytes: sent.bytes, crc32: sent.crc32, delayMs: delayMs() });
+        await writeReceipt(this.place, name, { bytes: sent.bytes, crc32: sent.crc32, ...facts() });
         this.#good.set(name, listed?.stamp);
         return;
       }
@@ -91,35 +99,55 @@ export class Series {
     }
   }
 
-  /** A backup that cannot be read does not count as good. */
-  async prune(
-    keepMs: number,
-    everyMs: number | undefined,
-    observer: Observer & { onDelete(): void },
+  /** Returns the --keep that the backup was taken with; undefined if no readable receipt has one. */
+  async keepMsOf({ name }: StoredBackup, onSkip: OnSkip): Promise<number | undefined> {
+    if (!this.#keepsMs.has(name)) {
+      const receipt = await readReceipt(this.place, name).catch((error: unknown) => this.#skip(error, onSkip));
+      if (typeof receipt === 'object') this.#keepsMs.set(name, receipt.keepMs);
+    }
+    return this.#keepsMs.get(name);
+  }
+
+  /**
+   * Returns those of the `expired` backups that three good ones follow, the oldest first. `all` is a result of `list`. A
+   * backup that cannot be read does not count as good.
+   */
+  async prunable(
+    all: readonly StoredBackup[],
+    expired: readonly StoredBackup[],
+    observer: Observer,
     onSkip: OnSkip,
-  ): Promise<void> {
-    const backups = await this.list();
-    const expired = new Set(expiredAmong(backups, keepMs, everyMs));
-    if (expired.size === 0) return;
-    const doomed: string[] = [];
+  ): Promise<StoredBackup[]> {
+    if (expired.length === 0) return [];
+    const expiredNames = new Set(expired.map(({ name }) => name));
+    const doomed: StoredBackup[] = [];
     let good = 0;
-    for (const backup of backups) {
+    for (const backup of all) {
       if (good < GOOD_BACKUPS_MIN) {
         const isGood = await this.isGood(backup, observer).catch((error: unknown) => this.#skip(error, onSkip));
         if (isGood === true) good += 1;
-      } else if (expired.has(backup)) doomed.push(backup.name);
+      } else if (expiredNames.has(backup.name)) doomed.push(backup);
     }
-    // The oldest goes first, and a receipt before its backup, so that the next run completes an interrupted one.
-    for (const [index, name] of doomed.toReversed().entries()) {
+    return doomed.reverse();
+  }
+
+  /** Deletes a result of `prunable`. The receipts go last, because a backup without one would never expire. */
+  async prune(
+    doomed: readonly StoredBackup[],
+    observer: Observer & { onDelete(name: string): void },
+    onSkip: OnSkip,
+  ): Promise<void> {
+    for (const [index, { name }] of doomed.entries()) {
       observer.onProgress(`pruning: ${index + 1} of ${doomed.length}`);
       try {
-        await this.place.remove(name + RECEIPT);
         await this.place.remove(name);
-        observer.onDelete();
+        observer.onDelete(name);
       } catch (error) {
         await this.#skip(error, onSkip);
       }
     }
+    const last = doomed.at(-1);
+    if (last !== undefined) await this.#removeOrphanedReceipts(last.sequence, onSkip);
   }
 
   /**
@@ -139,6 +167,18 @@ export class Series {
     recent.sort((a, b) => (a.name < b.name ? -1 : 1));
     for (const write of [...doomed, ...recent.slice(1, -2)])
       await write.discard().catch((error: unknown) => this.#skip(error, onSkip));
+  }
+
+  /** Also removes those that an interrupted run has left. */
+  async #removeOrphanedReceipts(lastSequence: number, onSkip: OnSkip): Promise<void> {
+    const names = new Set((await this.place.list()).map(({ name }) => name));
+    for (const name of names) {
+      if (!name.endsWith(RECEIPT)) continue;
+      const backupName = name.slice(0, -RECEIPT.length);
+      const backup = parseName(backupName);
+      if (backup?.clusterId === this.clusterId && backup.sequence <= lastSequence && !names.has(backupName))
+        await this.place.remove(name).catch((error: unknown) => this.#skip(error, onSkip));
+    }
   }
 
   /** Lets the work continue after one item has failed, unless it was cancelled or the whole store is unreachable. */

@@ -23,6 +23,7 @@ import type { Report } from '../output/report.ts';
 import { exitStatus } from '../process/exit-status.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
+import { prune } from './prune.ts';
 import { restore } from './restore.ts';
 import { verify } from './verify.ts';
 
@@ -39,7 +40,11 @@ const backup = defineCommand({
   arguments: [{ name: 'FILE', kind: 'text' }],
   flags: [
     { name: '--every', value: 'DURATION', summary: 'keep running, and add a backup at this interval, such as 1h' },
-    { name: '--keep', value: 'DURATION', summary: 'delete older backups, but never the last three good ones' },
+    {
+      name: '--keep',
+      value: 'DURATION',
+      summary: 'keep this backup that long, and delete those that have outlived their own --keep',
+    },
     {
       name: '--recipient',
       value: 'KEY',
@@ -73,7 +78,7 @@ const backup = defineCommand({
   run: saveBackup,
 });
 
-export const backupCommands = [backup, restore, verify];
+export const backupCommands = [backup, restore, verify, prune];
 
 interface BackupCommand extends Omit<BackupSettings, 'recipients'>, PlaceOptions {
   /** A file, a place, or "-" for standard output. */

@@ -19,7 +19,7 @@ import { until } from '@kvorum/test-support/until';
 import { decrypted, encrypted } from '../../src/backup/age/streams.ts';
 import { Folder } from '../../src/backup/folder.ts';
 import { newName, parseName } from '../../src/backup/names.ts';
-import { expiredAmong } from '../../src/backup/retention.ts';
+import { beyondOwnKeep, expiredAmong } from '../../src/backup/retention.ts';
 import { Bucket } from '../../src/backup/s3/bucket.ts';
 import { Series } from '../../src/backup/series.ts';
 
@@ -40,9 +40,13 @@ const nameOf = (sequence: number, timeMs = 0, clusterId = cluster().client.layou
   newName({ clusterId, sequence, timeMs, isEncrypted: false });
 
 /** A folder with a good backup for each offset from now. */
-async function folderWith(...hours: number[]): Promise<string> {
+const folderWith = (...hours: number[]) => folderOf([], hours);
+/** Likewise, with backups that were taken with this --keep. */
+const folderKeeping = (keep: string, ...hours: number[]) => folderOf(['--keep', keep], hours);
+
+async function folderOf(flags: string[], hours: number[]): Promise<string> {
   const folder = temporaryDirectory();
-  await run(['backup', folder]);
+  await run(['backup', folder, ...flags]);
   const original = join(folder, backupsIn(folder)[0]!);
   const names = hours.map((offset, index) => nameOf(index + 1, Date.now() + offset * HOUR));
   for (const ending of ['', '.checked']) {
@@ -139,20 +143,87 @@ function failUnlink(file: string): void {
 }
 
 describe('pruning', () => {
-  test.each(['', '.checked'])('skips only the backup whose file "*%s" cannot be deleted', async (ending) => {
-    const folder = await folderWith(-6, -5, -4, -3, -2, -1);
+  test.each([
+    ['', [1, 5, 6, 7]],
+    ['.checked', [5, 6, 7]],
+  ])('skips only the file "*%s" that cannot be deleted, and deletes it next time', async (ending, left) => {
+    const folder = await folderKeeping('1s', -6, -5, -4, -3, -2, -1);
     const stuck = join(folder, backupsIn(folder)[0]! + ending);
     failUnlink(stuck);
     expect(await run(['backup', folder, '--keep', '1s'])).toEqual({
       status: 4,
-      out: expect.stringContaining('pruned 3 backups'),
+      out: expect.stringContaining(`pruned ${7 - left.length} backups`),
       err: expect.stringContaining(`cannot delete ${stuck}: permission denied`),
     });
-    expect(sequencesIn(folder)).toEqual([1, 5, 6, 7]);
+    expect(sequencesIn(folder)).toEqual(left);
+    vi.restoreAllMocks();
+    await run(['backup', folder, '--keep', '1s']);
+    expect([sequencesIn(folder), fs.readdirSync(folder).length]).toEqual([[6, 7, 8], 6]);
+  });
+
+  test.each([
+    ['a longer --keep', ['--keep', '365d'], '1s', [1, 2, 3, 4, 5, 6, 7]],
+    ['no --keep', [], '1s', [1, 2, 3, 4, 5, 6, 7]],
+    ['a shorter --keep', ['--keep', '4h30m'], '365d', [3, 4, 5, 6, 7]],
+  ])('lets backups with %s obey their own', async (_, flags, keep, left) => {
+    const folder = await folderOf(flags, [-6, -5, -4, -3, -2, -1]);
+    expect(await run(['backup', folder, '--keep', keep, '--recipient', recipient])).toMatchObject({ status: 0 });
+    expect(sequencesIn(folder)).toEqual(left);
+  });
+
+  test('keeps the backups of each schedule in a shared folder for just their own time', () => {
+    const schedules = fc.record({ every: fc.integer({ min: 2, max: 30 }), rareKeep: fc.integer({ min: 31, max: 90 }) });
+    const property = fc.property(
+      schedules,
+      fc.integer({ min: 4, max: 24 }),
+      fc.boolean(),
+      ({ every, rareKeep }, keep, isAgent) => {
+        let stored: { sequence: number; timeMs: number; keepMs: number }[] = [];
+        const all: typeof stored = [];
+        for (let hour = 0; hour < 200; hour += 1) {
+          const [keepMs, everyMs] = hour % every === 0 ? [rareKeep * HOUR, every * HOUR] : [keep * HOUR, HOUR];
+          all.unshift({ sequence: hour, timeMs: hour * HOUR, keepMs });
+          stored.unshift(all[0]!);
+          const expired = beyondOwnKeep(stored, { keepMs, everyMs: isAgent ? everyMs : undefined });
+          stored = stored.filter((backup) => !expired.includes(backup));
+        }
+        expect(stored).toEqual(all.filter(({ timeMs, keepMs }) => 199 * HOUR - timeMs <= keepMs));
+      },
+    );
+    fc.assert(property, { seed: 1, numRuns: 30 });
+  });
+
+  test('by age deletes the backups of any schedule, but not the last three', async () => {
+    for (const flags of [[], ['--keep', '365d']]) {
+      const folder = await folderOf(flags, [-6, -5, -4, -3, -2, -1]);
+      const prune = (...words: string[]) => run(['prune', folder, '--older-than', ...words]);
+      expect((await prune('1s', '--dry-run')).out).toContain('would prune 3 of 6');
+      expect((await prune('4h30m')).out).toContain('OK pruned 2 of 6');
+      expect(await prune('1s')).toMatchObject({ status: 0, err: expect.stringContaining('kept 3 old backups') });
+      expect([sequencesIn(folder), fs.readdirSync(folder).length]).toEqual([[4, 5, 6], 6]);
+    }
+  });
+
+  test('by age needs an age, a folder and one cluster, and exits 3 if a backup stays', async () => {
+    const folder = await folderWith(-5, -4, -3, -2, -1);
+    const oldest = join(folder, backupsIn(folder)[0]!);
+    fs.writeFileSync(join(folder, nameOf(9, 0, 'ffffffffffffffff')), '');
+    const age = ['--older-than', '1s'];
+    for (const words of [[folder], [oldest, ...age], [folder, ...age], [folder, ...age, '--cluster-id', 'other']])
+      expect(await run(['prune', ...words])).toMatchObject({ status: 1, out: '' });
+    failUnlink(oldest);
+    const { status } = await run(['prune', folder, ...age, '--cluster-id', cluster().client.layout!.clusterId]);
+    expect([status, sequencesIn(folder)]).toEqual([3, [1, 3, 4, 5, 9]]);
+  });
+
+  test('is the remedy for a full folder', async () => {
+    const folder = temporaryDirectory();
+    vi.spyOn(fs.promises, 'open').mockRejectedValueOnce(systemError('ENOSPC', 'open'));
+    expect((await run(['backup', folder])).err).toContain('kvorum client prune');
   });
 
   test('continues past a file whose metadata cannot be read', async () => {
-    const folder = await folderWith(-6, -5, -4, -3, -2, -1);
+    const folder = await folderKeeping('1s', -6, -5, -4, -3, -2, -1);
     const damaged = join(folder, backupsIn(folder)[0]!);
     const { lstat } = fs.promises;
     vi.spyOn(fs.promises, 'lstat').mockImplementation((path) =>
@@ -164,7 +235,7 @@ describe('pruning', () => {
   });
 
   test('continues past a backup that cannot be checked, which does not count as good', async () => {
-    const folder = await folderWith(-6, -5, -4, -3, -2, -1);
+    const folder = await folderKeeping('1s', -6, -5, -4, -3, -2, -1);
     const receipt = join(folder, `${backupsIn(folder)[5]!}.checked`);
     fs.rmSync(receipt);
     fs.mkdirSync(receipt);
@@ -185,7 +256,7 @@ describe('pruning', () => {
   });
 
   test('deletes old backups and leftovers, but no foreign file and no running write', async () => {
-    const folder = await folderWith(-6, -5, -4, -3, -2, -1);
+    const folder = await folderKeeping('4h30m', -6, -5, -4, -3, -2, -1);
     const part = (sequence: number) => `${nameOf(sequence).slice(0, 50)}.part-0123456789abcdef`;
     const spared = ['notes.txt', `${nameOf(1)}.copy`, nameOf(9, 0, 'ffffffffffffffff'), part(7)];
     for (const name of [...spared, part(2)]) fs.writeFileSync(join(folder, name), '');
@@ -204,7 +275,7 @@ describe('pruning', () => {
   });
 
   test('keeps three good backups besides truncated, altered and unchecked ones', async () => {
-    const folder = await folderWith(-6, -5, -4, -3, -2, -1);
+    const folder = await folderKeeping('1s', -6, -5, -4, -3, -2, -1);
     const [truncated, altered, unchecked] = backupsIn(folder)
       .slice(3)
       .map((name) => join(folder, name));
@@ -219,6 +290,7 @@ describe('pruning', () => {
     const jumps = fc.array(fc.record({ at: fc.nat(29), years: fc.integer({ min: -9, max: 9 }) }), { maxLength: 8 });
     const property = fc.property(jumps, fc.constantFrom(HOUR, undefined), (jumps, everyMs) => {
       const backups = Array.from({ length: 30 }, (_, age) => ({
+        sequence: 30 - age,
         timeMs: jumps.reduce((timeMs, { at, years }) => timeMs + (age < at ? years * YEAR : 0), -age * HOUR),
       }));
       expect(expiredAmong(backups, 24 * HOUR, everyMs)).toEqual(backups.slice(25));
@@ -276,7 +348,7 @@ describe('the choice of a backup', () => {
   });
 
   test('requires --cluster-id once a second cluster has written to the folder', async () => {
-    const folder = await folderWith(-4, -3, -2, -1);
+    const folder = await folderKeeping('1s', -4, -3, -2, -1);
     const client = await newClient();
     await run(['backup', folder, '--keep', '1s'], { client });
     const { clusterId } = cluster().client.layout!;
@@ -388,6 +460,11 @@ describe('the agent', () => {
     await run(['backup', folder]);
     expect([await turn(), sequencesIn(folder)]).toEqual([90, [1, 2, 3]]);
     expect([await turn(), sequencesIn(folder)]).toEqual([60, [1, 2, 3, 4]]);
+  });
+
+  test('does not stand by for a backup with another --keep', async () => {
+    const folder = await folderKeeping('1d', -0.25);
+    expect([await startAgent(folder).turn(), sequencesIn(folder)]).toEqual([60, [1, 2]]);
   });
 
   test('continues after a backup from the future, a full disk and an outage', async () => {
@@ -505,7 +582,7 @@ describe('S3', () => {
     [307, 'TemporaryRedirect', 1, 'redirects are not followed', []],
     [400, 'EntityTooLarge', 1, 'too large for the store', []],
     [413, '', 1, 'too large for the store', []],
-    [507, 'XMinioStorageFull', 2, 'the store is full', []],
+    [507, 'XMinioStorageFull', 2, 'the store is full; to make room, run "kvorum client prune', []],
   ])('%i %s gives status %i, a remedy and no secret', async (http, code, status, remedy, flags) => {
     const { s3, command } = await setUp();
     s3.fault = (operation, response) => operation === 'PUT' && refuse(response, http, code, 'got the-token');
@@ -516,7 +593,7 @@ describe('S3', () => {
 
   test('an upload or a backup that the store will not delete is skipped alone', async () => {
     const { s3, command } = await setUp();
-    for (let count = 0; count < 5; count += 1) await command('backup', PLACE);
+    for (let count = 0; count < 5; count += 1) await command('backup', PLACE, '--keep', '30s');
     const [locked, ...later] = [...s3.objects.keys()].filter((key) => key.endsWith('.backup'));
     s3.uploads.set('locked', { key: locked!, parts: [] }).set('free', { key: later[0]!, parts: [] });
     s3.fault = (operation, response, key) =>
@@ -527,9 +604,22 @@ describe('S3', () => {
     expect(err).toMatch(/not cleaned up: cannot delete .*\n.*not pruned: cannot delete .*\n$/);
   });
 
+  test('encrypted backups obey their own --keep, until they are pruned by age', async () => {
+    const { s3, command } = await setUp();
+    const backUp = (keep: string) => command('backup', PLACE, '--keep', keep, '--recipient', recipient);
+    const sequences = () =>
+      [...s3.objects.keys()].flatMap((key) => parseName(key.slice(PATH.length + 1))?.sequence ?? []);
+    for (const keep of ['365d', '30s', '30s', '30s']) await backUp(keep);
+    vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 60_000);
+    await backUp('30s');
+    expect(sequences()).toEqual([1, 3, 4, 5]);
+    expect(await command('prune', PLACE, '--older-than', '30s')).toMatchObject({ status: 0 });
+    expect([sequences(), s3.objects.size]).toEqual([[3, 4, 5], 6]);
+  });
+
   test('pruning stops when the whole store fails', async () => {
     const { s3, command } = await setUp();
-    for (let count = 0; count < 5; count += 1) await command('backup', PLACE);
+    for (let count = 0; count < 5; count += 1) await command('backup', PLACE, '--keep', '30s');
     const tried = new Set<string>();
     s3.fault = (operation, response, key) => {
       if (operation === 'DELETE') tried.add(key);

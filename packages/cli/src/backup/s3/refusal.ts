@@ -1,6 +1,6 @@
 /** Turns an error reply of S3 into an error with a remedy. Only the code `unavailable` is worth a retry. */
 import { KvorumError } from '@kvorum/common';
-import { MissingFile } from '../place.ts';
+import { MAKE_ROOM, MissingFile } from '../place.ts';
 import type { Credentials } from './credentials.ts';
 import type { Reply } from './http.ts';
 import type { Xml } from './xml.ts';
@@ -30,7 +30,7 @@ export function refusalOf(attempt: Attempt, { status, headers }: Reply, xml: Xml
   const region = String(headers['x-amz-bucket-region'] ?? fieldOf(xml, 'Region'));
 
   if (status === 507 || /Quota|StorageFull/.test(code))
-    return new KvorumError('unavailable', `${text}; the store is full, so free some space or shorten --keep`);
+    return new KvorumError('unavailable', `${text}; the store is full; ${MAKE_ROOM}`);
   // Some stores allow fewer parts than Amazon's, and say so only in the message.
   if (status === 413 || /EntityTooLarge|TooManyParts|part ?number/i.test(quoted))
     return new KvorumError(
