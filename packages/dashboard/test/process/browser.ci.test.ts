@@ -403,13 +403,15 @@ describePage('the dashboard', () => {
       expect(await save('t/worker')).toMatchObject({ lease: lease.id });
     });
 
-    it('does not bring back an expired key unasked, and sets a new TTL', { tags: 'release' }, async () => {
+    it('brings back an expired key only with a new TTL', { tags: 'release' }, async () => {
       await client.put('t/brief', 'v');
       await edit('brief', 'The key does not expire.');
       await client.touch('t/brief', 100);
       await expect.poll(() => client.get('t/brief')).toBeUndefined();
       await press('Save');
       await shows('dialog [role=alert]', 'the key has expired or was deleted. Nothing was written');
+      await press('Save');
+      await shows('dialog [role=alert]', 'so enter a TTL, or "none"');
       expect(await client.get('t/brief')).toBeUndefined();
       await fill('dialog [name=ttl]', '1h');
       expect(await save('t/brief')).toMatchObject({ expiresInMs: expect.closeTo(3_600_000, -6) as number });

@@ -2,7 +2,8 @@
  * A dialog that shows, creates, edits or deletes one key.
  *
  * State: the draft, and the base, which is the stored state that the user has seen. A write succeeds only if the key is
- * still at the base. After a conflict the draft stays, and the stored value is shown and becomes the base.
+ * still at the base. After a conflict the draft stays, and the stored value is shown and becomes the base. If the
+ * key has vanished instead, its TTL or lease cannot be kept, so the user must choose a TTL.
  */
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
@@ -29,6 +30,8 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
   const [draft, setDraft] = useState(() => draftOf(entry?.value ?? fromText('')));
   const [ttl, setTtl] = useState('');
   const [base, setBase] = useState<Stored | undefined>(entry);
+  const [hasVanished, setHasVanished] = useState(false);
+  const ttlInput = useRef<HTMLInputElement>(null);
   const [problem, setProblem] = useState<JSX.Element | string>();
   const [phase, setPhase] = useState<'editing' | 'confirming' | 'writing'>('editing');
   const key = entry?.key ?? fromText(name);
@@ -43,6 +46,7 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
       const stored = await readKey(key).catch(() => base);
       if (stored === base) return;
       setBase(stored);
+      setHasVanished(stored === undefined);
       setProblem(<Conflict stored={stored} isNew={base === undefined} />);
     } catch (error) {
       setProblem(explainWriteError(error));
@@ -54,11 +58,19 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
     event.preventDefault();
     const value = draft.isHex ? fromHex(draft.text) : fromText(draft.text);
     if (value === undefined) setProblem('The value is not valid hex. Write two digits for each byte, as in 00 ff 1a.');
+    else if (hasVanished && ttl.trim() === '') askForTtl();
     else void write(value);
+  };
+  const askForTtl = (): void => {
+    setProblem(
+      'Nothing was written. The key has expired or was deleted, so enter a TTL, or "none" for a permanent key.',
+    );
+    ttlInput.current?.focus();
   };
   const rename = (text: string): void => {
     setName(text);
     setBase(undefined);
+    setHasVanished(false);
     setProblem(undefined);
   };
 
@@ -94,8 +106,10 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
         </label>
         {!isReadOnly && (
           <label>
-            New TTL (optional)
+            {hasVanished ? 'New TTL' : 'New TTL (optional)'}
             <input
+              ref={ttlInput}
+              aria-required={hasVanished}
               name="ttl"
               placeholder="90s, 10m, 24h or none"
               autocomplete="off"
@@ -147,8 +161,8 @@ function Conflict({ stored, isNew }: { readonly stored: Stored | undefined; read
   if (stored === undefined)
     return (
       <p>
-        Conflict: the key has expired or was deleted. Nothing was written. Save to create it again; it then expires only
-        if you enter a new TTL.
+        Conflict: the key has expired or was deleted. Nothing was written. To create it again, enter a TTL, or "none"
+        for a permanent key, and save.
       </p>
     );
   return (
