@@ -21,6 +21,7 @@ export type { Slot } from './gateway/gate.ts';
 export { Gate } from './gateway/gate.ts';
 export type { NodeScrub } from './api/cluster/scrub.ts';
 export type { NodeClients } from './api/cluster/survey-clients.ts';
+export { hasNoInstant } from './core/procedures/snapshot.ts';
 export { accessTokenOf, clientsOf, createRootClient, recordBackup, scanWholeOf, scrubNodesOf } from './api/connect.ts';
 export type { RecordRead, TransactionParts } from './gateway/transaction-parts.ts';
 export { transactionPartsOf } from './gateway/transaction-parts.ts';

@@ -97,7 +97,7 @@ it('moves large collections to another namespace or prefix, but no other databas
   }
 });
 
-it.each(['export', 'export --snapshot', 'export app/', 'export app/ --snapshot'])(
+it.each(['export', 'export --no-snapshot', 'export app/', 'export app/ --no-snapshot'])(
   'imports the Redis data that `%s` writes',
   async (line) => {
     const [source, target] = await Promise.all([startFilled(), startRedis(2)]);
@@ -124,7 +124,7 @@ it.each([
     await (change ??= source.redis.call('rpush', 'list', ...items(100, 100, '+')));
     return ttl(...args);
   });
-  await target.run(['import', '-'], (await source.run(['export'])).out);
+  await target.run(['import', '-'], (await source.run(['export', '--no-snapshot'])).out);
   expect([await change, await target.redis.call('lrange', 'list', 0, -1)]).toEqual([`:${count + 100}\r\n`, before]);
 });
 

@@ -9,7 +9,7 @@ import { defineCommand } from '../command.ts';
 import { ownDetail } from '../explain-error.ts';
 import { fileNameOf } from '../input/file-name.ts';
 import type { Report } from '../output/report.ts';
-import type { ImportCommand } from '../transfer/options.ts';
+import type { ExportCommand, ImportCommand } from '../transfer/options.ts';
 import { formats } from '../transfer/options.ts';
 import { isRedisUrl } from '../arguments/redis-url.ts';
 import type { Word } from '../text/words.ts';
@@ -29,19 +29,22 @@ const exportCommand = defineCommand({
   section: sections.data,
   summary: 'print keys, values and TTLs as JSON Lines, for import',
   arguments: [prefixArgument],
-  flags: [{ name: '--snapshot', summary: 'read all partitions at one instant' }],
+  flags: [
+    { name: '--no-snapshot', summary: 'pause no writer; may show half a transaction' },
+    { name: '--snapshot', summary: 'fail if a lab protocol cannot read one instant' },
+  ],
   example: 'export user:',
   details: [
     'To write a file:',
     '  kvorum client export user: > users.jsonl',
     '',
     'Binary keys and values are base64. A key with a TTL keeps its deadline.',
-    'Keys with a lease are left out. Without --snapshot, writes made while',
-    'the export runs may appear in it. --timeout applies to each request.',
+    'Keys with a lease are left out. The export shows the cluster at one instant,',
+    'and pauses writers briefly. --timeout applies to each request.',
   ],
   mode: 'foreground',
   inNamespace: 'unconfined',
-  parse: ({ flags }, prefix?: Word) => ({ prefix: prefix?.bytes, snapshot: flags.has('--snapshot') }),
+  parse: parseExport,
   run: async (args, context) => (await import('../transfer/export-keys.ts')).exportKeys(args, context),
 });
 
@@ -90,6 +93,12 @@ async function runImport(args: ImportCommand & CommonArguments, context: Command
   const redisFlag = ['--one-shard', '--all-shards'].find((flag) => args.given.flags.has(flag));
   if (redisFlag) throw new UsageError(`${redisFlag} applies only to a Redis URL, such as redis://HOST:PORT`);
   return (await import('../transfer/import-keys.ts')).importKeys(command, context);
+}
+
+function parseExport({ flags }: Given, prefix?: Word): ExportCommand {
+  atMostOne(flags, ['--snapshot', '--no-snapshot']);
+  const isChosen = flags.has('--snapshot') || flags.has('--no-snapshot');
+  return { prefix: prefix?.bytes, snapshot: isChosen ? flags.has('--snapshot') : undefined };
 }
 
 function parseImport({ flags }: Given, file: Word): ImportCommand {

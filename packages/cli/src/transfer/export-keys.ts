@@ -5,8 +5,8 @@
  */
 import type { RangeOptions, ScanResult } from '@kvorum/client';
 import type { WholeResult } from '@kvorum/client/internal';
-import { scanWholeOf } from '@kvorum/client/internal';
-import { KvorumError } from '@kvorum/common';
+import { hasNoInstant, scanWholeOf } from '@kvorum/client/internal';
+import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import { inTermsOfFlags, isOfKind, linkOf } from '@kvorum/common/internal';
 import { counted } from '../text/counted.ts';
 import type { CommandContext } from '../command.ts';
@@ -31,7 +31,32 @@ interface Exported {
   readonly lifetime?: { readonly expiresInMs?: number | undefined; readonly lease?: unknown };
 }
 
-export async function exportKeys({ prefix, snapshot }: ExportCommand, context: CommandContext): Promise<Report> {
+export async function exportKeys(command: ExportCommand, context: CommandContext): Promise<Report> {
+  const { output, isJson } = context;
+  try {
+    const { groups } = await layoutOf(context);
+    const snapshot = command.snapshot ?? groups.every(({ protocol }) => protocol === METADATA_PROTOCOL);
+    return await printKeys(command.prefix, snapshot, context);
+  } catch (cause) {
+    if (!(cause instanceof KvorumError)) throw cause;
+    const error = withRemedy(cause);
+    // With --json the session prints the error object.
+    if (!isJson && !isTerminal(output.data)) {
+      const { code, reason, detail, outcome } = error;
+      output.printJson({ error: { code, reason, message: inTermsOfFlags(detail), outcome } });
+    }
+    throw error;
+  }
+}
+
+function withRemedy(error: KvorumError): KvorumError {
+  if (!hasNoInstant(error) && error.code !== 'snapshot-expired') return error;
+  const { code, detail, outcome } = error;
+  const remedy = '--no-snapshot exports without a snapshot, and may show half a transaction';
+  return new KvorumError(code, `${detail}; ${remedy}`, { cause: error, outcome });
+}
+
+async function printKeys(prefix: Uint8Array | undefined, snapshot: boolean, context: CommandContext): Promise<Report> {
   const { client, namespace, output, signal, timeoutMs, isJson } = context;
   let [exported, leased] = [0, 0];
   let hasTtls = true;
@@ -89,24 +114,9 @@ export async function exportKeys({ prefix, snapshot }: ExportCommand, context: C
     }
   }
 
-  try {
-    await layoutOf(context);
-    for await (const batch of inBatches(scan())) {
-      output.writeData((await Promise.all(batch.map(lineOf))).join(''));
-      if (!(await isWritten(context))) throw new KvorumError('cancelled', 'the export was cancelled');
-    }
-  } catch (error) {
-    // With --json the session prints the error object.
-    if (error instanceof KvorumError && !isJson && !isTerminal(output.data))
-      output.printJson({
-        error: {
-          code: error.code,
-          reason: error.reason,
-          message: inTermsOfFlags(error.detail),
-          outcome: error.outcome,
-        },
-      });
-    throw error;
+  for await (const batch of inBatches(scan())) {
+    output.writeData((await Promise.all(batch.map(lineOf))).join(''));
+    if (!(await isWritten(context))) throw new KvorumError('cancelled', 'the export was cancelled');
   }
   if (leased > 0) output.notice(`left out ${counted(leased, 'key')} with a lease`);
   const hint = exported === 0 ? patternHint('export', prefix) : undefined;

@@ -16,7 +16,8 @@ export interface InputOptions {
 
 export interface ExportCommand {
   readonly prefix: Uint8Array | undefined;
-  readonly snapshot: boolean;
+  /** Whether to read one instant. By default the export does if the cluster's protocol has snapshots. */
+  readonly snapshot: boolean | undefined;
 }
 
 export interface ImportCommand extends InputOptions {

@@ -154,11 +154,11 @@ test('export takes a prefix, leaves out leased keys, and prints only keys with -
   await lease.revoke();
 });
 
-test('export pairs a TTL with the value that it belongs to', async () => {
+test('export --no-snapshot pairs a TTL with the value that it belongs to', async () => {
   const { client } = cluster();
   await client.put('a', 'old', { ttlMs: 60_000 });
   vi.spyOn(client, 'ttl').mockImplementationOnce((key) => client.put(key, 'new').then(() => client.ttl(key)));
-  expect((await run(['export'])).out).toBe('{"key":"a","value":"new"}\n');
+  expect((await run(['export', '--no-snapshot'])).out).toBe('{"key":"a","value":"new"}\n');
 });
 
 test('the output of a failed export is refused', async () => {
@@ -169,7 +169,7 @@ test('the output of a failed export is refused', async () => {
   vi.spyOn(client, 'ttl').mockImplementation((key) =>
     ++calls > 550 ? Promise.reject(new KvorumError('unavailable', 'down')) : ttl(key),
   );
-  const { status, out } = await run(['export']);
+  const { status, out } = await run(['export', '--no-snapshot']);
   expect(status).toBe(2);
   expect((await pipe(out)).err).toContain('line 501: the command that wrote this file failed');
 });

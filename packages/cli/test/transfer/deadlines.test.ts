@@ -25,7 +25,7 @@ async function earlierExport(...flags: string[]): Promise<string> {
 
 afterEach(() => cluster().client.deletePrefix('', { all: true }));
 
-test.each([[[]], [['--snapshot']]])('the time since an export with the flags %j counts', async (flags) => {
+test.each([[[]], [['--no-snapshot']]])('the time since an export with the flags %j counts', async (flags) => {
   expect(await pipe(await earlierExport(...flags))).toMatchObject({
     status: 0,
     out: 'OK 2 keys imported from jsonl, 1 expired\n',

@@ -37,6 +37,7 @@ it('names the token of a change, and keeps history and its settings within the r
   await as('admin', 'client -e', 'put shop/a 1; put secret 1');
   const { out } = await as('shop', 'client -e', 'put shop/a 2; history shop/ --prefix');
   expect(out).toMatch(/\tshop\tput\tshop\/a\t2\twas version \d+: 1\n\d+\t\S+\tadmin\tput\tshop\/a\t1\n$/);
+  expect(await as('shop', 'client export shop/')).toEqual({ status: 0, out: '{"key":"shop/a","value":"2"}\n' });
 
   const outside = 'history secret; history --prefix; history shop --prefix; revert secret 2';
   const refused = await as('shop', 'client --json --continue-on-error -e', outside);

@@ -2,9 +2,10 @@
  * The scan of an export, which includes the hidden keys that belong to the user's data: the attachments of each value,
  * and with the empty prefix the named spaces.
  *
- * Invariants: the attachments of one value are those of one instant; no key is returned twice.
+ * Invariants: the attachments of one value are those of one instant; no key is returned twice; a cluster snapshot
+ * does not expire as idle while the consumer is blocked, as an export is by a slow reader.
  */
-import type { KeyRange } from '@kvorum/common';
+import type { CancelTimer, KeyRange } from '@kvorum/common';
 import { equalBytes, groupOfKey, keysWith, mapKeyToBytes, PAGE_KEYS_MAX } from '@kvorum/common';
 import { hiddenKinds, keyAfter, linkOf } from '@kvorum/common/internal';
 import { keyRange } from '../options/arguments.ts';
@@ -21,6 +22,9 @@ export type WholeResult = ScanResult & { readonly isVoid?: true };
 
 type Entries = AsyncGenerator<Scanned & Pick<WholeResult, 'isVoid'>, void, undefined>;
 
+/** Well below the time after which a node drops an idle cluster snapshot. */
+const KEEP_ALIVE_MS = 1000;
+
 interface WholeScan {
   readonly context: ClientContext;
   readonly options: RangeOptions;
@@ -36,7 +40,7 @@ export async function* scanWhole(
 ): AsyncGenerator<WholeResult, void, undefined> {
   const range = keyRange(options);
   const ranges = range.start.length === 0 ? [range, keysWith(mapKeyToBytes(hiddenKinds.named))] : [range];
-  const source = await sourceOf(context, options);
+  const source = await lastingSourceOf(context, options);
   const whole = { context, options, returnedIds: new Set<string>() };
   try {
     for (const each of ranges)
@@ -50,11 +54,28 @@ export async function* scanWhole(
   }
 }
 
-async function* entriesOf({ groups, ask, snapshot }: Source, range: KeyRange): Entries {
-  for await (const entry of scanGroups(groups, ask, { range, reverse: false, limit: Infinity }, 'values')) {
-    snapshot?.keepAlive();
-    yield entry;
-  }
+/** Like `sourceOf`, but it keeps a cluster snapshot alive until the snapshot is released. */
+async function lastingSourceOf(context: ClientContext, options: RangeOptions): Promise<Source> {
+  const source = await sourceOf(context, options);
+  const { snapshot } = source;
+  if (snapshot === undefined) return source;
+  let cancelTimer: CancelTimer | undefined;
+  const keepAlive = (): void => {
+    // A consumer that has gone never resumes the scan, and so never releases the snapshot.
+    if (context.isClosing || options.signal?.aborted === true) return;
+    snapshot.keepAlive();
+    cancelTimer = context.clock.setTimer(KEEP_ALIVE_MS, keepAlive);
+  };
+  const release = (): void => {
+    cancelTimer?.();
+    snapshot.release();
+  };
+  keepAlive();
+  return { ...source, snapshot: { ...snapshot, release } };
+}
+
+function entriesOf({ groups, ask }: Source, range: KeyRange): Entries {
+  return scanGroups(groups, ask, { range, reverse: false, limit: Infinity }, 'values');
 }
 
 async function* withAttachments(whole: WholeScan, source: Source, entry: Scanned): Entries {
@@ -92,7 +113,7 @@ async function* withAttachments(whole: WholeScan, source: Source, entry: Scanned
  * Reads the attachments from a cluster snapshot. It reads the key again too, because the key may have dropped its link.
  */
 async function* inSnapshot(whole: WholeScan, key: Uint8Array): Entries {
-  const pinned = await sourceOf(whole.context, { ...whole.options, snapshot: true });
+  const pinned = await lastingSourceOf(whole.context, { ...whole.options, snapshot: true });
   try {
     for await (const entry of entriesOf(pinned, { start: key, end: keyAfter(key) }))
       yield* withAttachments(whole, pinned, entry);
