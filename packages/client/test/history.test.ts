@@ -90,16 +90,32 @@ describe('history', () => {
 });
 
 describe('revert', () => {
-  it('writes an earlier value again, keeps the TTL, and can undo or redo a deletion', async () => {
+  it('writes an earlier value again, without the later TTL, and can undo or redo a deletion', async () => {
     const good = await client.put('config', 'good');
     await client.put('config', 'bad', { ttlMs: 600_000 });
     const reverted = await client.revert('config', good.version);
     expect(await client.get('config')).toMatchObject({ text: 'good', version: reverted.version });
-    expect((await client.ttl('config'))?.expiresInMs).toBeGreaterThan(0);
+    expect(await client.ttl('config')).toMatchObject({ expiresInMs: undefined });
     const deleted = await client.delete('config');
     expect(await client.revert('config', good.version, { expectedVersion: 0 })).toMatchObject({ type: 'put' });
     expect(await client.revert('config', deleted.version)).toMatchObject({ type: 'delete' });
     expect(await client.get('config')).toBeUndefined();
+  });
+
+  it('keeps the present TTL, and says so, where the history reports no deadline', async () => {
+    const { fill } = GroupHistory.prototype;
+    const older = vi.spyOn(GroupHistory.prototype, 'fill').mockImplementation(async function (this: GroupHistory) {
+      await fill.call(this);
+      this.logMs = undefined;
+    });
+    onTestFinished(() => older.mockRestore());
+    const { version } = await client.put('older', 'good', { ttlMs: 900_000 });
+    await client.put('older', 'bad', { ttlMs: 300_000 });
+    const kept = await client.revert('older', version);
+    expect([kept.isDeadlineUnknown, kept.isTtlLost]).toEqual([true, undefined]);
+    expect((await client.ttl('older'))?.expiresInMs).toBeLessThanOrEqual(300_000);
+    await client.delete('older');
+    expect(await client.revert('older', version)).toMatchObject({ isDeadlineUnknown: true, isTtlLost: true });
   });
 
   it('changes nothing after another write, or for a version that the key never had', async () => {

@@ -88,7 +88,7 @@ describe('revertPrefix', () => {
     expect(await leftMs()).toSatisfy(isOriginal);
     await client.put('ttl/timed', 'other');
     await client.revert('ttl/timed', version);
-    expect(await leftMs()).toBeUndefined();
+    expect(await leftMs()).toBeGreaterThan(4_000_000);
     await client.revert('ttl/timed', version, { restoreTtl: true });
     expect(await leftMs()).toSatisfy(isOriginal);
   });
@@ -219,7 +219,7 @@ describe('revertPrefix', () => {
     });
   });
 
-  it('keeps the present TTL where the earlier one is not known', async () => {
+  it('restores the deadline where no TTL can be restarted', async () => {
     const { version } = await client.put('touched/k', 'old');
     await client.touch('touched/k', 600_000);
     const to = await moment();
@@ -229,7 +229,7 @@ describe('revertPrefix', () => {
     expect((await client.ttl('touched/k'))?.expiresInMs).toBeGreaterThan(0);
   });
 
-  it('makes a permanent key permanent again, and keeps the present TTL of another', async () => {
+  it('makes a permanent key permanent again, and gives another its deadline back', async () => {
     const keys = ['lasting/leased', 'lasting/other', 'lasting/same', 'lasting/timed'];
     for (const key of keys) await client.put(key, 'good', key === 'lasting/timed' ? { ttlMs: 900_000 } : {});
     const to = await moment();
@@ -240,7 +240,7 @@ describe('revertPrefix', () => {
     await lease.revoke();
     expect(Object.values(await stateOf(client, 'lasting/'))).toEqual(keys.map(() => 'good'));
     const left = await Promise.all(keys.map(async (key) => (await client.ttl(key))?.expiresInMs));
-    expect(left.map((ms) => ms && ms <= 300_000)).toEqual([undefined, undefined, undefined, true]);
+    expect(left.map((ms) => ms && ms > 300_000)).toEqual([undefined, undefined, undefined, true]);
     expect(await client.revertPrefix('lasting/', { to })).toMatchObject({ restored: 0 });
   });
 

@@ -100,6 +100,15 @@ describe.each([
     expect(await read('list')).toBe(past.items);
   });
 
+  it('gives a list the deadline that it had', async () => {
+    const filled = await fill('list');
+    await run('expire list 1000');
+    const past = { ...filled, version: (await client.get('list'))?.version as number, to: await moment() };
+    await run('del list');
+    expect([await revert(past), await read('list')]).toEqual([true, past.items]);
+    expect((await client.ttl('list'))?.expiresInMs).toSatisfy((ms: number) => ms > 900_000 && ms <= 1_000_000);
+  });
+
   it.each([
     'lset list 0 edited, del list',
     'rename list other, del other',

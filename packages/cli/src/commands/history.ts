@@ -72,14 +72,14 @@ const revert = defineCommand({
   arguments: [keyArgument, { name: 'VERSION', kind: 'text' }],
   flags: [
     { name: '--if-version', value: 'N', summary: 'only if the key has this version now; 0: if it is absent' },
-    { name: '--restore-ttl', summary: 'give a key the TTL that its value was written with, counted from now' },
+    { name: '--restore-ttl', summary: 'restart the TTL that a value was written with; revives expired values' },
     idempotencyFlag,
     ...prefixRevertFlags,
   ],
   example: 'revert city 2',
   details: [
-    '"history KEY" lists the versions. Reverting to a deletion or an expiry deletes the key. The key keeps its present TTL or lease.',
-    'If VERSION is not retained, or the key changes meanwhile, nothing is written and the exit status is 3.',
+    '"history KEY" lists the versions. Reverting to a deletion or an expiry deletes the key. A value regains the deadline that it last had.',
+    'If VERSION is not retained or has expired, or the key changes meanwhile, nothing is written and the exit status is 3.',
     '',
     '"revert --prefix config/ --to 10m" also deletes the keys created since. It shows its plan first, and asks on a terminal. It skips',
     'the keys that it cannot restore or that change after the preview; the exit status is then 3. The preview says whether it will be atomic.',
@@ -101,18 +101,26 @@ const revert = defineCommand({
     if ('prefix' in args) return revertPrefix(args, context);
     const { version: revertedTo, expectedVersion, restoreTtl, given } = args;
     const key = args.key.bytes;
-    const { type, version, isTtlLost } = await writeOnce({ given }, context, (call) =>
+    const { type, version, isDeadlineUnknown, isTtlLost } = await writeOnce({ given }, context, (call) =>
       context.client.revert(key, revertedTo, { ...call, expectedVersion, restoreTtl }),
     );
-    const json = { command: 'revert', ...bytesToJson('key', key), type, version, revertedTo, ttlLost: isTtlLost };
+    const json = {
+      command: 'revert',
+      ...bytesToJson('key', key),
+      type,
+      version,
+      revertedTo,
+      deadlineUnknown: isDeadlineUnknown,
+      ttlLost: isTtlLost,
+    };
+    const ttlNote = isTtlLost
+      ? ', without the TTL that it had'
+      : ', with its present TTL: the history lacks its deadline';
     return {
       key,
       json,
       lines: [
-        ok(
-          context.output,
-          `${type === 'put' ? '' : 'deleted, '}version ${version}${isTtlLost ? ', without the TTL that it had' : ''}`,
-        ),
+        ok(context.output, `${type === 'put' ? '' : 'deleted, '}version ${version}${isDeadlineUnknown ? ttlNote : ''}`),
       ],
       hasWritten: true,
     };

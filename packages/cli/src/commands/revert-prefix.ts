@@ -34,6 +34,7 @@ const PROGRESS_MS = 1000;
 const reasons: Record<NonNullable<RevertedKey['reason']>, string> = {
   changed: 'changed after the preview',
   missing: 'cannot be restored: the history lacks its value',
+  expired: 'has expired by now; --restore-ttl revives it',
   leased: 'cannot be restored: it had a lease',
   excluded: 'cannot be restored: the history lacks its changes',
 };
@@ -165,10 +166,8 @@ function keyMessage({ key, action, value, reason }: RevertedKey, isPreview: bool
   };
 }
 
-function planLines(
-  { to, restored, deleted, skipped, withoutTtl, excluded, isAtomic, skippedPartitions = [] }: RevertPrefixResult,
-  listsAll: boolean,
-): string[] {
+function planLines(preview: RevertPrefixResult, listsAll: boolean): string[] {
+  const { to, restored, deleted, skipped, excluded, isAtomic, skippedPartitions = [] } = preview;
   const total = restored + deleted;
   const how = total === 0 ? '' : isAtomic ? ', in one transaction' : ', in several transactions';
   return [
@@ -182,19 +181,26 @@ function planLines(
       : [
           `The keys of partition${skippedPartitions.length > 1 ? 's' : ''} ${skippedPartitions.join(', ')} stay as they are: the history is too short. "restore BACKUP --prefix PREFIX" takes the deleted ones from a backup made before that moment; --overwrite also replaces changed keys, in all partitions.`,
         ]),
-    ...(withoutTtl ? [lostTtlsLine(withoutTtl)] : []),
+    ...ttlLines(preview),
     `Revert to ${to.toISOString()}: restore ${counted(restored, 'key')}, delete ${deleted} and skip ${skipped}${how}.`,
   ];
 }
 
-function lostTtlsLine(keys: number): string {
-  const remedy = '--restore-ttl restores a TTL that was written with its value, but none that touch or EXPIRE has set';
-  return `${counted(keys, 'key')} had a TTL, and would come back without one; ${remedy}.`;
+function ttlLines({ withoutDeadline = 0, withoutTtl = 0 }: RevertPrefixResult): string[] {
+  const lines = [];
+  const kept = withoutDeadline - withoutTtl;
+  if (kept > 0)
+    lines.push(`${counted(kept, 'key')} would keep the present TTL: the history lacks the earlier deadline.`);
+  if (withoutTtl > 0) {
+    const remedy = '--restore-ttl restores a TTL that was written with its value, but none that touch has set';
+    lines.push(`${counted(withoutTtl, 'key')} had a TTL, and would come back without one; ${remedy}.`);
+  }
+  return lines;
 }
 
 function summaryJson(prefix: Uint8Array, result: RevertPrefixResult, preview: boolean): object {
-  const { to, plan, restored, deleted, skipped, withoutTtl, excluded, isAtomic: atomic } = result;
-  const counts = { restored, deleted, skipped, withoutTtl };
+  const { to, plan, restored, deleted, skipped, withoutDeadline, withoutTtl, excluded, isAtomic: atomic } = result;
+  const counts = { restored, deleted, skipped, withoutDeadline, withoutTtl };
   return {
     command: 'revert',
     preview,

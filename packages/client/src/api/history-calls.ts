@@ -67,8 +67,8 @@ export interface RevertOptions extends CallOptions, IdempotencyOptions {
    */
   readonly expectedVersion?: Version | undefined;
   /**
-   * If true, the key gets the TTL that the version was written with, counted from now, or no TTL if that version had
-   * none.
+   * If true, the key gets the TTL that the version was written with, counted from now, in place of the version's
+   * deadline. This also revives a version that has expired, or whose leased key is gone.
    */
   readonly restoreTtl?: boolean | undefined;
 }
@@ -79,6 +79,11 @@ export interface RevertResult {
   readonly type: 'put' | 'delete';
   /** The version of the new change. */
   readonly version: Version;
+  /**
+   * Present if the earlier version had a TTL that the history cannot restore, as for a change before cluster version 8.
+   * The key has then kept its present TTL or lease.
+   */
+  readonly isDeadlineUnknown?: true;
   /** Present if the earlier version had a TTL, and the key now has none. */
   readonly isTtlLost?: true;
   /** The node and revision that served the operation. */
@@ -99,8 +104,8 @@ export interface RevertPrefixOptions extends CallOptions {
   /** If true, the call only previews the revert and writes nothing. */
   readonly dryRun?: boolean | undefined;
   /**
-   * Gives each restored key the TTL that its value was written with, counted from now. A permanent value becomes
-   * permanent again even without it. A `plan` includes this option.
+   * Gives each restored key the TTL that its value was written with, counted from now, in place of the value's
+   * deadline. This also revives the values that have expired. A `plan` includes this option.
    */
   readonly restoreTtl?: boolean | undefined;
   /** Allows the empty prefix, which reverts every key. */
@@ -139,10 +144,11 @@ export interface RevertedKey {
    *
    * - `changed`: the key has changed since the preview.
    * - `missing`: the history lacks the value that the key had at the moment.
+   * - `expired`: that value is past its deadline. `restoreTtl` revives it.
    * - `leased`: the key had a lease at the moment, and has been removed since.
    * - `excluded`: the key's prefix is excluded from the history.
    */
-  readonly reason: 'changed' | 'missing' | 'leased' | 'excluded' | undefined;
+  readonly reason: 'changed' | 'missing' | 'expired' | 'leased' | 'excluded' | undefined;
 }
 
 /**
@@ -167,6 +173,11 @@ export interface RevertProgress {
 
 /** The result of `revertPrefix`, or of its preview. */
 export interface RevertPrefixResult extends RevertProgress {
+  /**
+   * The number of restored keys whose TTL the history cannot restore, as for changes before cluster version 8. They keep
+   * their present TTL or lease. Present unless it is 0.
+   */
+  readonly withoutDeadline?: number;
   /** The number of restored keys that had a TTL at the moment, and come back without one. Present unless it is 0. */
   readonly withoutTtl?: number;
   /** Whether all writes fit into one transaction. */
@@ -203,16 +214,17 @@ export interface History {
   history(options: HistoryOptions): AsyncIterableIterator<HistoryEntry>;
   /**
    * Writes the value of an earlier version again, by compare-and-swap, or deletes the key if that version is a removal.
-   * The key keeps its current TTL or lease, unless `restoreTtl` is set.
+   * The value regains the deadline that it had when it was replaced, and a permanent value is permanent again.
    *
    * @returns The kind and the version of the new change.
-   * @throws `not-in-history` if the version is not retained; `conflict` if the key changes meanwhile.
+   * @throws `not-in-history` if the version is not retained, or has expired by now; `conflict` if the key changes meanwhile.
    */
   revert(key: Bytes, version: Version, options?: RevertOptions): Promise<RevertResult>;
   /**
-   * Gives the keys under a prefix the values that they had at a moment, and deletes the keys created since. It skips
-   * and reports the keys that it cannot restore, and those that change after the preview. The revert is atomic if all
-   * its writes fit into one transaction.
+   * Gives the keys under a prefix the values that they had at a moment, and deletes the keys created since. Each
+   * value regains the deadline that it had when it was replaced. The revert skips and reports the keys that it cannot
+   * restore, those that have expired by now, and those that change after the preview. It is atomic if all its writes
+   * fit into one transaction.
    *
    * @returns The `plan`, the numbers of restored, deleted and skipped keys, and the first of those keys.
    * @throws `not-in-history` for a moment before the retained history. Once a key may have been written, every error

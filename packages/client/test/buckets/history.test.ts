@@ -61,12 +61,26 @@ it('refuses to revert to a value that fails the schema', async () => {
   expect((await bucket.get('k'))?.value).toBe(1);
 });
 
-it("gives a reverted key the bucket's TTL, or its original TTL with restoreTtl", async () => {
+it("gives a reverted key its own deadline, not the bucket's TTL, or its original TTL with restoreTtl", async () => {
   const bucket = client.bucket('brief', { ttlMs: 60_000 });
   const { version } = await bucket.put('k', 1, { ttlMs: 3_600_000 });
+  await bucket.touch('k', 7_200_000);
   await bucket.delete('k');
   await bucket.revert('k', version);
-  expect((await bucket.ttl('k'))?.expiresInMs).toBeLessThanOrEqual(60_000);
+  expect((await bucket.ttl('k'))?.expiresInMs).toBeGreaterThan(3_600_000);
   await bucket.revert('k', version, { restoreTtl: true });
-  expect((await bucket.ttl('k'))?.expiresInMs).toBeGreaterThan(60_000);
+  expect((await bucket.ttl('k'))?.expiresInMs).toSatisfy((ms: number) => ms > 60_000 && ms <= 3_600_000);
+});
+
+it('gives the index entry of a reverted record a TTL that outlasts the record', async () => {
+  const bucket = client.bucket('indexed', { indexes: { name: { unique: true, key: (name) => name } } });
+  const { version } = await bucket.put('k', 'anna', { ttlMs: 60_000 });
+  await bucket.touch('k', 3_600_000);
+  await bucket.delete('k');
+  await bucket.revert('k', version);
+  const entries = await collect(client.keys({ prefix: 'indexed#index#' }));
+  const ttls = await Promise.all(entries.map(async ({ key }) => (await client.ttl(key))?.expiresInMs ?? 0));
+  expect((await bucket.ttl('k'))?.expiresInMs).toSatisfy((ms: number) => ms > 3_000_000 && ms <= 3_600_000);
+  expect(Math.max(...ttls)).toBeGreaterThan(3_600_000);
+  expect(await bucket.index('name').get('anna')).toMatchObject({ key: 'k' });
 });

@@ -67,7 +67,7 @@ async function perform(client: Client, users: IndexedBucket<User>, { kind, key, 
     'unique-violation',
     'already-exists',
     'index-not-built',
-    ...(kind === 'revert' ? ['conflict'] : []),
+    ...(kind === 'revert' ? ['conflict', 'not-in-history'] : []),
   ];
   await calls[kind]!().catch((error: { code: string }) => {
     if (!expected.includes(error.code)) throw error as unknown;

@@ -27,7 +27,7 @@ const revertedKey = object(
     ...bytesFields('value'),
     ...bytesFields('current'),
     currentOmitted: described(boolean, 'Set instead of `current` once a preview has listed 4 MiB of current values.'),
-    reason: oneOf(['changed', 'missing', 'leased', 'excluded']),
+    reason: oneOf(['changed', 'missing', 'expired', 'leased', 'excluded']),
   },
 );
 
@@ -50,6 +50,7 @@ const outcome = object(
     ),
   },
   {
+    withoutDeadline: described(integer(), 'The restored keys whose TTL the history cannot restore. Present unless 0.'),
     withoutTtl: described(integer(), 'The restored keys that had a TTL, and come back without one. Present unless 0.'),
     skippedPartitions: described(array(integer()), 'With `partial`, the partitions that are left out.'),
   },
@@ -61,7 +62,7 @@ export const revertPrefixRoute = route({
   id: 'revertPrefix',
   summary: 'Revert the keys under a prefix to a moment',
   description:
-    'Give either `to` or `plan`. Keys created since the moment are deleted. Keys that cannot be restored, or that change after the preview, are skipped. `timeout` applies to each step.',
+    'Give either `to` or `plan`. Keys created since the moment are deleted. Values regain their deadlines. Keys that cannot be restored, that have expired by now, or that change after the preview, are skipped. `timeout` applies to each step.',
   query: {
     prefix: parameters.bytes('Reverts the keys that start with this.'),
     to: parameters.parsed(

@@ -20,10 +20,18 @@ const reverted = object(
     type: oneOf(['put', 'delete']),
     version: described(integer(), 'The version of the new change.'),
   },
-  { ttlLost: described(boolean, 'Present if the earlier version had a TTL, and the key now has none.') },
+  {
+    deadlineUnknown: described(
+      boolean,
+      "Present if the history cannot restore the version's TTL, so the key kept its own.",
+    ),
+    ttlLost: described(boolean, 'Present if the earlier version had a TTL, and the key now has none.'),
+  },
 );
 
-export const restoreTtl = parameters.flag('Gives a key the TTL that its value was written with, counted from now.');
+export const restoreTtl = parameters.flag(
+  'Gives a key the TTL that its value was written with, counted from now. This revives an expired value.',
+);
 
 export const revertRoute = route({
   method: 'POST',
@@ -31,7 +39,7 @@ export const revertRoute = route({
   id: 'revertKey',
   summary: 'Write an earlier version of a key again',
   description:
-    '`version` is required. Reverting to a deletion or an expiry deletes the key. The key keeps its present TTL or lease, unless `restoreTtl` is set.',
+    '`version` is required. Reverting to a deletion or an expiry deletes the key. The value regains the deadline that it had when it was replaced, unless `restoreTtl` is set.',
   query: {
     version: parameters.integer("A version from the key's history.", 1),
     restoreTtl,
@@ -43,7 +51,9 @@ export const revertRoute = route({
   concurrencyMax: 16,
   responses: {
     200: { description: 'The key was written or deleted.', schema: reverted.json, headers: sessionHeader },
-    404: { description: 'not-in-history: the version is no longer retained, or the key never had it.' },
+    404: {
+      description: 'not-in-history: the version is no longer retained, has expired, or never was one of this key.',
+    },
     409: { description: 'conflict: the key changed during the request.' },
     412: failedPrecondition,
   },
@@ -55,9 +65,13 @@ export const revertRoute = route({
     await beforeWrite(call);
     const expectedVersion = conditions && (await checkedVersion(call, conditions));
     const revertOptions = { ...options, expectedVersion, restoreTtl: query.restoreTtl };
-    const { type, version, isTtlLost: ttlLost, served } = await client.revert(name, query.version, revertOptions);
+    const { type, version, isDeadlineUnknown, isTtlLost, served } = await client.revert(
+      name,
+      query.version,
+      revertOptions,
+    );
     return json(
-      { type, version, ttlLost },
+      { type, version, deadlineUnknown: isDeadlineUnknown, ttlLost: isTtlLost },
       200,
       new Session(call).note(served, version).headers(type === 'put' ? version : 0),
     );

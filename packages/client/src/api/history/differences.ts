@@ -7,24 +7,20 @@
  * A slice that outgrows its memory limit leaves its upper half to the next pass.
  */
 import type { Expiry, GroupId, Version } from '@kvorum/common';
-import { bytesToMapKey, copyBytes, equalBytes, KEEP_EXPIRY, mapKeyToBytes, NO_EXPIRY } from '@kvorum/common';
-import type { HistoryPosition, HistoryReach, PastChange, PastExpiry } from '@kvorum/common/internal';
+import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
+import type { HistoryPosition, HistoryReach, PastChange } from '@kvorum/common/internal';
 import { keyAfter, linkOf } from '@kvorum/common/internal';
 import type { RevertedKey } from '../history-calls.ts';
 import type { CollectionHead } from './collection-head.ts';
 import { HEAD_READS_MAX, readHead } from './collection-head.ts';
+import type { KeyState } from './key-state.ts';
+import { ABSENT, expiryFor, hasTtl, isRestored, stateAfter, stateBefore } from './key-state.ts';
 import type { RevertPlan } from './revert-plan.ts';
 
 const SLICE_BYTES_MAX = 16 * 1024 * 1024;
 /** The approximate memory of a trace, without its key and values. */
 const TRACE_BYTES = 800;
 const LINK_WRITES_BYTES = 100;
-
-export interface KeyState {
-  /** The key's value; undefined if it is absent. */
-  readonly value: Uint8Array | undefined;
-  readonly expiry: PastExpiry;
-}
 
 export interface Write {
   readonly key: Uint8Array;
@@ -36,6 +32,8 @@ export interface Write {
   readonly present: Uint8Array | undefined;
   /** The head of the collection that the target links to. */
   readonly head?: CollectionHead | undefined;
+  /** Present if the target had a TTL that the history cannot restore, so that the key keeps its present one. */
+  readonly isDeadlineUnknown?: true;
   /** Present if the target had a TTL, and the write leaves the key permanent. */
   readonly isTtlLost?: true;
 }
@@ -95,8 +93,6 @@ class Slice {
   }
 }
 
-const ABSENT: KeyState = { value: undefined, expiry: undefined };
-
 export async function* differencesIn(plan: RevertPlan, group: GroupId): AsyncGenerator<Write | Skip, void, undefined> {
   const revision = plan.revisionOf(group);
   for (let start: Uint8Array | undefined = plan.range.start; start !== undefined;) {
@@ -116,16 +112,11 @@ export async function* differencesIn(plan: RevertPlan, group: GroupId): AsyncGen
   }
 }
 
-export function isTtl(expiry: PastExpiry): boolean {
-  return expiry !== undefined && expiry !== 'lease';
-}
-
 /** Asks for the present TTL of a key that keeps it, because the history does not record a touch. */
 async function markLostTtl(plan: RevertPlan, difference: Write | Skip): Promise<Write | Skip> {
-  if ('reason' in difference || !isTtl(difference.target.expiry) || difference.expiry !== KEEP_EXPIRY)
-    return difference;
+  if ('reason' in difference || !hasTtl(difference.target) || difference.expiry.type !== 'keep') return difference;
   const expires = difference.present !== undefined && (await plan.pages.expires(difference.key));
-  return expires ? difference : { ...difference, isTtlLost: true };
+  return { ...difference, isDeadlineUnknown: true, ...(!expires && { isTtlLost: true }) };
 }
 
 /** Returns the heads of those keys that were large collections at the moment, and whose pages are unchanged. */
@@ -192,28 +183,15 @@ function differenceOf(
   // A link stays the same while its attachments change, and those have no history.
   if (target?.value !== undefined && linkOf(target.value) !== undefined && head === undefined)
     return { key, reason: 'missing' };
-  if (target !== undefined && isRestored(present, target, plan.restoreTtl)) return undefined;
-  if (lastRevision > previewed) return { key, reason: 'changed' };
-  if (target === undefined) return { key, reason: 'missing' };
+  const hasChanged = lastRevision > previewed;
+  if (target === undefined) return { key, reason: hasChanged ? 'changed' : 'missing' };
+  const expiry = expiryFor(target, plan.restoreTtl);
+  if (isRestored(present, target, expiry)) return undefined;
+  if (expiry === 'expired') return { key, reason: 'expired' };
+  if (hasChanged) return { key, reason: 'changed' };
   // Restored without its lease, the key would never expire.
   if (target.expiry === 'lease' && present.value === undefined) return { key, reason: 'leased' };
-  const expiry = expiryFor(target, plan.restoreTtl);
   return { key, target, expiry, version: present.value ? lastRevision : 0, present: present.value, head };
-}
-
-/**
- * Returns the expiry of a restored key. A permanent value always becomes permanent again. Otherwise a wrong TTL or
- * lease would remove it after the revert.
- */
-function expiryFor({ expiry }: KeyState, restoreTtl: boolean): Expiry {
-  if (expiry === undefined) return NO_EXPIRY;
-  return restoreTtl && typeof expiry === 'number' ? { type: 'ttl', ttlMs: expiry } : KEEP_EXPIRY;
-}
-
-function isRestored(present: KeyState, target: KeyState, restoreTtl: boolean): boolean {
-  if (present.value === undefined || target.value === undefined) return present.value === target.value;
-  const hasExpiry = target.expiry === present.expiry || expiryFor(target, restoreTtl) === KEEP_EXPIRY;
-  return hasExpiry && equalBytes(present.value, target.value);
 }
 
 async function traceSlice(plan: RevertPlan, group: GroupId, start: Uint8Array): Promise<Slice> {
@@ -232,7 +210,7 @@ async function traceSlice(plan: RevertPlan, group: GroupId, start: Uint8Array): 
         present: later?.present ?? stateAfter(change),
         lastRevision: later?.lastRevision ?? revision,
         first: { type, revision, position },
-        target: stateBefore(change),
+        target: stateBefore(change, page.logMs),
       });
     }
     slice.shrink();
@@ -277,17 +255,6 @@ export function isCompleteAfter({ floor, gaps: omissions }: HistoryReach, name: 
     (revision > floor || floor === 0) &&
     !omissions.some((omission) => omission.through > revision && name.startsWith(bytesToMapKey(omission.prefix)))
   );
-}
-
-/** Returns a key's state after a change. The values are copied, so that a trace does not keep its page in memory. */
-function stateAfter({ value, details }: PastChange): KeyState {
-  if (value === undefined) return ABSENT;
-  return { value: copyBytes(value), expiry: details?.decidedAt ? details.expiry : 'unknown' };
-}
-
-function stateBefore({ previous, details }: PastChange): KeyState | undefined {
-  if (previous !== undefined) return { value: copyBytes(previous.value), expiry: details?.previousExpiry };
-  return details?.wasAbsent === true ? ABSENT : undefined;
 }
 
 /** Estimates a trace's memory. A target that is still unknown is taken to be as large as the present value. */

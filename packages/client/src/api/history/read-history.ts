@@ -22,6 +22,8 @@ type Filter = Omit<HistoryQuery, 'before'>;
 export class GroupHistory {
   /** Undefined if no change is left. It is known after the first `fill`. */
   place: Place | undefined;
+  /** The log time of the last page, if the group reports it. */
+  logMs: number | undefined;
   readonly group: GroupId;
   readonly #context: ClientContext;
   readonly #options: CallOptions;
@@ -46,6 +48,7 @@ export class GroupHistory {
       const { reply } = await this.#context.submit(this.#query, this.#options, undefined, this.group);
       if (reply.type !== 'history') throw unexpected(reply);
       this.#changes = reply.changes.filter(({ details }) => details?.isPurged !== true).reverse();
+      this.logMs = reply.logMs;
       this.#query = reply.next && { ...this.#query, before: reply.next };
     }
     const position = this.newest?.position;

@@ -1,5 +1,5 @@
 /** The writes of a revert that one transaction can hold. Each checks that its key is still as the preview found it. */
-import type { FailedCheck, GroupId, TransactionOperation } from '@kvorum/common';
+import type { AtomicCommand, FailedCheck, GroupId, TransactionOperation } from '@kvorum/common';
 import {
   equalBytes,
   TRANSACTION_BYTES_MAX,
@@ -95,9 +95,7 @@ export async function commitWrites(
   let writes = planned;
   while (writes.length > 0) {
     const steps = writes.flatMap(stepsOf);
-    const checks = steps.map(({ key, version }) => ({ type: 'version', key, version }) as const);
-    const operations = steps.map(({ operation }) => operation);
-    const verdict = await commit(context, atomicCommand(checks, operations, {}), options, (each) => each);
+    const verdict = await commit(context, commandOf(steps), options, (each) => each);
     if (verdict.type === 'committed') break;
     if (verdict.failed.length === 0) throw unexpected(verdict);
     const failed = new Map(verdict.failed.map((check) => [steps[check.index] as WriteStep, check]));
@@ -123,6 +121,13 @@ export async function commitInParts(
     if (isCommitted || skipsChanged) return [...writes, ...skipped];
   }
   return undefined;
+}
+
+/** The transaction of the steps. Each check has the index of its step. */
+export function commandOf(steps: readonly CheckedStep[]): AtomicCommand {
+  const checks = steps.map(({ key, version }) => ({ type: 'version', key, version }) as const);
+  const operations = steps.map(({ operation }) => operation);
+  return atomicCommand(checks, operations, {});
 }
 
 /** The step of the key, and then those of its head. */

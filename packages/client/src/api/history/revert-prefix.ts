@@ -90,6 +90,7 @@ class PrefixRevert {
   readonly #counts = { restore: 0, delete: 0, skip: 0 };
   readonly #keys: RevertedKey[] = [];
   readonly #skippedKeys: RevertedKey[] = [];
+  #withoutDeadline = 0;
   #withoutTtl = 0;
   #listedBytes = 0;
   #listedCurrentBytes = 0;
@@ -126,6 +127,7 @@ class PrefixRevert {
     await this.#release();
     return {
       ...this.#progress,
+      ...(this.#withoutDeadline > 0 && { withoutDeadline: this.#withoutDeadline }),
       ...(this.#withoutTtl > 0 && { withoutTtl: this.#withoutTtl }),
       isAtomic: this.#batches <= 1,
       keys: this.#keys,
@@ -217,6 +219,7 @@ class PrefixRevert {
       withText({ key: this.#scope.localKey(outcome.key), action, value, reason, ...(current && { current }) } as const),
     );
     this.#counts[action] += 1;
+    if ('isDeadlineUnknown' in outcome) this.#withoutDeadline += 1;
     if ('isTtlLost' in outcome) this.#withoutTtl += 1;
     if (action !== 'skip') this.#list(reverted);
     else if (this.#skippedKeys.length < LISTED_KEYS_MAX) this.#skippedKeys.push(reverted);

@@ -2,8 +2,8 @@
  * Implements `client.revert`: finds the version in the history, and writes it again unless the key has changed.
  * Stateless.
  */
-import type { Version } from '@kvorum/common';
-import { bytesToMapKey, encodeUtf8, equalBytes, groupOfKey, KvorumError } from '@kvorum/common';
+import type { Expiry, FailedCheck, TransactionOperation, Version } from '@kvorum/common';
+import { bytesToMapKey, encodeUtf8, groupOfKey, KEEP_EXPIRY, KvorumError } from '@kvorum/common';
 import type { HistoryPosition } from '@kvorum/common/internal';
 import { linkOf, supports } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
@@ -12,16 +12,18 @@ import type { ClientContext } from '../context.ts';
 import { requireFeature } from '../current-layout.ts';
 import type { Bytes, CallOptions } from '../key-value.ts';
 import { unexpected } from '../calls/results.ts';
-import { AtomicBuilder } from '../transactions/atomic-builder.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { Commit } from '../writes/commit.ts';
+import { commitIn } from '../writes/commit.ts';
 import { idempotencyOf } from '../writes/idempotency-key.ts';
 import type { RevertOptions, RevertResult } from '../history-calls.ts';
 import type { CollectionHead } from './collection-head.ts';
 import { readHead, relinkSteps, rereadHead } from './collection-head.ts';
-import { isCompleteAfter, isTtl } from './differences.ts';
+import { isCompleteAfter } from './differences.ts';
+import { ABSENT, expiryFor, hasTtl, stateAfter, stateBefore } from './key-state.ts';
 import { PageStore } from '../pages/page-store.ts';
 import { filterOf, GroupHistory, rangeOfKey } from './read-history.ts';
+import { commandOf } from './revert-batch.ts';
 import type { View } from '../view.ts';
 import { wholeView } from '../view.ts';
 
@@ -33,9 +35,12 @@ interface Target {
   readonly currentVersion: Version;
   /** The version's value; undefined if it is a removal. */
   readonly value: Uint8Array | undefined;
-  /** The TTL to give the key, or `keep` for its present TTL or lease. */
-  readonly ttlMs: number | undefined | 'keep';
-  /** Whether the version had a TTL, which the key neither gets back nor has now. */
+  readonly expiry: Expiry;
+  /** Why the value must not come back, if it would have ended by now. */
+  readonly endedBy?: 'deadline' | 'lease' | undefined;
+  /** Present if the version had a TTL that the history cannot restore. */
+  readonly isDeadlineUnknown?: true;
+  /** Whether the version had such a TTL, and the key has none now. */
   readonly lacksTtl?: boolean;
 }
 
@@ -46,7 +51,7 @@ export interface BucketRevertOptions extends RevertOptions {
   readonly [BUCKET_RULES]?: {
     /** Rejects if the bucket could not read the value. */
     readonly check: (value: Uint8Array) => Promise<unknown>;
-    /** The TTL of a key that the revert creates, unless it restores one. */
+    /** The TTL of a key that the revert creates, if the history lacks the value's own. */
     readonly ttlMs: number | undefined;
     /** Set if the bucket has indexes. */
     readonly commit: Commit | undefined;
@@ -79,42 +84,40 @@ export async function revert(
   const id = target?.value && linkOf(target.value);
   const head =
     id === undefined ? undefined : await intactHead(context, key, id, version, call).catch(throwAsNotApplied);
-  const lacksPages = id !== undefined && head === undefined;
-  if (lacksPages && idempotency === undefined) throw pagesGone(version);
+  const refusal = id !== undefined && head === undefined ? pagesGone(version) : ended(version, target?.endedBy);
+  if (refusal !== undefined && idempotency === undefined) throw refusal;
   const rules = options[BUCKET_RULES];
   if (target?.value !== undefined) await rules?.check(target.value);
 
   // An earlier attempt may have found the version. A command that cannot succeed fetches the stored result of that
   // attempt.
-  const expected = target === undefined || lacksPages ? UNREACHED_VERSION : (expectedVersion ?? target.currentVersion);
-  const kept = expected === 0 && rules?.ttlMs !== undefined ? { ttlMs: rules.ttlMs } : { keepTtl: true };
+  const canSucceed = target !== undefined && refusal === undefined;
+  const expected = canSucceed ? (expectedVersion ?? target.currentVersion) : UNREACHED_VERSION;
+  const operation = operationOf(key, target, expected === 0 ? rules?.ttlMs : undefined);
   const write = (linked: CollectionHead | undefined) => {
-    const atomic = new AtomicBuilder({ ...wholeView(context), commit: rules?.commit }).check(key, {
-      version: expected,
-    });
-    if (target?.value === undefined) atomic.delete(key);
-    else atomic.put(key, target.value, target.ttlMs === 'keep' ? kept : { ttlMs: target.ttlMs });
-    for (const step of linked === undefined ? [] : relinkSteps(linked)) {
-      atomic.check(step.key, { version: step.version });
-      if (step.operation.type === 'put') atomic.put(step.key, step.operation.value);
-      else atomic.delete(step.key);
-    }
-    return atomic.commit({ ...call, idempotency });
+    const steps = [{ key, version: expected, operation }, ...(linked === undefined ? [] : relinkSteps(linked))];
+    const view = { ...wholeView(context), commit: rules?.commit };
+    return commitIn(view, commandOf(steps), { ...call, idempotency }, (verdict, served) => ({ ...verdict, served }));
   };
-  const isOfKey = (failed: { readonly key: Uint8Array }): boolean => equalBytes(failed.key, key);
+  const isOfKey = ({ index }: FailedCheck): boolean => index === 0;
   let result = await write(head);
-  if (head !== undefined && !result.applied && !result.failed.some(isOfKey)) {
+  if (head !== undefined && result.type === 'rejected' && !result.failed.some(isOfKey)) {
     const moved = await rereadHead(new PageStore(context, call), head).catch(throwAsNotApplied);
     if (moved === undefined) throw pagesGone(version);
     result = await write(moved);
   }
-  if (result.applied) {
-    const type = result.results[0]?.type === 'put' ? 'put' : 'delete';
-    const isTtlLost = target?.lacksTtl === true && 'keepTtl' in kept;
-    return { type, version: result.version, ...(isTtlLost && { isTtlLost }), served: result.served };
+  if (result.type === 'committed') {
+    const isTtlLost = target?.lacksTtl === true && operation.type === 'put' && operation.expiry.type === 'keep';
+    return {
+      type: result.results[0]?.type === 'written' ? 'put' : 'delete',
+      version: result.version,
+      ...(target?.isDeadlineUnknown && { isDeadlineUnknown: true }),
+      ...(isTtlLost && { isTtlLost }),
+      served: result.served,
+    };
   }
   if (target === undefined) throw await notInHistory(context, key, version, call);
-  if (lacksPages) throw pagesGone(version);
+  if (refusal !== undefined) throw refusal;
   if (!result.failed.some(isOfKey))
     throw new KvorumError(
       'conflict',
@@ -126,6 +129,28 @@ export async function revert(
     expectedVersion === undefined ? `has changed and now ${state}` : `${state}, which is not the expected version`;
   const message = `the key ${cause}, so nothing was reverted; check its history, and revert again`;
   throw new KvorumError('conflict', message);
+}
+
+/** `defaultTtlMs` takes the place of the present TTL, for a key that is absent. */
+function operationOf(
+  key: Uint8Array,
+  target: Target | undefined,
+  defaultTtlMs: number | undefined,
+): TransactionOperation {
+  if (target?.value === undefined) return { type: 'delete', key };
+  const { value, expiry } = target;
+  if (expiry.type !== 'keep' || defaultTtlMs === undefined) return { type: 'put', key, value, expiry };
+  return { type: 'put', key, value, expiry: { type: 'ttl', ttlMs: defaultTtlMs } };
+}
+
+function ended(version: Version, endedBy: Target['endedBy']): KvorumError | undefined {
+  if (endedBy === undefined) return undefined;
+  const [cause, revival] =
+    endedBy === 'deadline'
+      ? [`version ${version} has expired by now`, 'revives it']
+      : [`version ${version} had a lease, and would never expire without it`, 'writes it without the lease'];
+  const remedy = `--restore-ttl (the option restoreTtl) ${revival}`;
+  return new KvorumError('not-in-history', `${cause}, so nothing was reverted; ${remedy}`);
 }
 
 /** Returns the head of the collection that a version links to; undefined unless its pages are as they were then. */
@@ -175,7 +200,7 @@ async function lookUp(
   if (reply.type !== 'value') throw unexpected(reply);
   const currentVersion = reply.found?.version ?? 0;
   const current =
-    currentVersion === version ? { currentVersion, value: reply.found?.value, ttlMs: 'keep' as const } : undefined;
+    currentVersion === version ? { currentVersion, value: reply.found?.value, expiry: KEEP_EXPIRY } : undefined;
   if (current !== undefined && !restoreTtl) return current;
 
   const layout = await context.ready(options);
@@ -184,16 +209,16 @@ async function lookUp(
   const history = new GroupHistory(context, options, filter, { group: groupOfKey(layout, key) });
   await history.fill();
   if (history.newest === undefined) return current;
-  const { revision, value, previous, details } = history.newest;
-  const past =
-    revision === version
-      ? { value, expiry: details?.expiry }
-      : { value: previous?.value, expiry: details?.previousExpiry };
-  if (restoreTtl && details?.decidedAt && typeof past.expiry !== 'string')
-    return { currentVersion, value: past.value, ttlMs: past.expiry };
-  const hadTtl = past.value !== undefined && isTtl(past.expiry);
-  const lacksTtl = hadTtl && !(await new PageStore(context, options).expires(key));
-  return { currentVersion, value: past.value, ttlMs: 'keep', lacksTtl };
+  const change = history.newest;
+  const past = (change.revision === version ? stateAfter(change) : stateBefore(change, history.logMs)) ?? ABSENT;
+  const target = { currentVersion, value: past.value, expiry: KEEP_EXPIRY };
+  // A change from before cluster version 4 does not say whether its values had a TTL.
+  if (!change.details?.decidedAt) return target;
+  if (past.expiry === 'lease' && currentVersion === 0 && !restoreTtl) return { ...target, endedBy: 'lease' };
+  const expiry = expiryFor(past, restoreTtl);
+  if (expiry === 'expired') return { ...target, endedBy: 'deadline' };
+  if (expiry.type !== 'keep' || !hasTtl(past)) return { ...target, expiry };
+  return { ...target, isDeadlineUnknown: true, lacksTtl: !(await new PageStore(context, options).expires(key)) };
 }
 
 async function notInHistory(

@@ -30,6 +30,11 @@ export interface ChangePage {
   readonly next: string | undefined;
 }
 
+export interface Reverted {
+  /** Present if the history cannot restore the version's TTL. */
+  readonly deadlineUnknown?: true;
+}
+
 interface ListedVersion {
   readonly version: number;
   readonly value?: string;
@@ -60,15 +65,21 @@ export async function listChanges(key: Bytes, page: string | undefined, signal: 
 /**
  * Writes `version` again, provided that the key is still as `newest` left it.
  *
- * @returns false if the key has changed since, and so nothing was written.
+ * @returns undefined if the key has changed since, and so nothing was written.
  */
-export async function revertKey(key: Bytes, version: number, newest: KeyVersion): Promise<boolean> {
+export async function revertKey(
+  key: Bytes,
+  version: number,
+  newest: KeyVersion,
+  restoreTtl: boolean,
+): Promise<Reverted | undefined> {
   const headers = conditionOf(newest.value && String(newest.version));
   try {
-    await send(`/v1/revert/${await keyPath(key)}?version=${version}`, { method: 'POST', headers });
-    return true;
+    const path = `/v1/revert/${await keyPath(key)}?version=${version}${restoreTtl ? '&restoreTtl=true' : ''}`;
+    const response = await send(path, { method: 'POST', headers });
+    return (await response.json()) as Reverted;
   } catch (error) {
-    if (statusOf(error) === 409 || statusOf(error) === 412) return false;
+    if (statusOf(error) === 409 || statusOf(error) === 412) return undefined;
     throw error;
   }
 }

@@ -28,6 +28,7 @@ export function KeyHistory({ name, isReadOnly, onClose }: Props): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const { changes, next, isLoading, error, load } = useChanges(name);
   const [chosen, setChosen] = useState<KeyVersion>();
+  const [restoreTtl, setRestoreTtl] = useState(false);
   const [isWriting, setIsWriting] = useState(false);
   const [result, setResult] = useState<{ readonly tone: 'good' | 'bad'; readonly text: string }>();
   const [newest] = changes;
@@ -35,6 +36,7 @@ export function KeyHistory({ name, isReadOnly, onClose }: Props): JSX.Element {
 
   const choose = (version?: KeyVersion): void => {
     setChosen(version);
+    setRestoreTtl(false);
     setResult(undefined);
   };
   const reload = (): void => {
@@ -45,10 +47,11 @@ export function KeyHistory({ name, isReadOnly, onClose }: Props): JSX.Element {
     if (isWriting || newest === undefined) return;
     setIsWriting(true);
     try {
-      const isApplied = await revertKey(name, version, newest);
+      const reverted = await revertKey(name, version, newest, restoreTtl);
+      const note = reverted?.deadlineUnknown ? ' The history lacks its deadline, so check its TTL.' : '';
       reload();
       setResult(
-        isApplied ? { tone: 'good', text: `Reverted to version ${version}.` } : { tone: 'bad', text: CONFLICT },
+        reverted ? { tone: 'good', text: `Reverted to version ${version}.${note}` } : { tone: 'bad', text: CONFLICT },
       );
     } catch (error) {
       setResult({ tone: 'bad', text: explainWriteError(error) });
@@ -107,6 +110,17 @@ export function KeyHistory({ name, isReadOnly, onClose }: Props): JSX.Element {
             Revert to version {chosen.version}?{' '}
             {chosen.value ? 'This writes its value again.' : 'This deletes the key.'}
           </p>
+          {chosen.value && (
+            <label class="row">
+              <input
+                type="checkbox"
+                checked={restoreTtl}
+                disabled={isWriting}
+                onInput={() => setRestoreTtl(!restoreTtl)}
+              />
+              Restore TTL
+            </label>
+          )}
           <button class="danger" aria-disabled={isWriting} onClick={() => void revert(chosen)}>
             Confirm revert
           </button>

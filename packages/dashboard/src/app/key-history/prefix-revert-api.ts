@@ -6,6 +6,7 @@ import { percentEncode } from '../keys/bytes.ts';
 export const REASONS = {
   changed: 'changed after the preview',
   missing: 'the history lacks its value',
+  expired: 'it has expired by now; "Restore TTLs" revives it',
   leased: 'it had a lease',
   excluded: 'the history lacks its changes',
 };
@@ -30,6 +31,7 @@ export interface RevertCounts {
 export interface RevertOutcome extends RevertCounts {
   readonly to: string;
   readonly plan: string;
+  readonly withoutDeadline?: number;
   readonly withoutTtl?: number;
   readonly atomic: boolean;
   readonly keys: readonly RevertedKey[];

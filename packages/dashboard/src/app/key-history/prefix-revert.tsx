@@ -172,9 +172,11 @@ function KeyList({ outcome }: { readonly outcome: RevertOutcome }): JSX.Element 
   );
 }
 
-function lostTtlsText({ withoutTtl }: RevertOutcome): string | undefined {
-  if (withoutTtl === undefined) return undefined;
-  return withoutTtl === 1 ? ' 1 key comes back without its TTL.' : ` ${withoutTtl} keys come back without their TTL.`;
+function lostTtlsText({ withoutDeadline, withoutTtl }: RevertOutcome): string | undefined {
+  if (withoutDeadline === undefined) return undefined;
+  const cause = ` The history lacks the deadline of ${withoutDeadline === 1 ? '1 key' : `${withoutDeadline} keys`}.`;
+  if (withoutTtl === undefined) return cause;
+  return `${cause} ${withoutTtl === 1 ? '1 key comes back without its' : `${withoutTtl} keys come back without their`} TTL.`;
 }
 
 function writesOf({ restored, deleted }: Pick<RevertOutcome, 'restored' | 'deleted'>): number {

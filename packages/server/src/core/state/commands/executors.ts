@@ -171,7 +171,7 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
       // An overdue key counts as removed.
       return { type: 'removals', versionMax: Math.max(keys.removedVersionMax, overdue ? keys.expiringVersionMax : 0) };
     case 'history':
-      return historyPage(tables.history.view, query);
+      return historyPage(tables.history.view, query, now.logMs);
     case 'usage':
       return usagePage(keys.table.without(overdue), query);
     case 'quota-use':

@@ -24,9 +24,11 @@ interface Match {
 }
 
 /** Throws `COLD`. */
-export function historyPage(history: HistoryView, query: HistoryQuery): HistoryAnswer {
+export function historyPage(history: HistoryView, query: HistoryQuery, logMs: number): HistoryAnswer {
   const page = changesPage(history, query);
-  return query.isDetailed ? { ...page, reach: history.reachOf({ start: query.key, end: query.end }) } : page;
+  if (query.isDetailed !== true) return page;
+  const reach = history.reachOf({ start: query.key, end: query.end });
+  return history.reportsDeadlines ? { ...page, reach, logMs: Math.floor(logMs) } : { ...page, reach };
 }
 
 function changesPage(history: HistoryView, query: HistoryQuery): HistoryAnswer {
