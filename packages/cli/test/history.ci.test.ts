@@ -186,6 +186,21 @@ describe('kvorum cluster', () => {
     expect(await hasHistory()).toBe(false);
   });
 
+  it('exits with status 3 if a node keeps the values of a whole purge, unless it is not to wait', async () => {
+    const { client, admin } = await setUp();
+    const holder = { node: 1, address: 'db-1:45678', kind: 'unreachable', reason: 'it does not answer' } as const;
+    const settings = await client.cluster.setHistory({});
+    expect(await admin(runPurgeHistory, { yes: true, wait: false } as HistoryFlags)).toMatchObject({
+      status: 0,
+      out: expect.stringContaining('go on erasing'),
+    });
+    vi.spyOn(client.cluster, 'purgeHistory').mockResolvedValueOnce({ ...settings, holders: [holder] });
+    expect(await admin(runPurgeHistory, { yes: true })).toMatchObject({
+      status: 3,
+      out: expect.stringContaining('n1 (db-1:45678): it does not answer'),
+    });
+  });
+
   it('purges one key, and refuses an empty one', async () => {
     const { client, admin } = await setUp();
     await client.put('leak', 'secret');

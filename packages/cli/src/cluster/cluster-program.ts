@@ -117,7 +117,7 @@ function addCommands(program: Command, run: RunAction): void {
     .addArgument(new Argument('<WHAT>', 'what to purge').choices(['history']))
     .argument('[KEY]', 'only the changes of this key; \\xHH is a byte')
     .option('--prefix', 'take KEY as a prefix')
-    .option('--wait', 'exit with status 3 if a node still has the values; the default with KEY')
+    .option('--wait', 'wait for the erasure, and exit with status 3 if a node still has the values (default)')
     .option('--no-wait', 'return before the nodes have erased the values from their files')
     .action((_what: string, key: string | undefined, flags: PurgeFlags) =>
       run((context) => runPurgeHistory(context, { ...flags, key }), REPEAT),

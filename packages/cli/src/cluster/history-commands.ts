@@ -79,7 +79,7 @@ export async function runSetHistory(context: ClusterCommandContext, flags: Histo
 
 export async function runPurgeHistory(context: ClusterCommandContext, flags: PurgeFlags): Promise<Report> {
   const { client, output, signal } = context;
-  const { wait = true, dryRun = false } = flags;
+  const { wait, dryRun = false } = flags;
   const { selection, subject } = purgeTarget(flags);
   const { retainedBytes } = await client.cluster.setHistory({}, { signal });
   const json = { command: 'purge history', dryRun, purgedBytes: subject === undefined ? retainedBytes : undefined };
@@ -99,12 +99,10 @@ export async function runPurgeHistory(context: ClusterCommandContext, flags: Pur
   if (holders === undefined) return { ...report, lines: [ok(output, `${purged}; the nodes go on erasing its values`)] };
   if (holders.length === 0)
     return { ...report, lines: [ok(output, `${purged}, and its values are erased on all nodes`)] };
-  // The command of 0.3, which took no key, promised only that the changes are unreadable.
-  const needsErasure = flags.wait === true || subject !== undefined;
   return {
     ...report,
     lines: [`${purged}, but these nodes still have its bytes:`, ...holders.map((holder) => `  ${holderLine(holder)}`)],
-    status: needsErasure && holders.some(({ kind }) => kind !== 'unsupported') ? exitStatus.mismatch : exitStatus.done,
+    status: exitStatus.mismatch,
   };
 }
 

@@ -65,7 +65,7 @@ it('a purge resumes after a crash, and reports an open snapshot and a set-aside 
   const client = await cluster.connect({ timeoutMs: WAIT_MS_MAX / 2 });
   await client.put('key', SECRET);
   await client.put('key', 'redacted');
-  await client.cluster.purgeHistory();
+  await client.cluster.purgeHistory({ wait: false });
   await node.kill();
   node.start();
   await until('erasure', WAIT_MS_MAX, () => filesWithSecret(node).length === 0);

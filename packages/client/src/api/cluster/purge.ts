@@ -13,8 +13,8 @@ export interface PurgeOptions extends ClusterOptions {
   /** Purges only the keys that start with this prefix. An empty prefix and an explicit `undefined` are refused. */
   readonly prefix?: Bytes;
   /**
-   * If true, waits until the nodes have erased the values from their files, as far as they can. `timeoutMs` does not
-   * limit this wait.
+   * Whether to wait until the nodes have erased the values from their files, as far as they can. `timeoutMs` does not
+   * limit this wait. Default: true.
    */
   readonly wait?: boolean | undefined;
   /** Called repeatedly during the wait, with the holders that still have the values. */

@@ -67,7 +67,7 @@ export function historyAdministration(
       await afterWrite(PAGES_REMAIN, () => freeing);
       const readSettings = () => sendToAll(context, READ_HISTORY_POLICY, options);
       const settings = settingsOf(range ? await afterWrite(PURGED, readSettings) : replies);
-      if (waits !== true) return settings;
+      if (waits === false) return settings;
       if (!supports(layout, 'undo')) return { ...settings, holders: unsupportedHolders(layout) };
       const revisions = new Map(replies.map(({ group, reply }) => [group, reply.served.revision]));
       const cluster = await afterWrite(PURGED, () => clusterOf(options));

@@ -49,7 +49,7 @@ export interface HistorySettings {
 /** The result of `purgeHistory`. */
 export interface PurgeResult extends HistorySettings {
   /**
-   * What may still hold the purged values. Present with the option `wait`. Empty if the values are erased on all nodes.
+   * What may still hold the purged values. Empty if the values are erased on all nodes. Absent with `wait: false`.
    */
   readonly holders?: readonly PurgeHolder[];
 }
@@ -67,16 +67,16 @@ export interface HistoryAdministration {
    */
   setHistory(change: HistoryChange<number | string>, options?: ClusterOptions): Promise<HistorySettings>;
   /**
-   * Drops the past changes of a key, a prefix or all keys at once. The nodes then erase their values from the files.
-   * The current values stay, and recording continues.
+   * Drops the past changes of a key, a prefix or all keys at once, and waits until the nodes have erased their values
+   * from the files. The current values stay, and recording continues.
    *
-   * @returns The history's settings and size after the purge; with `wait`, also what may still hold the values.
+   * @returns The history's settings and size after the purge, and what may still hold the values.
    * @throws `bad-request` if both `key` and `prefix` are given, or if either is empty or explicitly `undefined`;
    *   `unsupported-version` for a key or prefix below cluster version 4.
    * @example
    * ```ts
    * await client.put('db/password', 'redacted');
-   * const { holders } = await client.cluster.purgeHistory({ key: 'db/password', wait: true });
+   * const { holders } = await client.cluster.purgeHistory({ key: 'db/password' });
    * ```
    */
   purgeHistory(options?: PurgeOptions): Promise<PurgeResult>;

@@ -13,6 +13,6 @@ it('purgeHistory reports through onProgress that a snapshot blocks the rewrite',
   onTestFinished(() => spy.mockRestore());
   const stop = new AbortController();
   const onProgress = vi.fn(() => stop.abort());
-  await client.cluster.purgeHistory({ wait: true, onProgress, signal: stop.signal }).catch(() => undefined);
+  await client.cluster.purgeHistory({ onProgress, signal: stop.signal }).catch(() => undefined);
   expect(onProgress).toHaveBeenCalledWith([expect.objectContaining({ kind: 'snapshot' })]);
 });
