@@ -1,7 +1,8 @@
 /**
  * The command `export`: prints one JSON object per key, in key order. The hidden keys of a value follow it.
  *
- * Invariant: the output of an export that fails or is cancelled ends with an error object, which `import` refuses.
+ * Invariant: `import` refuses the output of an export that did not finish. If the export fails or is cancelled, its
+ * output ends with an error object. If it is killed, its output ends inside a record.
  */
 import type { RangeOptions, ScanResult } from '@kvorum/client';
 import type { WholeResult } from '@kvorum/client/internal';
@@ -21,6 +22,7 @@ import { isEncodedText } from './base64-evidence.ts';
 import { withinTtlLimits } from './entry-expiry.ts';
 import { relativeTo } from './redis/key-prefix.ts';
 
+const RECORD_END = '}\n';
 const BATCH_KEYS_MAX = 500;
 const BATCH_BYTES_MAX = 1024 * 1024;
 /** A key that changes more often than this gets the TTL of a later value. */
@@ -114,9 +116,19 @@ async function printKeys(prefix: Uint8Array | undefined, snapshot: boolean, cont
     }
   }
 
-  for await (const batch of inBatches(scan())) {
-    output.writeData((await Promise.all(batch.map(lineOf))).join(''));
-    if (!(await isWritten(context))) throw new KvorumError('cancelled', 'the export was cancelled');
+  // The end of the latest record is withheld until more follows, so that a killed export cannot look complete.
+  let withheld = '';
+  try {
+    for await (const batch of inBatches(scan())) {
+      const lines = (await Promise.all(batch.map(lineOf))).join('');
+      if (lines !== '') {
+        output.writeData(withheld + lines.slice(0, -RECORD_END.length));
+        withheld = RECORD_END;
+      }
+      if (!(await isWritten(context))) throw new KvorumError('cancelled', 'the export was cancelled');
+    }
+  } finally {
+    output.writeData(withheld);
   }
   if (leased > 0) output.notice(`left out ${counted(leased, 'key')} with a lease`);
   const hint = exported === 0 ? patternHint('export', prefix) : undefined;

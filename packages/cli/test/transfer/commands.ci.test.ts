@@ -174,6 +174,22 @@ test('the output of a failed export is refused', async () => {
   expect((await pipe(out)).err).toContain('line 501: the command that wrote this file failed');
 });
 
+test('the output of an export that is killed between two writes is refused', async () => {
+  await pipe(rows(1200));
+  const writes: string[] = [];
+  const output = new Writable({
+    write(chunk: Buffer, _encoding, done) {
+      writes.push(chunk.toString());
+      done();
+    },
+  });
+  await run(['export'], { output });
+  expect(writes.length).toBeGreaterThan(2);
+  for (let count = 1; count < writes.length; count += 1)
+    expect((await pipe(writes.slice(0, count).join(''))).err).toContain('the line may be truncated');
+  expect((await pipe(writes.join(''))).out).toContain('1200 unchanged');
+});
+
 test('export ends quietly when its pipe is closed', async () => {
   await pipe(rows(10));
   const output = new Writable({
