@@ -35,13 +35,14 @@ interface Exported {
 
 export async function exportKeys(command: ExportCommand, context: CommandContext): Promise<Report> {
   const { output, isJson } = context;
+  let snapshot = false;
   try {
     const { groups } = await layoutOf(context);
-    const snapshot = command.snapshot ?? groups.every(({ protocol }) => protocol === METADATA_PROTOCOL);
+    snapshot = command.snapshot ?? groups.every(({ protocol }) => protocol === METADATA_PROTOCOL);
     return await printKeys(command.prefix, snapshot, context);
   } catch (cause) {
     if (!(cause instanceof KvorumError)) throw cause;
-    const error = withRemedy(cause);
+    const error = snapshot ? withRemedy(cause) : cause;
     // With --json the session prints the error object.
     if (!isJson && !isTerminal(output.data)) {
       const { code, reason, detail, outcome } = error;

@@ -62,7 +62,7 @@ test('an export whose snapshot is lost ends with an error that names the flag', 
   });
 });
 
-test.each(['raft', 'abd'])('the lab protocol %s exports without a snapshot', async (protocol) => {
+test.each(['raft', 'multi-paxos'])('the lab protocol %s exports without a snapshot', async (protocol) => {
   const { client } = await newCluster({ protocol });
   await client.put('a', '1');
   expect(await start(['export'], { client }).done).toMatchObject({ status: 0, out: '{"key":"a","value":"1"}\n' });
