@@ -6,11 +6,12 @@ import { planLines, recoveryLines } from '../src/cluster/change-text.ts';
 import { viewRisks } from '../src/cluster/risks.ts';
 
 /** One node for each letter, which names its host. */
-function risks(hosts: string, members: number[], down: number[] = []): string[] {
+function risks(hosts: string, members: number[], down: number[] = [], spareHosts = ''): string[] {
   const nodes = [...hosts].map((host, port) => ({ id: port + 1, address: { host, port }, instance: `i${port}` }));
   const groups = [{ id: 0, members, protocol: 'sequence-paxos' }];
   const layout: Layout = { clusterId: 'c', epoch: 1, clusterVersion: 3, routing: 'tag', nodes, groups };
-  const status = { diskStalled: false, suspected: [], groups: [] } as unknown as NodeStatus;
+  const spares = [...spareHosts].map((host) => ({ address: `${host}:99` }));
+  const status = { diskStalled: false, suspected: [], groups: [], spares } as unknown as NodeStatus;
   const answers = nodes.map(({ id }) => ({
     id,
     address: '',
@@ -41,6 +42,15 @@ it('status names a host, and says that healing waits, only once all its nodes ar
     ofNodes,
     'self-healing has no target for the replicas of n5',
   ]);
+});
+
+it('status says that healing waits while every spare would give its host a majority', () => {
+  const ofHealing = (hosts: string, spareHosts: string) =>
+    risks(hosts, [1, 2, 3], [3], spareHosts).filter((risk) => risk.startsWith('self-healing'));
+  expect(ofHealing('abc', 'ab')).toEqual([
+    expect.stringMatching(/waits, because .* one host a majority of the groups of n3; start a spare on a host that/),
+  ]);
+  expect([ofHealing('abc', 'ad'), ofHealing('abc', 'c'), ofHealing('aaa', 'a')]).toEqual([[], [], []]);
 });
 
 it('a plan that leaves a majority on one host is printed with a warning', () => {

@@ -3,8 +3,8 @@
  * that self-healing cannot rebuild. Pure functions.
  */
 import type { GroupView, NodeAnswer } from '@kvorum/client';
-import type { Layout, NodeId } from '@kvorum/common';
-import { METADATA_PROTOCOL, nodeName } from '@kvorum/common';
+import type { Layout, NodeId, NodeLayout } from '@kvorum/common';
+import { METADATA_PROTOCOL, nodeName, parseAddress } from '@kvorum/common';
 import { nodeNames, supports, Topology } from '@kvorum/common/internal';
 import { counted } from '../text/counted.ts';
 
@@ -42,7 +42,7 @@ export function viewRisks(layout: Layout, answers: readonly NodeAnswer[], groups
     nodeRisk(votings),
     zoneRisk(layout, votings),
     hostRisk(topology, votings),
-    healingRisk(layout, topology, answers, working),
+    ...healingRisks(layout, answers, working),
   ].filter((risk) => risk !== undefined);
 }
 
@@ -131,33 +131,51 @@ function hostRemedy(topology: Topology, atRisk: readonly Voting[]): string {
   return `once all members are up and upgraded, run ${rebalance}`;
 }
 
-function healingRisk(
-  layout: Layout,
-  topology: Topology,
-  answers: readonly NodeAnswer[],
-  working: ReadonlySet<NodeId>,
-): string | undefined {
-  if (!supports(layout, 'changes') || layout.groups.some(({ protocol }) => protocol !== METADATA_PROTOCOL))
-    return undefined;
+function healingRisks(layout: Layout, answers: readonly NodeAnswer[], working: ReadonlySet<NodeId>): string[] {
+  if (!supports(layout, 'changes') || layout.groups.some(({ protocol }) => protocol !== METADATA_PROTOCOL)) return [];
   const down = answers.filter(({ status }) => status === undefined).map(({ id }) => id);
-  const spares = new Set(answers.flatMap(({ status }) => status?.spares ?? []).map(({ address }) => address));
   const low = answers.filter(({ status }) => status?.diskLow === true).map(({ id }) => id);
-  const targets = layout.nodes
-    .filter(({ id, leaving }) => leaving === undefined && working.has(id) && !low.includes(id))
-    .map(({ id }) => id);
-  const staying = new Set(layout.nodes.filter(({ leaving }) => leaving === undefined).map(({ id }) => id));
-  const stranded = layout.groups.flatMap(({ members }) => {
+  const spares = sparesOf(answers);
+  const topology = new Topology([...layout.nodes, ...spares]);
+  const staying = layout.nodes.filter(({ leaving }) => leaving === undefined).map(({ id }) => id);
+  const targets = [...staying.filter((id) => working.has(id) && !low.includes(id)), ...spares.map(({ id }) => id)];
+  const withoutTarget = new Set<NodeId>();
+  const withoutHost = new Set<NodeId>();
+  for (const { members } of layout.groups) {
     const missing = members.filter((node) => down.includes(node));
     // Without a quorum no target helps, and `status` says so already.
-    if (2 * missing.length >= members.length) return [];
-    if (missing.length > spares.size + targets.filter((node) => !members.includes(node)).length) return missing;
-    // Only a spare or an operator may concentrate a group on fewer hosts.
-    const waiting = spares.size > 0 ? [] : missing.filter((node) => staying.has(node));
+    if (2 * missing.length >= members.length) continue;
+    const waiting = missing.filter((node) => staying.includes(node));
     const healed = topology.refill(members, (node) => waiting.includes(node), targets);
-    return topology.concentrates(members, healed) ? waiting : [];
-  });
-  if (stranded.length === 0) return undefined;
-  const names = down.filter((node) => stranded.includes(node)).map(nodeName);
+    if (missing.length > targets.filter((node) => !members.includes(node)).length)
+      for (const node of missing) withoutTarget.add(node);
+    // A spare may leave a group on fewer hosts, but may not give one of them the majority.
+    else if (spares.length === 0 && topology.concentrates(members, healed))
+      for (const node of waiting) withoutTarget.add(node);
+    else if (topology.givesMajority(members, healed)) for (const node of waiting) withoutHost.add(node);
+  }
   const where = topology.hasSharedHosts ? ' on a host that holds no other replica of those groups' : '';
-  return `self-healing has no target for the replicas of ${names.join(', ')}; start a spare${where}, unless ${names.length === 1 ? 'that node' : 'those nodes'} will return`;
+  const risk = (nodes: ReadonlySet<NodeId>, cause: (names: string) => string): string[] => {
+    if (nodes.size === 0) return [];
+    const names = down.filter((node) => nodes.has(node)).map(nodeName);
+    const unless = `unless ${names.length === 1 ? 'that node' : 'those nodes'} will return`;
+    return [`${cause(names.join(', '))}; start a spare${where}, ${unless}`];
+  };
+  return [
+    ...risk(withoutTarget, (names) => `self-healing has no target for the replicas of ${names}`),
+    ...risk(
+      withoutHost,
+      (names) => `self-healing waits, because the spares would give one host a majority of the groups of ${names}`,
+    ),
+  ];
+}
+
+/** The waiting spares as nodes. Their ids are negative, and so are those of no member. */
+function sparesOf(answers: readonly NodeAnswer[]): Pick<NodeLayout, 'id' | 'address' | 'zone'>[] {
+  const reported = answers.flatMap(({ status }) => status?.spares ?? []);
+  const zones = new Map(reported.map(({ address, zone }) => [address, zone]));
+  return [...zones].flatMap(([text, zone], place) => {
+    const address = parseAddress(text);
+    return address === undefined ? [] : { id: -1 - place, address, ...(zone && { zone }) };
+  });
 }

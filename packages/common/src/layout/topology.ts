@@ -75,8 +75,12 @@ export class Topology {
   concentrates(before: Members, after: Members): boolean {
     if (!this.hasSharedHosts) return false;
     const hostCount = (members: Members): number => new Set(members.map((node) => this.hostOf(node))).size;
-    if (hostCount(after) < Math.min(hostCount(before), after.length)) return true;
-    return this.#majorityHost(before) === undefined && this.#majorityHost(after) !== undefined;
+    return hostCount(after) < Math.min(hostCount(before), after.length) || this.givesMajority(before, after);
+  }
+
+  /** Whether this change of members gives one host the majority of a group in which no host had it. */
+  givesMajority(before: Members, after: Members): boolean {
+    return this.hasSharedHosts && this.#majorityHost(before) === undefined && this.#majorityHost(after) !== undefined;
   }
 
   #majorityHost(members: Members): string | undefined {

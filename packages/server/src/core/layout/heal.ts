@@ -6,11 +6,11 @@
  * itself.
  *
  * Invariants: a node is marked `dead` only if live nodes can take all its replicas, so healing never lowers a group's
- * size. Without a spare, it has that mark only while its groups can stay spread over their hosts.
+ * size. It has that mark only while its groups can stay spread over their hosts (lacking-hosts.ts).
  */
 import type { Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { intendedMembers } from '@kvorum/common/internal';
-import { lackingHosts } from './lacking-hosts.ts';
+import { lackingHosts, wouldGiveMajority } from './lacking-hosts.ts';
 import type { IsDown } from './moves.ts';
 import { hasQuorum } from './moves.ts';
 import type { Spare } from './roster.ts';
@@ -63,7 +63,9 @@ function giveUp(layout: Layout, node: NodeLayout, spares: readonly Spare[], isDo
   const hasHadSpare = layout.failure !== undefined && hasRoomFor(layout, node.id, isDown);
   if (hasHadSpare && mayUseMembers && hasTargets(marked)) return marked;
   const peers = groups.flatMap(intendedMembers).filter((id) => !isSilent(id));
-  const [spare] = usableSpares(layout, spares, [node.zone], peers);
+  const spare = usableSpares(layout, spares, [node.zone], peers).find(
+    (each) => !wouldGiveMajority(addNode(marked, each), isDown),
+  );
   if (spare === undefined && !mayUseMembers) return layout;
   const healed = spare === undefined ? marked : addNode(marked, spare);
   return hasTargets(healed) ? healed : layout;

@@ -1,41 +1,63 @@
 /**
- * Decides whether self-healing may rebuild a dead node's replicas on the remaining members. Stateless.
+ * Decides whether the hosts allow self-healing to rebuild a dead node's replicas. Stateless.
  *
- * If one of three hosts fails, the other two could take its replicas. Each would then hold half as much data again,
- * and every group would have its majority on one machine. Healing waits instead.
+ * 1. Healing never gives one host the majority of a group, because an acknowledged write could then exist on one
+ *    machine only.
+ * 2. Without a spare, it does not leave a group on fewer hosts either. If one of three hosts fails, the other two would
+ *    each hold half as much data again.
  *
  * The coordinator checks this before each plan, and clears the node's mark if the suitable targets have failed since. A
- * node whose moves already concentrate a group is exempt, because a spare or an operator has caused those moves.
+ * node whose moves already break a rule is exempt from it, because an operator or a spare has caused those moves.
  */
-import type { GroupLayout, Layout, NodeId } from '@kvorum/common';
+import type { Layout, NodeId } from '@kvorum/common';
 import { Topology } from '@kvorum/common/internal';
 import type { IsDown } from './moves.ts';
 import { presentMembers } from './moves.ts';
 import { leavingNodes, targetNodes } from './roster.ts';
 
-/**
- * Returns the nodes marked `dead` whose healing would concentrate a group, beyond what an operator or a spare has
- * overridden. The layout does not name the node that a spare has replaced, but that node's moves show the override.
- */
+/** The methods of `Topology` that test rule 1 alone, and both rules. */
+type Harm = 'givesMajority' | 'concentrates';
+
+/** Returns the nodes marked `dead` whose healing by the members would break either rule. */
 export function lackingHosts(layout: Layout, among: readonly NodeId[], isDown: IsDown): NodeId[] {
+  const harms: readonly Harm[] = ['givesMajority', 'concentrates'];
+  return harms.flatMap((harm) => harmedBy(harm, layout, among, isDown, droppedDespite(harm, layout)));
+}
+
+/** Whether the healing of any node that is marked `dead` would break rule 1. A spare can take replicas of them all. */
+export function wouldGiveMajority(layout: Layout, isDown: IsDown): boolean {
+  return harmedBy('givesMajority', layout, [...leavingNodes(layout)], isDown, []).length > 0;
+}
+
+/** The layout does not name the node that a spare or a replacement succeeds, but that node's moves show it. */
+function droppedDespite(harm: Harm, { nodes, groups }: Layout): NodeId[] {
+  const topology = new Topology(nodes);
+  return groups.flatMap(({ members, move }) =>
+    move && topology[harm](members, move.members) ? members.filter((id) => !move.members.includes(id)) : [],
+  );
+}
+
+function harmedBy(
+  harm: Harm,
+  layout: Layout,
+  among: readonly NodeId[],
+  isDown: IsDown,
+  dropped: readonly NodeId[],
+): NodeId[] {
   const topology = new Topology(layout.nodes);
   if (!topology.hasSharedHosts) return [];
-  const droppedDespiteHosts = ({ members, move }: GroupLayout): NodeId[] =>
-    move && topology.concentrates(members, move.members) ? members.filter((id) => !move.members.includes(id)) : [];
-  const overridden = new Set([
-    ...layout.nodes.filter(({ leaving }) => leaving === 'drained' || leaving === 'lost').map(({ id }) => id),
-    ...layout.groups.flatMap(droppedDespiteHosts),
-  ]);
+  const removedByOperator = layout.nodes.filter(({ leaving }) => leaving === 'drained' || leaving === 'lost');
+  const exempt = new Set([...removedByOperator.map(({ id }) => id), ...dropped]);
 
   const leaving = leavingNodes(layout);
   const targets = [...targetNodes(layout, isDown)];
-  const wouldConcentrate = (members: readonly NodeId[]): boolean => {
-    const unhealed = topology.refill(members, (id) => leaving.has(id) && overridden.has(id), targets);
+  const isHarmed = (members: readonly NodeId[]): boolean => {
+    const unhealed = topology.refill(members, (id) => leaving.has(id) && exempt.has(id), targets);
     const healed = topology.refill(members, (id) => leaving.has(id), targets);
-    return topology.concentrates(unhealed, healed);
+    return topology[harm](unhealed, healed);
   };
   const groups = layout.groups.map(presentMembers);
   return among
-    .filter((node) => leaving.has(node) && !overridden.has(node))
-    .filter((node) => groups.some((members) => members.includes(node) && wouldConcentrate(members)));
+    .filter((node) => leaving.has(node) && !exempt.has(node))
+    .filter((node) => groups.some((members) => members.includes(node) && isHarmed(members)));
 }

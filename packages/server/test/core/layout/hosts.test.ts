@@ -77,16 +77,73 @@ describe('healing', () => {
     expect(spreadOf(settle(cluster('abc'), { dead: [3], spares }))).toEqual(['abd']);
   });
 
-  it('uses a spare on any host, and restores the spread when the lost host returns', () => {
-    const healed = settle(cluster('abc'), { dead: [3], spares: [spareOn('a', 9)] });
-    expect(spreadOf(healed)).toEqual(['aab']);
-    expect(spreadOf(settle(healed, { spares: [spareOn('c', 3)] }))).toEqual(['abc']);
+  it.each([
+    ['abc', cluster('abc'), [3]],
+    ['aabbcc', cluster('aabbcc'), [5, 6]],
+    ['aabcd with five replicas', cluster('aabcd', 5), [5]],
+  ])('waits for another host if a spare would give its host a majority of %s', (_, layout, dead) => {
+    const spares = [spareOn('a', 8)];
+    expect(step(layout, { dead, spares })).toBe(layout);
+    const healed = settle(layout, { dead, spares: [...spares, spareOn('e', 9)] });
+    expect(spreadOf(healed)).toEqual(spreadOf(layout).map((hosts) => `${hosts.slice(0, -1)}e`));
   });
 
-  it('logs one warning when a spare gives a host a majority', () => {
+  it("passes over a spare of the dead node's zone that would give its host a majority", () => {
+    const layout = cluster('abc', 3, () => 'x');
+    const spares = [{ ...spareOn('a', 8), zone: 'x' }, spareOn('d', 9)];
+    expect(spreadOf(settle(layout, { dead: [3], spares }))).toEqual(['abd']);
+  });
+
+  it.each([
+    ['aaa', 'a', 'aaa'],
+    ['abc', 'c', 'abc'],
+    ['aba', 'b', 'abb'],
+  ])('heals the hosts %s with a spare on %s', (hosts, host, spread) => {
+    expect(spreadOf(settle(cluster(hosts), { dead: [3], spares: [spareOn(host, 9)] }))).toEqual([spread]);
+  });
+
+  it('lets a spare share a host below a majority, and restores the spread when the lost host returns', () => {
+    const healed = settle(cluster('abcde', 5), { dead: [5], spares: [spareOn('a', 9)] });
+    expect(spreadOf(healed)).toEqual(['aabcd']);
+    expect(spreadOf(settle(healed, { spares: [spareOn('e', 5)] }))).toEqual(['abcde']);
+  });
+
+  it('gives no host a majority, whichever nodes fail and wherever the spares are', () => {
+    const hostsIn = (length: { minLength: number; maxLength: number }) => fc.array(fc.constantFrom(...'abcde'), length);
+    const nodes = fc.uniqueArray(fc.integer({ min: 1, max: 10 }), { maxLength: 2 });
+    const phase = fc.record({ dead: nodes, down: nodes, spares: hostsIn({ minLength: 0, maxLength: 2 }) });
+    const phases = fc.array(phase, { minLength: 2, maxLength: 4 });
+    const hosts = hostsIn({ minLength: 5, maxLength: 7 });
+    /** A dead member acknowledges no write, and so adds nothing to its host's share. */
+    const hasMajority = (layout: Layout, id: number, dead: readonly NodeId[] = []): boolean => {
+      const members = layout.groups[id]?.members ?? [];
+      const live = members.filter((node) => !dead.includes(node));
+      const names = hostsOf(layout, live);
+      return names.some((host) => 2 * names.filter((each) => each === host).length > members.length);
+    };
+    const property = fc.property(hosts, fc.constantFrom(3, 5), fc.boolean(), phases, (names, size, zoned, all) => {
+      const zoneOf = (host: string) => (zoned ? (host < 'c' ? 'x' : 'y') : undefined);
+      let layout = cluster(names.join(''), size, zoneOf);
+      const spread = layout.groups.map(({ id }) => id).filter((id) => !hasMajority(layout, id));
+      const [dead, spares] = [[] as NodeId[], [] as Spare[]];
+      for (const each of all) {
+        dead.push(...each.dead);
+        for (const host of each.spares) spares.push({ ...spareOn(host, 20 + spares.length), zone: zoneOf(host) });
+        const health = { dead, down: each.down, spares };
+        const settled = settle(layout, health);
+        expect(spread.filter((id) => hasMajority(settled, id, dead))).toEqual([]);
+        layout = step(layout, health);
+        const started = layout.groups.find(hasStarted);
+        if (started !== undefined) layout = establish(layout, started);
+      }
+    });
+    fc.assert(property, { ...fixed, numRuns: runsOf(60) });
+  });
+
+  it('logs one warning when a replacement gives a host a majority', () => {
     const logger = new ListLogger();
     const log = new ChangeLog(logger, new MetricsRegistry());
-    const healing = step(cluster('abc'), { dead: [3], spares: [spareOn('a', 9)] });
+    const healing = changed(cluster('abc'), { type: 'replace', node: 3, spare: spareOn('a', 9) }, { dead: [3] });
     log.onLayout(cluster('abc'), healing, 1);
     log.onLayout(healing, settle(healing, { dead: [3] }), 1);
     expect(logger.lines.filter((line) => line.includes('placed on host a'))).toHaveLength(1);

@@ -151,7 +151,7 @@ export class Coordinator {
       if (leaving !== undefined || !dead.includes(id)) continue;
       const peer = nodeName(id);
       this.#ports.logger.warn(
-        `${peer} has been down for longer than --dead-after, but its replicas cannot be rebuilt now; restart it, or start a spare`,
+        `${peer} has been down for longer than --dead-after, but its replicas cannot be rebuilt now; restart it, or start a spare on a host that holds no other replica of its groups`,
         { event: 'healing.blocked', peer },
       );
     }
