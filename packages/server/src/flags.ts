@@ -2,9 +2,10 @@
  * Turns the server's flags, variables and configuration file into ServerFlags, and checks the options against each
  * other. config/options.ts has the table of options.
  */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { isIP, isIPv4 } from 'node:net';
 import { hostname } from 'node:os';
+import path from 'node:path';
 import { Command } from 'commander';
 import type { Address, NodeId } from '@kvorum/common';
 import { hideTokens } from '@kvorum/common/internal';
@@ -35,6 +36,7 @@ export interface ServerFlags {
     readonly address: Address;
     /** Whether the flags also fit a cluster of this node alone, which advertises the name. */
     readonly mayBeSole: boolean;
+    readonly lacksClusterSize: boolean;
   };
   /** A node that has lost its data. This node replaces it, unless this node already has data. */
   readonly replace?: NodeId;
@@ -198,6 +200,16 @@ function checkAddresses(raw: RawFlags): void {
   }
 }
 
+/** A node whose directory is in use may start without a size, and so may a replacement. Neither then forms a cluster. */
+function requireSizeOfNewNode({ seedName, replace }: RawFlags, dataDir: string): void {
+  if (seedName?.lacksClusterSize !== true || replace !== undefined) return;
+  if (existsSync(path.join(dataDir, 'FORMAT'))) return;
+  throw new ConfigError(
+    `--seeds is the one name ${seedName.address.host}, which may not list all servers yet, so a new node needs --cluster-size; ` +
+      'give every node the number of initial nodes, such as 3, or 1 for a cluster of this node alone',
+  );
+}
+
 /** @internal */
 export function defaultDataDir(port: number): string {
   return `.kvorum/node-${port}`;
@@ -222,6 +234,7 @@ function toServerFlags(command: Command): ServerFlags {
     electionTimeout: electionTimeoutMs = heartbeatRoundMs,
     ...rest
   } = raw;
+  requireSizeOfNewNode(raw, dataDir);
   if (electionTimeoutMs < heartbeatRoundMs) {
     throw new ConfigError(
       `--election-timeout ${electionTimeoutMs} is shorter than --heartbeat-round ${heartbeatRoundMs}: a leader would time out ` +
@@ -275,7 +288,7 @@ function withSizeOfSeeds(command: Command): RawFlags {
     const isOneOrUnset = (name: 'clusterSize' | 'replication'): boolean => !isGiven(command, name) || raw[name] === 1;
     const isAdvertised = raw.advertise?.host === seed.host && (raw.advertise.port ?? raw.port) === seed.port;
     const mayBeSole = isAdvertised && isOneOrUnset('clusterSize') && isOneOrUnset('replication');
-    return { ...raw, seedName: { address: seed, mayBeSole } };
+    return { ...raw, seedName: { address: seed, mayBeSole, lacksClusterSize: !isGiven(command, 'clusterSize') } };
   }
   if (isGiven(command, 'clusterSize') && raw.clusterSize !== seeds.length) {
     throw new ConfigError(

@@ -45,6 +45,7 @@ export function openSeedName(
   return {
     dialer: createWsDialer(tls && { dial: (address, attempt) => tls.dial({ ...address, seedName: name }, attempt) }),
     mayBeSole: seedName.mayBeSole,
+    lacksClusterSize: seedName.lacksClusterSize,
     resolve: (done) => lookupAll(name, done),
     advertiseNear,
   };

@@ -60,6 +60,7 @@ describe('exits with status 1 and an explanation for', () => {
     ],
     ['more replicas than seeds', ['--seeds', 'a:1,b:2,c:3', '--replication', '5'], /--replication 5 .*size is 3/],
     ['--replace of no node', ['-s', 'a:1', '--replace', 'a:1'], /a node ID, for example n3/],
+    ['a new node with one seed name and no size', ['--seeds', 'peers.test:1'], /a new node needs --cluster-size/],
     ['--replace alone', ['--replace', 'n3'], /--replace needs -s or --seeds/],
     ['a cluster of none', ['--cluster-size', '0'], /whole number from 1 to 256/],
     ['a cluster too large', ['--cluster-size', '257'], /whole number from 1 to 256/],

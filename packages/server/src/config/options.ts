@@ -176,7 +176,7 @@ export const serverOptions: readonly ServerOption[] = [
     name: 'cluster-size',
     kind: 'integer',
     argument: 'n',
-    help: 'number of initial nodes, including this one (on the bootstrap node, or on every node behind one seed name)',
+    help: 'number of initial nodes, including this one (on the bootstrap node; required on every new node behind one seed name)',
     parse: values.count(NODES_MAX),
     default: 3,
   },

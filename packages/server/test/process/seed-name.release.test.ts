@@ -39,8 +39,9 @@ async function clustersOf(servers: readonly ServerProcess[]): Promise<Set<string
 describe.runIf(isLinux)('servers behind a seed name', () => {
   it('wait for the whole name, form one cluster, and keep it through new addresses and a lost volume', async () => {
     const { bench, port, publish, start } = await pods();
-    const first = start('a', ip(11), '--advertise', 'peers.test');
-    const servers = [first, start('b', ip(12), '--advertise', 'peers.test'), start('c', ip(13))];
+    const size = ['--cluster-size', '3'];
+    const first = start('a', ip(11), ...size, '--advertise', 'peers.test');
+    const servers = [first, start('b', ip(12), ...size, '--advertise', 'peers.test'), start('c', ip(13), ...size)];
     await first.logged(/peers.test cannot be resolved \(ENOTFOUND\)/);
     publish(12, 11);
     await first.logged(/gives 2 addresses .* needs exactly 3/);
@@ -54,7 +55,7 @@ describe.runIf(isLinux)('servers behind a seed name', () => {
     await Promise.all(servers.map((server) => server.end('SIGKILL')));
     rmSync(bench.directory('c'), { recursive: true });
     publish(21, 22, 23);
-    const wiped = start('c', ip(21));
+    const wiped = start('c', ip(21), ...size);
     const moved = [start('a', ip(22), '--advertise', 'peers.test'), start('b', ip(23))];
     expect(await clustersOf(moved)).toEqual(clusters);
     await wiped.logged(/waits as a spare/);

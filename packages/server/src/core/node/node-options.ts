@@ -16,6 +16,8 @@ export interface SeedNamePort {
   readonly dialer: Dialer;
   /** Whether the flags also fit a cluster of this node alone, which advertises the name. */
   readonly mayBeSole: boolean;
+  /** Whether the operator gave no `--cluster-size`. The node may then join a cluster, but forms none. */
+  readonly lacksClusterSize: boolean;
   /** Looks the name up, without a cache. A failure gives no hosts. */
   resolve(done: (hosts: readonly string[], failure?: string) => void): void;
   /**

@@ -33,11 +33,6 @@ export interface SeedNameHost {
 const SURVEY_PAUSE_MS = 500;
 /** The pause between surveys for a member or spare that reaches its cluster. */
 const IDLE_PAUSE_MS = 30_000;
-/**
- * How long the name must lead only to this node before it forms a cluster alone, if it advertises the name and has no
- * `--cluster-size`.
- */
-const SOLE_AFTER_MS = 10_000;
 /** How long a member's last dial keeps a new cluster from forming. Members redial more often than this. */
 const CALLER_SILENCE_MS = 5000;
 /** The most addresses that are surveyed: more than the largest cluster has, in both families. */
@@ -55,7 +50,6 @@ export class SeedName {
   #view: SeedView;
   #problem: string | undefined;
   #mayBeSole: boolean;
-  #aloneSinceMs: number | undefined;
   /** Identifies the view and the founders of this node's bootstrap. */
   #bootstrapKey = '';
   #surveyedMs = -Infinity;
@@ -151,7 +145,6 @@ export class SeedName {
     // The node is persisting its first layout.
     if (isEntering(local) && local.storedLayout === undefined) return;
     const others = servers.filter(({ instance }) => instance !== local.identity.instance);
-    if (others.length === servers.length) this.#aloneSinceMs = undefined;
     this.#view = view;
     this.#rememberInstances(servers);
     if (local.groups === undefined && !isEntering(local)) this.#chooseOwnAddress(survey, others);
@@ -221,14 +214,19 @@ export class SeedName {
   /** If the survey allows a new cluster, this node bootstraps it as the first founder, or else asks that founder. */
   #tryToForm(survey: SeedSurvey): void {
     const { local } = this.#host;
-    const { address } = this.#options;
+    const { address, clusterSize } = this.#options;
     const isSelf = ({ instance }: SeedServer): boolean => instance === local.identity.instance;
     const call = this.#lastCall;
     if (call !== undefined && this.#ports.clock.monotonicMs() - call.atMs < CALLER_SILENCE_MS) {
       const caller = `${formatAddress(call.from)}, which ${this.#name.host} does not lead to,`;
       return this.#wait(`no new cluster forms while ${caller} dials this address as a member of an existing cluster`);
     }
-    if (this.#mayBeSole && survey.servers.some(isSelf)) return this.#formAlone();
+    if (this.#port.lacksClusterSize)
+      return this.#wait('no new cluster forms without --cluster-size; give every node the number of initial nodes');
+    if (this.#mayBeSole && clusterSize === 1 && survey.servers.some(isSelf)) {
+      this.#problem = undefined;
+      return this.#bootstrap([address]);
+    }
     const founders = findFounders(survey);
     if (typeof founders === 'string') return this.#wait(founders);
     const isListed = survey.servers.some((server) => isSelf(server) && survey.view.addresses.includes(server.at));
@@ -242,24 +240,6 @@ export class SeedName {
     this.#endBootstrap();
     local.contacts.setFound([first]);
     this.#problem = this.#host.joiner.problem ?? `waiting for ${formatAddress(first)} to form the cluster`;
-  }
-
-  /**
-   * Forms a cluster of one node: at once with `--cluster-size 1`, otherwise after `SOLE_AFTER_MS`. The node waits
-   * because other servers may have the same flags but no DNS records yet.
-   */
-  #formAlone(): void {
-    const nowMs = this.#ports.clock.monotonicMs();
-    this.#aloneSinceMs ??= nowMs;
-    const { address, clusterSize } = this.#options;
-    if (clusterSize === 1 || nowMs - this.#aloneSinceMs >= SOLE_AFTER_MS) {
-      this.#problem = undefined;
-      return this.#bootstrap([address]);
-    }
-    this.#wait(
-      `${this.#name.host} leads only to this node, which forms a cluster of one node unless the name gains an address within ` +
-        `${SOLE_AFTER_MS / 1000} s; if more servers are to come, start all with their number in --cluster-size`,
-    );
   }
 
   #bootstrap(seeds: readonly Address[]): void {

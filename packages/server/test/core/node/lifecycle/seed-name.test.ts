@@ -27,6 +27,7 @@ interface StartOptions {
   readonly clusterSize?: number;
   /** The node has `--advertise` with the seed name. */
   readonly advertisesName?: boolean;
+  readonly lacksClusterSize?: boolean;
   readonly records?: MemoryNodeRecords;
   readonly aliases?: readonly string[];
 }
@@ -68,6 +69,7 @@ class Pods {
 
   start(host: string, start: StartOptions = {}): Node {
     const { clusterSize = 3, advertisesName = false, records = new MemoryNodeRecords(), aliases = [] } = start;
+    const { lacksClusterSize = false } = start;
     const address = { host: advertisesName ? NAME.host : host, port: NAME.port };
     const storages = {
       nodeRecords: records,
@@ -88,6 +90,7 @@ class Pods {
         seedName: {
           dialer: this.#dialer,
           mayBeSole: advertisesName,
+          lacksClusterSize,
           resolve: (done) => {
             this.clock.setTimer(1, () => done(this.answer(host)));
           },
@@ -181,13 +184,17 @@ it('forms one cluster of nodes that advertise the name, which at first gives eac
   expect(pods.nodes.get(B)?.layout?.nodes.map(({ address }) => address.host)).toEqual([A, B, C]);
 });
 
-it.each([
-  [3, 11_000],
-  [1, 1000],
-])('forms a cluster alone if it advertises a name of its own, with a size of %i within %i ms', (clusterSize, ms) => {
-  const pods = startPods([A], { advertisesName: true, clusterSize });
+it.each([[[A]], [[A, B, C]]])('forms no cluster of %j without a size', (hosts) => {
+  const pods = startPods(hosts, { advertisesName: true, lacksClusterSize: true });
+  pods.answer = () => hosts;
+  expect(pods.clustersAfter(20_000)).toEqual([]);
+  expect(pods.problemAt(A)).toMatch(/without --cluster-size/);
+});
+
+it('forms a cluster alone if it advertises a name of its own, with a size of 1', () => {
+  const pods = startPods([A], { advertisesName: true, clusterSize: 1 });
   pods.answer = () => [A];
-  expect(pods.clustersAfter(ms)).toHaveLength(1);
+  expect(pods.clustersAfter(1000)).toHaveLength(1);
   expect(pods.nodes.get(A)?.layout?.nodes).toMatchObject([{ address: NAME }]);
 });
 
