@@ -139,7 +139,7 @@ describe('the arguments of a command', () => {
     [/lease's TTL/, { ...lock, ttlMs: 999 }],
     [/remaining time/, { ...grant, remainingMs: 1001 }],
     [/not a lease id/, { ...grant, lease: 0 }],
-    [/takes no key/, { ...grant, key }],
+    [/takes no key/, { type: 'lease-revoke', key, lease: 1024 }],
     [/1001 leases/, { type: 'lease-renew', key: NO_KEY, leases: Array<number>(1001).fill(1024) }],
     [/revision of a fence/, { type: 'fence', key: NO_KEY, after: 2 ** 52 + 1, force: true }],
   ])('are refused with %s', (message, each) => {

@@ -220,6 +220,21 @@ it('traces each call once', async () => {
   expect(traces).toMatchObject(['put', 'bucket.get'].map((operation) => ({ operation, node: 1, outcome: 'ok' })));
 });
 
+it('lists only the leases that were granted within it, also those of locks', async () => {
+  await using shop = client.namespace('leases/shop/');
+  await using other = client.namespace('leases/other/');
+  const inner = shop.namespace('eu/');
+  const idsOf = async (db: Namespace) => new Set((await db.leases.list()).map(({ id }) => id));
+  await using outside = await client.lease({ ttlMs: 60_000 });
+  const [own, nested, foreign] = await Promise.all([shop, inner, other].map((db) => db.lease({ ttlMs: 60_000 })));
+  const [held, foreignHeld] = await Promise.all([shop, other].map((db) => db.mutex('m').acquire()));
+
+  expect(await idsOf(shop)).toEqual(new Set([own.id, nested.id, held.lease.id]));
+  expect(await idsOf(inner)).toEqual(new Set([nested.id]));
+  expect(await idsOf(other)).toEqual(new Set([foreign.id, foreignHeld.lease.id]));
+  expect([...(await idsOf(client))]).toEqual(expect.arrayContaining([outside.id, own.id, foreign.id]));
+});
+
 describe('close', () => {
   it('ends what was started through the namespace and those within it, and nothing else', async () => {
     const [view, sibling] = [client.namespace('closed/'), client.namespace('closed/')];

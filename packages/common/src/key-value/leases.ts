@@ -1,13 +1,16 @@
 /**
  * The commands on leases. A lease has a part in its home group and in each group where it has keys; the home part lists
- * the others. A part belongs to the principal that created it. Every command has the empty key, and the sender chooses
- * the group.
+ * the others. A part belongs to the principal that created it. The sender chooses the group.
+ *
+ * The key of `lease-grant` and `lease-list` is the prefix of the client's namespace, from cluster version 8. All other
+ * commands have the empty key.
  */
 import type { Reader, Writer } from '../encoding/codec.ts';
 import type { GroupId } from '../ids.ts';
+import { SINCE } from '../settings/features.ts';
 import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, LEASES_PER_COMMAND_MAX, PARTITIONS_MAX } from '../settings/limits.ts';
-import type { CommandDefinitions, Problem, ResultDefinitions, Target } from './definitions.ts';
-import { badRequest, countProblem, integerProblem, keylessProblem } from './definitions.ts';
+import type { CommandDefinitions, Feature, KeyLimits, Problem, ResultDefinitions, Target } from './definitions.ts';
+import { badRequest, countProblem, integerProblem, keylessProblem, tooLarge } from './definitions.ts';
 import { readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
 import type { LeaseId } from './lease-id.ts';
 import { formatLeaseId, homeOfLease, leaseIdProblem } from './lease-id.ts';
@@ -28,7 +31,10 @@ export type LeaseCommand = { readonly key: Uint8Array } & (
   | { readonly type: 'lease-revoke'; readonly lease: LeaseId }
   /** Like `lease-revoke`, for a part of any principal. Needs the role admin. */
   | { readonly type: 'lease-break'; readonly lease: LeaseId }
-  /** Reads the principal's leases that have their home in the group and an id above `after`. Result: `leases`. */
+  /**
+   * Reads the principal's leases that have their home in the group, an id above `after`, and a namespace or a lock
+   * name that begins with the key. Result: `leases`.
+   */
   | { readonly type: 'lease-list'; readonly after: number }
 );
 
@@ -68,6 +74,12 @@ const LEASE_ID_BYTES = 8;
 
 export const lockAdministration = { clusterVersion: 3, displayName: 'listing or breaking locks' };
 
+const NAMESPACES: Feature = {
+  clusterVersion: SINCE.leaseNamespaces,
+  displayName: 'the leases of a namespace',
+  isNegotiated: true,
+};
+
 const onLeases = {
   clusterVersion: 2,
   displayName: 'a lease',
@@ -92,8 +104,9 @@ export const leaseCommands: CommandDefinitions<LeaseCommand> = {
       ttlMs: reader.uint(),
       remainingMs: reader.uint(),
     }),
-    problem: (grant) =>
-      keylessProblem(grant) ??
+    newerOption: namespaceOption,
+    problem: (grant, limits) =>
+      namespaceProblem(grant, limits) ??
       leaseIdProblem(grant.lease) ??
       leaseTtlProblem(grant.ttlMs) ??
       integerProblem("a lease's remaining time in milliseconds", grant.remainingMs, 0, grant.ttlMs),
@@ -166,7 +179,8 @@ export const leaseCommands: CommandDefinitions<LeaseCommand> = {
     tag: 11,
     write: (writer, { after }) => void writer.uint(after),
     read: (reader, key) => ({ type: 'lease-list', key, after: reader.uint() }),
-    problem: keylessProblem,
+    newerOption: namespaceOption,
+    problem: namespaceProblem,
   },
 };
 
@@ -205,6 +219,14 @@ export function leaseTtlProblem(ttlMs: number): Problem | undefined {
 export function homeProblem(lease: LeaseId, { group }: Target): Problem | undefined {
   const home = homeOfLease(lease);
   return home === group ? undefined : badLease(lease, `has its home in group ${home}, not in group ${group}`);
+}
+
+function namespaceOption({ key }: LeaseCommand): Feature | undefined {
+  return key.length === 0 ? undefined : NAMESPACES;
+}
+
+function namespaceProblem({ key }: LeaseCommand, { keyBytesMax }: KeyLimits): Problem | undefined {
+  return key.length > keyBytesMax ? tooLarge("namespace's prefix", key.length, keyBytesMax) : undefined;
 }
 
 function badLease(lease: LeaseId, why: string): Problem {

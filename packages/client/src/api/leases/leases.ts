@@ -83,7 +83,12 @@ export interface Leases {
    * @throws `bad-request` for a malformed id.
    */
   get(id: string, options?: RequestOptions): Promise<LeaseDetails | undefined>;
-  /** Returns this principal's leases, including those of its locks. The partitions are not read at one instant. */
+  /**
+   * Returns this principal's leases, including those of its locks. A namespace lists only the leases that were granted
+   * within it. The partitions are not read at one instant.
+   *
+   * @throws `unsupported-version` for a namespace below cluster version 8.
+   */
   list(options?: RequestOptions): Promise<LeaseInfo[]>;
   /**
    * Renews a lease once.

@@ -27,6 +27,13 @@ import type { Action, Callback, Steps, Stop } from '../steps/steps.ts';
 /** `close` waits at least this long for its revocations. */
 const CLOSE_WAIT_MS = 1000;
 
+interface LeasePlace {
+  /** The lease's home group. The default is a random group. */
+  readonly home?: GroupId | undefined;
+  /** The prefix of the namespace whose listings show the lease. It needs the feature `leaseNamespaces`. */
+  readonly namespace?: Uint8Array | undefined;
+}
+
 /** @internal */
 export class LeaseEngine {
   readonly #requests: Requests;
@@ -51,11 +58,11 @@ export class LeaseEngine {
     return this.#action(steps(this.#requests, ...args));
   }
 
-  /** Grants a lease in `home`, or in a random group. If `renews`, the engine renews it, and revokes it on `close`. */
-  grant(ttlMs: number, renews: boolean, home?: GroupId): Action<KeptLease> {
+  /** Grants a lease. If `renews`, the engine renews it, and revokes it on `close`. */
+  grant(ttlMs: number, renews: boolean, place: LeasePlace = {}): Action<KeptLease> {
     // The lease has expired if the reply took longer than the TTL.
     const policy = { ...LOCK_RETRIES, mayRetry: ({ code }: KvorumError) => code === 'lease-expired' };
-    return this.#create((draft) => retry(this.#requests, policy, () => this.#grant(draft, ttlMs, renews, home)));
+    return this.#create((draft) => retry(this.#requests, policy, () => this.#grant(draft, ttlMs, renews, place)));
   }
 
   /** Grants a lease, or finds the one that was granted for this key. The engine does not renew it. */
@@ -134,13 +141,13 @@ export class LeaseEngine {
     this.#revoker.close(Math.max(CLOSE_WAIT_MS, waitMs), closed, done);
   }
 
-  *#grant(draft: Draft, ttlMs: number, renews: boolean, givenHome: GroupId | undefined): Steps<KeptLease> {
+  *#grant(draft: Draft, ttlMs: number, renews: boolean, place: LeasePlace): Steps<KeptLease> {
     const { random } = this.#requests;
     const groups = dataGroups(yield* this.#requests.layout());
-    const home = (givenHome ?? groups[random.nextUint32() % groups.length]) as GroupId;
+    const home = (place.home ?? groups[random.nextUint32() % groups.length]) as GroupId;
     const lease = drawLeaseId(random, home);
     const sentMs = this.#requests.nowMs();
-    const command = { type: 'lease-grant', key: NO_KEY, lease, ttlMs, remainingMs: ttlMs } as const;
+    const command = { type: 'lease-grant', key: place.namespace ?? NO_KEY, lease, ttlMs, remainingMs: ttlMs } as const;
     const { grantedAt } = yield* draft.create(lease, this.#requests.send(command, 'lease', home));
     const kept = yield* this.#keeper.hold(lease, ttlMs, sentMs, renews ? 'owned' : 'tracked');
     return this.#keeper.watch(kept, grantedAt);

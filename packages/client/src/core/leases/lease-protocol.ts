@@ -40,12 +40,13 @@ export function* describeLease(requests: Requests, lease: LeaseId): Steps<LeaseS
   return { ...home, keyCount: parts.reduce((sum, { keyCount }) => sum + keyCount, home.keyCount) };
 }
 
-export function* listLeases(requests: Requests): Steps<LeaseStatus[]> {
+/** Lists the principal's leases, or only those that were granted within the namespace with this prefix. */
+export function* listLeases(requests: Requests, namespace: Uint8Array = NO_KEY): Steps<LeaseStatus[]> {
   const leases: LeaseStatus[] = [];
   let pages = dataGroups(yield* requests.layout()).map((group) => ({ group, after: 0 }));
   while (pages.length > 0) {
     const replies = yield* performAll(
-      pages.map(({ group, after }) => requests.send({ type: 'lease-list', key: NO_KEY, after }, 'leases', group)),
+      pages.map(({ group, after }) => requests.send({ type: 'lease-list', key: namespace, after }, 'leases', group)),
     );
     for (const reply of replies) leases.push(...reply.leases);
     pages = pages.flatMap(({ group }, index) => {

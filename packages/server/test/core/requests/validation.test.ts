@@ -105,6 +105,14 @@ it.each<[string, GroupRequest, ErrorCode]>([
   expect(check(request, { ...finalized, clusterVersion: 3 })).toBeUndefined();
 });
 
+it.each([grant, { type: 'lease-list', after: 0 }])('the namespace of $type needs cluster version 8', (command) => {
+  const checkAt = (clusterVersion: number, prefix: string) =>
+    check(execute({ ...command, key: b(prefix) }), { ...finalized, clusterVersion });
+  expect(checkAt(7, 'shop/')).toMatchObject({ code: 'unavailable' });
+  expect(checkAt(8, 'shop/')).toBeUndefined();
+  expect(checkAt(8, 'x'.repeat(1025))).toMatchObject({ code: 'too-large' });
+});
+
 it.each([
   ['two\nlines', 'bad-request'],
   ['é'.repeat(129), 'too-large'],

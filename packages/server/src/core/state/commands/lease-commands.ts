@@ -3,7 +3,7 @@
  * deadline closer.
  */
 import type { CommandResult, GroupId, LeaseCommand, LeasePart, LeaseStatus, Version } from '@kvorum/common';
-import { homeOfLease, LEASES_PER_COMMAND_MAX, LEASES_PER_GROUP_MAX } from '@kvorum/common';
+import { bytesToMapKey, homeOfLease, LEASES_PER_COMMAND_MAX, LEASES_PER_GROUP_MAX } from '@kvorum/common';
 import { LEASE_PARTS_PER_REPLY_MAX, widthLimitsOf } from '@kvorum/common/internal';
 import type { Overdue } from '../overdue.ts';
 import type { ApplyContext, Execution } from '../state-machine.ts';
@@ -26,7 +26,8 @@ export function grant(
 ): CommandResult {
   const lease = granted(leases, command, command.remainingMs, revision, context);
   if (typeof lease === 'string') return failed(lease);
-  leases.set(lease);
+  const isNewInNamespace = command.key.length > 0 && leases.get(lease.id) === undefined;
+  leases.set(isNewInNamespace ? { ...lease, namespace: bytesToMapKey(command.key) } : lease);
   return { type: 'lease', ...statusOf(leases, lease, context) };
 }
 
@@ -119,14 +120,19 @@ export function revoke(
 export function list(
   leases: LeaseTable,
   overdue: Overdue | undefined,
-  { after }: Of<'lease-list'>,
+  { key, after }: Of<'lease-list'>,
   group: GroupId,
   context: ApplyContext,
 ): CommandResult {
   context.workBytes += LEASE_WORK_BYTES * leases.size;
+  const prefix = bytesToMapKey(key);
   const own = leases.inOrder(
-    ({ id, principal }) =>
-      id > after && principal === context.principal && homeOfLease(id) === group && overdue?.hasLease(id) !== true,
+    ({ id, principal, namespace, claim }) =>
+      id > after &&
+      principal === context.principal &&
+      homeOfLease(id) === group &&
+      (claim?.name ?? namespace ?? '').startsWith(prefix) &&
+      overdue?.hasLease(id) !== true,
   );
   const page = firstPage(own);
   for (const { links } of page) context.workBytes += LINK_BYTES * links.length;

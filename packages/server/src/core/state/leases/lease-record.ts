@@ -7,6 +7,8 @@
  * A claim has the lock's name, the fencing token, the number of permits and the value. Lock queues are rebuilt from the
  * claims. The byte before a claim is 1. It is 2 (cluster version 3) if the claim ends with a label and, while it holds
  * the lock, the log time at which it got the lock.
+ *
+ * If a namespace granted the lease (cluster version 8), the byte 3 and the namespace's prefix follow the linked parts.
  */
 import type { LeasePart, Version } from '@kvorum/common';
 import {
@@ -45,6 +47,8 @@ export interface Lease {
   readonly deadlineMs: number;
   /** The parts in other groups, which only the home part lists. */
   readonly links: readonly LeasePart[];
+  /** The prefix of the namespace that granted the lease, as a map key. Only the home part has it. */
+  readonly namespace?: string | undefined;
   readonly claim: Claim | undefined;
   /** The log time at which the claim got its lock. It is stored only with a label, so no command may depend on it. */
   readonly heldSinceMs?: number | undefined;
@@ -56,14 +60,16 @@ const NAME_BYTES_MAX = 2 ** 15;
 const NO_CLAIM = 0;
 const PLAIN_CLAIM = 1;
 const LABELLED_CLAIM = 2;
+const NAMESPACE = 3;
 
 /** Named by the id. */
 export const leaseRecords: RecordKind<Lease> = {
   prefix: [SIDE_RECORD, sideKinds.lease],
   what: () => 'a lease',
-  write: (writer, { id, principal, ttlMs, grantedAt, deadlineMs, links, claim, heldSinceMs }) => {
+  write: (writer, { id, principal, ttlMs, grantedAt, deadlineMs, links, namespace, claim, heldSinceMs }) => {
     writer.uint(id).uint(principal).uint(ttlMs).uint(grantedAt).uint(deadlineMs);
     writer.list(links, (w, link) => w.uint(link.group).uint(link.grantedAt));
+    if (namespace !== undefined) writer.u8(NAMESPACE).bytes(mapKeyToBytes(namespace));
     if (claim === undefined) {
       writer.u8(NO_CLAIM);
       return;
@@ -82,6 +88,7 @@ export const leaseRecords: RecordKind<Lease> = {
       grantedAt: reader.uint(),
       deadlineMs: reader.uint(),
       links: reader.list(LEASE_PARTS_MAX, (r) => ({ group: r.uint(PARTITIONS_MAX), grantedAt: r.uint() })),
+      namespace: reader.takeMarker(NAMESPACE) ? bytesToMapKey(reader.bytes(NAME_BYTES_MAX)) : undefined,
     };
     const kind = reader.uint(LABELLED_CLAIM);
     if (kind === NO_CLAIM) return { ...part, claim: undefined };

@@ -52,7 +52,8 @@ export class LeaseTable implements Table {
   readonly #locks = new LockTable();
   /** The number of links of all parts. */
   #links = 0;
-  #claimBytes = 0;
+  /** The approximate memory of the claims and namespaces of all parts. */
+  #detailBytes = 0;
 
   constructor(place: GroupStorage, keys: Keyspace, metrics: Metrics, intents: IntentTable, invariants: Invariants) {
     this.#records = new SideRecords(place, leaseRecords);
@@ -82,7 +83,7 @@ export class LeaseTable implements Table {
 
   /** The approximate memory of the parts, with their claims and the names of their keys. */
   get bytes(): number {
-    return PART_BYTES * this.size + LINK_BYTES * this.#links + this.#claimBytes + this.#keys.leased.bytes;
+    return PART_BYTES * this.size + LINK_BYTES * this.#links + this.#detailBytes + this.#keys.leased.bytes;
   }
 
   get locks(): Omit<LockTable, 'append' | 'remove'> {
@@ -317,12 +318,13 @@ export class LeaseTable implements Table {
       );
     this.#deadlines.set(lease.id, lease.deadlineMs);
     this.#links += lease.links.length - (before?.links.length ?? 0);
-    this.#claimBytes += bytesOf(lease.claim) - bytesOf(before?.claim);
+    this.#detailBytes += detailBytesOf(lease) - detailBytesOf(before);
     if (lease.claim !== undefined && before?.claim === undefined) this.#locks.append(lease.claim);
   }
 
   /** Returns the claim that holds a lock in place of this part's claim, if any. */
-  #remove({ id, links, claim, principal }: Lease): Claim | undefined {
+  #remove(lease: Lease): Claim | undefined {
+    const { id, links, claim, principal } = lease;
     this.#records.remove(numberToName(id));
     this.#byId.delete(id);
     this.#keys.leased.dropped.delete(id);
@@ -330,7 +332,7 @@ export class LeaseTable implements Table {
     if (own?.delete(id) === true && own.size === 0) this.#byPrincipal.delete(principal);
     this.#deadlines.delete(id);
     this.#links -= links.length;
-    this.#claimBytes -= bytesOf(claim);
+    this.#detailBytes -= detailBytesOf(lease);
     return claim && this.#locks.remove(claim);
   }
 }
@@ -339,6 +341,6 @@ function isBounded({ header }: ApplyContext): boolean {
   return supports(header, 'boundedExpiry');
 }
 
-function bytesOf(claim: Claim | undefined): number {
-  return claim === undefined ? 0 : PART_BYTES + claim.name.length + claim.value.length;
+function detailBytesOf({ claim, namespace = '' }: Partial<Lease> = {}): number {
+  return namespace.length + (claim === undefined ? 0 : PART_BYTES + claim.name.length + claim.value.length);
 }

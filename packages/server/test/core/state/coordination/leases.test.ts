@@ -53,6 +53,13 @@ describe('a lease', () => {
     expect(rig.metrics.value('expirations_total', { kind: 'lease' })).toBe(1);
   });
 
+  it('keeps the namespace of its first grant through a restart', () => {
+    const rig = rigWith({ ...grant(1), key: b('a/') }, { ...grant(1), key: b('b/') }, grant(2), lock('b/l', 3));
+    const listed = (prefix: string) =>
+      rig.run({ type: 'lease-list', key: b(prefix), after: 0 }).leases.map(({ lease }) => lease);
+    expect(['a/', 'b/', 'a/a', ''].map(listed)).toEqual([[1], [3], [], [1, 2, 3]].map((ids) => ids.map(leaseId)));
+  });
+
   it('gets its full TTL from a renewal, but not from one that comes too late', () => {
     const rig = rigWith(grant(1));
     expect(rig.runAll([renew(1, 2)], 0, 999)).toMatchObject([{ leases: [{ grantedAt: 1 }, undefined] }]);
