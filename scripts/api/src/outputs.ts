@@ -161,7 +161,7 @@ function labFields(kvorum: Program): Iterable<string> {
 }
 
 function* clientFields(kvorum: Program, address: string, script: string): Iterable<string> {
-  const output = run(kvorum, ['client', '-s', address, ...AS_JSON], script);
+  const output = run(kvorum, ['client', '-s', address, '--continue-on-error', ...AS_JSON], script);
   for (const line of output.trim().split('\n')) {
     const result = JSON.parse(line) as { command?: string };
     // The lines of an export name no command.

@@ -3,7 +3,8 @@
  * and a file that changes meanwhile does no harm.
  *
  * State: blocks of entries, all but the last in a temporary file. An entry is the lengths of its key (16 bits) and
- * value (32 bits), whether it is a void link (8 bits), its line, TTL and deadline (a double each), the key and the value.
+ * value (32 bits), whether it is a void link (8 bits), its line, TTL and deadline (a double each), the key and the
+ * value.
  */
 import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
