@@ -84,6 +84,7 @@ export type { IndexDuplicate } from './api/indexes/unique-violation-error.ts';
 export { UniqueViolationError } from './api/indexes/unique-violation-error.ts';
 export type { Codec } from './api/buckets/codecs.ts';
 export { bytes, json, richJson, text } from './api/buckets/codecs.ts';
+export { DELETE, type Deletion } from './api/buckets/deletion.ts';
 export { InvalidValueError } from './api/buckets/invalid-value-error.ts';
 export type { SchemaIssue, SchemaResult, StandardSchema } from './api/buckets/standard-schema.ts';
 export type {

@@ -44,6 +44,8 @@ import type {
   BucketWatchOptions,
   UpdateOptions,
 } from './buckets/buckets.ts';
+import type { Deletion } from './buckets/deletion.ts';
+import { DELETE } from './buckets/deletion.ts';
 import { InvalidValueError } from './buckets/invalid-value-error.ts';
 import { afterWrite } from './calls/after-write.ts';
 import { BucketIndexes, indexNamed, registerIndexes } from './indexes/bucket-indexes.ts';
@@ -134,11 +136,11 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     return { applied: false, version, value: value && (await format.entryOf(key, { version, value })).value, served };
   }
 
-  async update<Next extends Input | undefined>(
+  async update<Next extends Input | Deletion | undefined>(
     key: string,
     change: (current: Output | undefined) => Next | Promise<Next>,
     options: UpdateOptions = {},
-  ): Promise<undefined extends Next ? Output | undefined : Output> {
+  ): Promise<undefined extends Next ? Output | undefined : Deletion extends Next ? Output | undefined : Output> {
     refuseUnknownOptions('update', options, { ...known.expiry, ...known.transaction });
     if (typeof change !== 'function') throw badArgument('update takes a function', change);
     const format = this.#format;
@@ -153,7 +155,8 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
         async (tx) => {
           const found = await tx.in(this).get(key);
           const next = await supervise(() => change(found?.value));
-          if (next === undefined) {
+          if (next === undefined && found !== undefined) throw returnedNothing();
+          if (next === undefined || Object.is(next, DELETE)) {
             tx.in(this).delete(key);
             return undefined;
           }
@@ -329,4 +332,11 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
       cursor: full(cursor, 'cursor'),
     };
   }
+}
+
+function returnedNothing(): KvorumError {
+  const remedy = 'return the new value, or return DELETE, which the package exports, to delete the key';
+  return badRequest(
+    `the update's function returned undefined for a key that exists, so nothing was written; ${remedy}`,
+  );
 }

@@ -2,7 +2,7 @@
 import { expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import type { BucketChange } from '../../src/index.ts';
-import { InvalidValueError, json, text } from '../../src/index.ts';
+import { DELETE, InvalidValueError, json, text } from '../../src/index.ts';
 import { collect, outcomeOf, refusal, sharedCluster } from '../shared-cluster.ts';
 
 const { client } = await sharedCluster();
@@ -73,14 +73,32 @@ it('takes part in transactions with other buckets', async () => {
   expect([(await stock.get('tea'))?.value, await notes.get('tea')]).toEqual([3, undefined]);
 });
 
-it('updates without losing a write or the TTL, and deletes on undefined', async () => {
+it('updates without losing a write or the TTL, and deletes on DELETE', async () => {
   const counts = client.bucket<number>('counts');
   await counts.put('n', 0, { ttlMs: 60_000 });
   await Promise.all([1, 2, 3].map((amount) => counts.update('n', (count = 0) => count + amount)));
   expect((await counts.get('n'))?.value).toBe(6);
   expect((await counts.ttl('n'))?.expiresInMs).toBeDefined();
-  await counts.update('n', () => undefined);
+  expect(await counts.update('n', () => DELETE)).toBeUndefined();
   expect(await counts.get('n')).toBeUndefined();
+});
+
+it.each([
+  ['plain', {}],
+  ['indexed', { indexes: { name: { unique: true, key: (user) => user?.name } } }],
+])('refuses an update of an existing %s record that returns nothing', async (name, options) => {
+  const users = client.bucket(`forgotten-${name}`, options);
+  const { version } = await users.put('ada', ada);
+  for (const change of [() => undefined, () => Promise.resolve()])
+    await expect(users.update('ada', change)).rejects.toMatchObject(refusal('bad-request', /return DELETE/));
+  expect(await users.get('ada')).toMatchObject({ version });
+
+  expect(await users.update('ada', () => null)).toBeNull();
+  await expect(users.update('ada', () => undefined)).rejects.toMatchObject(refusal('bad-request'));
+  // Another copy of the package has the same symbol.
+  await users.update('ada', () => Promise.resolve(Symbol.for('kvorum.delete')));
+  for (const next of [undefined, DELETE]) expect(await users.update('ada', () => next)).toBeUndefined();
+  expect(await users.count()).toBe(0);
 });
 
 it('gives its TTL to every write that names no expiry', async () => {

@@ -3,7 +3,7 @@
  */
 import type * as cli from '@kvorum/cli';
 import type { Bucket, Client, Namespace } from '@kvorum/client';
-import { bytes, idempotencyKeyFrom, json, text } from '@kvorum/client';
+import { bytes, DELETE, idempotencyKeyFrom, json, text } from '@kvorum/client';
 import type * as deprecatedCli from '@kvorum/client/cli';
 import { open } from 'kvorum/local';
 import { z } from 'zod';
@@ -28,6 +28,9 @@ export async function bucketsInferTheirTypes(client: Client): Promise<void> {
   typeOf(users).is<Bucket<{ name: string; born: Date }, { name: string; born: string }>>(true);
   typeOf(await users.update('a', () => ada)).is<z.output<typeof User>>(true);
   typeOf(await users.update('a', (user) => user && ada)).is<z.output<typeof User> | undefined>(true);
+  typeOf(await users.update('a', (user) => (user ? DELETE : ada))).is<z.output<typeof User> | undefined>(true);
+  // @ts-expect-error The function returns nothing.
+  await users.update('a', (user): void => void user);
   // @ts-expect-error A write takes the schema's input, not its output.
   await users.put('a', { name: 'Ada', born: new Date() });
   // @ts-expect-error The name is missing.

@@ -20,6 +20,7 @@ import type { MirrorOptions, Watch, WatchKeyEvent, WatchStartOptions, WatchStatu
 import type { TouchResult, TtlResult } from '../writes/key-expiry.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from '../writes/prefix-deletion.ts';
 import type { Codec } from './codecs.ts';
+import type { Deletion } from './deletion.ts';
 import type { InvalidValueError } from './invalid-value-error.ts';
 import type { StandardSchema } from './standard-schema.ts';
 
@@ -242,20 +243,22 @@ export interface Bucket<Output = unknown, Input = Output> {
     options?: WriteOptions,
   ): Promise<BucketCasResult<Output>>;
   /**
-   * Replaces a value by a function of it, in a transaction; `change` runs again after a conflict. `undefined` stands
-   * for an absent key, so returning it deletes the key. The key keeps its TTL or lease, unless the options or the
-   * bucket set one; with `keepTtl`, that TTL applies only to a new key. A client runs its updates of one key in call
-   * order.
+   * Replaces a value by a function of it, in a transaction; `change` runs again after a conflict. The key keeps its
+   * TTL or lease, unless the options or the bucket set one; with `keepTtl`, that TTL applies only to a new key. A
+   * client runs its updates of one key in call order.
    *
-   * @returns The new value, as a read would return it.
-   * @throws An {@link InvalidValueError} if the current or the new value fails the codec or schema; `conflict` after
-   *   the last attempt; or what `change` threw. Nothing was written in these cases.
+   * @param change - Returns the new value, or {@link DELETE} to delete the key. For an absent key it receives
+   *   `undefined`, and may return `undefined` to leave the key absent.
+   * @returns The new value, as a read would return it; `undefined` if the key is now absent.
+   * @throws `bad-request` if `change` returns `undefined` for a key that exists; an {@link InvalidValueError} if the
+   *   current or the new value fails the codec or schema; `conflict` after the last attempt; or what `change` threw.
+   *   Nothing was written in these cases.
    */
-  update<Next extends Input | undefined>(
+  update<Next extends Input | Deletion | undefined>(
     key: string,
     change: (current: Output | undefined) => Next | Promise<Next>,
     options?: UpdateOptions,
-  ): Promise<undefined extends Next ? Output | undefined : Output>;
+  ): Promise<undefined extends Next ? Output | undefined : Deletion extends Next ? Output | undefined : Output>;
   /**
    * Deletes a key, even if its value is invalid. Deleting an absent key is not an error.
    *
