@@ -13,6 +13,7 @@ export type {
   GetResult,
   KeyResult,
   Namespace,
+  NamespaceOptions,
   PutResult,
   RangeOptions,
   ScanOptions,

@@ -110,6 +110,15 @@ export interface ConnectOptions {
   readonly after?: string | undefined;
 }
 
+/** Options of {@link Client.namespace}. */
+export interface NamespaceOptions {
+  /**
+   * If true, the prefix may end in a letter or a digit. The namespace `user1` then includes the keys and locks of
+   * `user12`. Default: false.
+   */
+  readonly allowOverlap?: boolean | undefined;
+}
+
 /** Options of `close`. */
 export interface CloseOptions {
   /** How long started calls and the bodies of `run` may take to finish, in milliseconds; may be 0. Default: 3000. */
@@ -255,16 +264,17 @@ export interface Client
    * `{ name, token }` names a lock of the namespace that writes. A bucket keeps its own namespace in any transaction. A
    * `{tag}` in the prefix puts all keys in one partition, and other braces in it disable or change the keys' tags.
    *
-   * @param prefix - Text that is added as it is, so it usually ends with a separator. It counts against the length of
-   *   each key.
-   * @throws `bad-request` unless `prefix` is a non-empty string; `too-large` if it leaves no room for a key.
+   * @param prefix - Text that ends with a separator, such as `/` or `:`. It is added as it is, and counts against the
+   *   length of each key.
+   * @throws `bad-request` unless `prefix` is a non-empty string, or if it ends in a letter or a digit without
+   *   `allowOverlap`; `too-large` if it leaves no room for a key.
    * @example
    * ```ts
    * const shop = client.namespace('shop/');
    * await shop.put('orders/1', 'paid'); // writes shop/orders/1
    * ```
    */
-  namespace(prefix: string): Namespace;
+  namespace(prefix: string, options?: NamespaceOptions): Namespace;
   /**
    * Streams a backup of all keys while the cluster keeps serving. The backup is a cluster snapshot: it shows one
    * instant, includes every write acknowledged before the call, and never holds only part of a transaction. If the

@@ -9,7 +9,7 @@ import type { ConnectionEvent, Seen } from '../core/index.ts';
 import type { Tokens } from './access/access.ts';
 import { tokenManagement } from './access/token-management.ts';
 import { backUp, clusterCalls, clusterContext, inspect, restore, verify } from './administration.ts';
-import { badArgument } from './options/arguments.ts';
+import { badArgument, checkFlag } from './options/arguments.ts';
 import type { BackupOptions, RestoreOptions, TakeBackupOptions } from './backup/backup.ts';
 import type { BackupRecordUpdate } from './backup-record.ts';
 import { updateBackupRecord } from './backup-record.ts';
@@ -20,7 +20,7 @@ import type { Boundary } from './calls/calls.ts';
 import { withinCall } from './calls/calls.ts';
 import { catchUp } from './reads/catch-up.ts';
 import { ClientBucket } from './client-bucket.ts';
-import type { Client, CloseOptions, Namespace } from './client.ts';
+import type { Client, CloseOptions, Namespace, NamespaceOptions } from './client.ts';
 import type { NodeScrub, ScrubRequest } from './cluster/scrub.ts';
 import { scrub } from './cluster/scrub.ts';
 import type { ClientsRequest, NodeClients } from './cluster/survey-clients.ts';
@@ -140,10 +140,14 @@ export class NetworkClient implements Client {
 
   // ---- namespaces ----
 
-  namespace(prefix: string, options?: unknown): Namespace {
+  namespace(prefix: string, options?: NamespaceOptions): Namespace {
     refuseExtra('namespace', options, undefined);
     const { context, scope, shutdown } = this.#view;
-    return new NetworkClient({ context, scope: scope.nested(prefix), shutdown: shutdown.nested() }, this);
+    const requiresSeparator = checkFlag('allowOverlap', options?.allowOverlap) !== true;
+    return new NetworkClient(
+      { context, scope: scope.nested(prefix, requiresSeparator), shutdown: shutdown.nested() },
+      this,
+    );
   }
 
   /** Returns a namespace whose `close` is that of this client. */

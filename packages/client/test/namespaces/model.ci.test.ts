@@ -28,7 +28,7 @@ it.each(sampleOf(seedsUpTo(completeOr(20, 5)), 20))(
     const outside = async () =>
       (await collect(client.history({ prefix: '' }))).map(({ keyText }) => keyText).filter(isOutside);
 
-    const view = path.reduce((parent, part) => parent.namespace(part), client);
+    const view = path.reduce((parent, part) => parent.namespace(part, { allowOverlap: true }), client);
     expect(await transcriptOf(view, seed, STEPS)).toEqual(await transcriptOf(empty.client, seed, STEPS));
     expect((await outside()).sort()).toEqual(neighbours.sort());
   },

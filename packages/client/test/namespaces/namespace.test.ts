@@ -14,7 +14,7 @@ describe('the members of a client', () => {
   /** random-program.ts or a test below uses each of them on a namespace. */
   const CONFINED = `get getMany scan keys count du put cas add delete deletePrefix touch persist ttl atomic transaction
     bucket history revert revertPrefix watch mirror waitFor mutex semaphore election locks namespace prefix close`;
-  const WITHOUT_KEYS = 'lease leases session servers layout connected leaderOf status ready';
+  const WITHOUT_KEYS = 'lease leases session servers layout connected leaderOf status ready outsideTransaction';
   const REFUSED = 'backup restore verify inspect cluster tokens';
   const INTERNAL = `constructor owningNamespace leaseIn catchUp context scanWhole surveyClients scrubNodes recordBackup
     accessToken`;
@@ -44,7 +44,7 @@ describe('the prefix', () => {
   });
 
   it('is added as it is, after those of the enclosing namespaces', async () => {
-    const view = client.namespace('nest').namespace('ed:');
+    const view = client.namespace('nest', { allowOverlap: true }).namespace('ed:');
     await view.put('k', 'v');
     expect([client.prefix, view.prefix]).toEqual(['', 'nested:']);
     expect(await client.get('nested:k')).toMatchObject({ text: 'v' });
@@ -55,8 +55,21 @@ describe('the prefix', () => {
     await expect(outcomeOf(() => client.namespace(prefix))).rejects.toMatchObject(refusal('bad-request', /prefix/));
   });
 
+  it.each(['user1', 'shop/eu', 'кафе', '店', 'user٣', 'cafe\u0301', '𝒜'])(
+    'ends in a letter or a digit only on request: %s',
+    async (prefix) => {
+      for (const parent of [client, client.namespace('outer/')]) {
+        for (const options of [undefined, { allowOverlap: false }])
+          await expect(outcomeOf(() => parent.namespace(prefix, options))).rejects.toMatchObject(
+            refusal('bad-request', /separator.*allowOverlap/),
+          );
+        expect(parent.namespace(prefix, { allowOverlap: true }).prefix).toBe(parent.prefix + prefix);
+      }
+    },
+  );
+
   it('counts against the length of keys and lock names', async () => {
-    const view = client.namespace('l'.repeat(1000)).namespace('l'.repeat(23));
+    const view = client.namespace('-'.repeat(1000)).namespace('-'.repeat(23));
     await view.put('k', 'v');
     expect(await keysOf(view)).toEqual(['k']);
     expect(await collect(view.keys({ cursor: 'k' }))).toEqual([]);
@@ -64,7 +77,7 @@ describe('the prefix', () => {
     const tooLarge = refusal('too-large', /1025 bytes, including the 1023 of its namespace's prefix/);
     await expect(view.put('kk', 'v')).rejects.toMatchObject({ ...tooLarge, key: 'kk' });
     await expect(outcomeOf(() => view.mutex('kk'))).rejects.toMatchObject(tooLarge);
-    await expect(outcomeOf(() => view.namespace('l'))).rejects.toMatchObject(refusal('too-large', /prefix/));
+    await expect(outcomeOf(() => view.namespace('-'))).rejects.toMatchObject(refusal('too-large', /prefix/));
   });
 
   it('puts all keys in one partition if it has a tag', async () => {
@@ -167,7 +180,7 @@ it('reverts only its own keys, and reports them by their names', async () => {
   expect(result).toMatchObject({ restored: 1, deleted: 1, excluded: ['cache/'] });
   expect(result.keys.map(({ keyText }) => keyText).sort()).toEqual(['kept', 'new']);
   expect(reported.sort()).toEqual(['kept', 'new']);
-  expect(await keysOf(client.namespace('undo'))).toEqual(['/', '/cache/1', '/kept', '0']);
+  expect(await keysOf(client.namespace('undo', { allowOverlap: true }))).toEqual(['/', '/cache/1', '/kept', '0']);
 });
 
 describe('an error', () => {

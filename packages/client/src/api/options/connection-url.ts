@@ -7,6 +7,7 @@
 import type { Address } from '@kvorum/common';
 import { defaultLimits, formatAddress, readDuration, showDuration } from '@kvorum/common';
 import { badRequest } from './arguments.ts';
+import { lacksSeparator } from './key-scope.ts';
 import { hideTokens, isTokenSyntax } from './secret.ts';
 import { parseHost } from './seeds.ts';
 
@@ -30,7 +31,6 @@ const FORM = 'kvorum://HOST[:PORT][,HOST...][/NAMESPACE], or kvorums://TOKEN@HOS
 const PARAMETERS = ['ca', 'timeout'];
 /** These begin a second URL, a parameter or an unexpanded variable, which must not become part of every key. */
 const RESERVED_IN_PATH = /[\s,;&$"]/;
-const ENDS_IN_WORD = /[\p{L}\p{M}\p{N}]$/u;
 
 /** Whether the value is a string or a `URL` with the scheme kvorum or kvorums. The rest of it may be malformed. */
 export function isConnectionUrl(value: unknown): boolean {
@@ -119,7 +119,7 @@ function readNamespace(path: string, refuse: Refuse): string {
 
 /** Keeps the namespace "shop" apart from the keys of "shop2". */
 function withSeparator(namespace: string): string {
-  return ENDS_IN_WORD.test(namespace) ? `${namespace}/` : namespace;
+  return lacksSeparator(namespace) ? `${namespace}/` : namespace;
 }
 
 function readQuery(query: string, refuse: Refuse): Pick<ConnectionUrl, 'caFile' | 'timeoutMs'> {

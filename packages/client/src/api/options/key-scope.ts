@@ -13,6 +13,13 @@ import { badArgument, badRequest, checkSize, keyBytes, rangeBytes } from './argu
 const NO_BYTES = new Uint8Array();
 const BOUND_BYTES_MAX = rangeEndBytesMax(defaultLimits);
 
+const ENDS_IN_WORD = /[\p{L}\p{M}\p{N}]$/u;
+
+/** Whether a prefix ends in a letter or a digit, so that it also covers longer names, as "user1" covers "user12". */
+export function lacksSeparator(prefix: string): boolean {
+  return ENDS_IN_WORD.test(prefix);
+}
+
 /** Holds the stored keys while their operations are in flight. */
 const arena = new Arena();
 
@@ -37,14 +44,23 @@ export class KeyScope {
     return this.#added.length;
   }
 
-  /** Returns the scope of a namespace within this one. Throws unless `prefix` is text that leaves room for a key. */
-  nested(prefix: string): KeyScope {
+  /**
+   * Returns the scope of a namespace within this one. Throws unless `prefix` is text that leaves room for a key, and
+   * ends with a separator if one is required.
+   */
+  nested(prefix: string, requiresSeparator = true): KeyScope {
     if (typeof prefix !== 'string' || prefix === '')
       throw badArgument('the prefix of a namespace must be a non-empty string, such as "shop/"', prefix);
     const what = "the namespace's prefix";
     if (/\p{Surrogate}/u.test(prefix)) throw badRequest(`${what} contains a lone surrogate; pass well-formed text`);
     const text = this.prefix + prefix;
     const bytes = checkSize(encodeUtf8(text), what, defaultLimits.keyBytesMax - 1);
+    if (requiresSeparator && lacksSeparator(prefix))
+      throw badArgument(
+        `${what} ends in a letter or a digit, so it would cover other namespaces, as "user1" covers "user12"; ` +
+          'end it with a separator such as "/", or pass { allowOverlap: true } to keep using keys that have none',
+        prefix,
+      );
     return new KeyScope(text, bytes, bytes);
   }
 
