@@ -25,8 +25,8 @@ const readFlags: readonly FlagSpec[] = [
   },
 ];
 const rangeFlags: readonly FlagSpec[] = [
-  { name: '--from', value: 'KEY', summary: 'start at this key (inclusive)' },
-  { name: '--to', value: 'KEY', summary: 'end at this key (exclusive)' },
+  { name: '--from', value: 'KEY', summary: 'the lower bound of the keys (inclusive)' },
+  { name: '--to', value: 'KEY', summary: 'the upper bound of the keys (exclusive)' },
   { name: '--snapshot', summary: 'read all partitions at one instant' },
   ...readFlags,
 ];

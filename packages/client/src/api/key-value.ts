@@ -113,7 +113,10 @@ export interface RangeOptions extends GetOptions {
 
 /** Options of `scan` and `keys`. */
 export interface ScanOptions extends RangeOptions {
-  /** Returns keys in descending order. Default: false. */
+  /**
+   * Returns keys in descending order. `from` stays the lower bound, and the scan rejects with `bad-request` if it is
+   * above `to`. Default: false.
+   */
   readonly reverse?: boolean | undefined;
   /** The maximum number of keys to return. Default: no limit. */
   readonly limit?: number | undefined;

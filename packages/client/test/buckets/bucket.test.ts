@@ -170,3 +170,26 @@ it.each<[string, () => unknown]>([
 ])('refuses %s', async (_, call) => {
   await expect(outcomeOf(call)).rejects.toMatchObject(refusal('bad-request'));
 });
+
+it('refuses a reverse scan whose from is above its to, and no other empty range', async () => {
+  const site = client.namespace('site/');
+  const readings = site.bucket('readings', { indexes: { hour: { key: ({ hour }) => hour } } });
+  for (const hour of [9, 10, 11]) await readings.put(`h${hour + 10}`, { hour });
+  const scans = [
+    [(options) => client.scan(options), 'site/readings/h19', 'site/readings/h21'],
+    [(options) => site.keys({ ...options, snapshot: true }), 'readings/h19', 'readings/h21'],
+    [(options) => readings.scan(options), 'h19', 'h21'],
+    [(options) => readings.keys(options), 'h19', 'h21'],
+    [(options) => readings.index('hour').scan(options), 9, 11],
+  ] as const;
+  for (const [scan, low, high] of scans) {
+    await expect(collect(scan({ from: high, to: low, reverse: true }))).rejects.toMatchObject(
+      refusal('bad-request', /swap them/),
+    );
+    expect(await collect(scan({ from: low, to: high, reverse: true }))).toHaveLength(2);
+    expect(await collect(scan({ from: low, to: low, reverse: true }))).toEqual([]);
+    expect(await collect(scan({ from: high, to: low }))).toEqual([]);
+  }
+  expect(await collect(readings.keys({ from: 'h20', cursor: 'h19', reverse: true }))).toEqual([]);
+  expect(await collect(readings.keys({ prefix: 'a', from: 'h19', to: 'h21', reverse: true }))).toEqual([]);
+});

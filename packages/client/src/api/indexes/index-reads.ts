@@ -7,7 +7,7 @@ import type { BucketEntry, BucketResult } from '../buckets/buckets.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import type { ClientContext } from '../context.ts';
 import type { GetManyOptions } from '../key-value.ts';
-import { badArgument, badRequest, checkFlag, checkLimit } from '../options/arguments.ts';
+import { badArgument, badRequest, checkFlag, checkLimit, swappedBounds } from '../options/arguments.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import { holderIn } from './entry-writes.ts';
 import { encodePrefix, HEAD_LENGTH, HIGHEST, LOWEST } from './index-encoding.ts';
@@ -95,11 +95,12 @@ function startingWith(start: string): Span {
   return { from: start, to: start + HIGHEST };
 }
 
-function spansOf(index: StoredIndex, { prefix, from, to }: IndexScanOptions): Span[] {
+function spansOf(index: StoredIndex, { prefix, from, to, reverse }: IndexScanOptions): Span[] {
   const bounds = {
     from: from === undefined ? LOWEST : index.encodeArgument('from', from),
     to: to === undefined ? HIGHEST : index.encodeArgument('to', to),
   };
+  if (reverse === true && bounds.from > bounds.to) throw swappedBounds();
   return prefix === undefined ? [bounds] : [bounds, startingWith(index.encodeArgument('prefix', prefix, encodePrefix))];
 }
 

@@ -50,11 +50,22 @@ export function keyRange({ prefix = '', from = '', to }: RangeOptions): KeyRange
 /** Returns the part of the range that follows the cursor, in the direction of the scan. */
 export function scanRange({ cursor, reverse, ...options }: ScanOptions): KeyRange {
   const range = keyRange(options);
+  const { from, to } = options;
+  const hasBounds = from !== undefined && to !== undefined;
+  if (reverse === true && hasBounds && isBelow(rangeBytes(to, 'to'), rangeBytes(from, 'from'))) throw swappedBounds();
   if (cursor === undefined) return range;
   const key = keyBytes(cursor);
   if (reverse === true) return { start: range.start, end: range.end && isBelow(range.end, key) ? range.end : key };
   const next = Uint8Array.of(...key, 0);
   return { start: isBelow(range.start, next) ? next : range.start, end: range.end };
+}
+
+/** The refusal of a reverse scan whose `from` is above its `to`. */
+export function swappedBounds(): KvorumError {
+  return badRequest(
+    '"from" is above "to", so the range is empty; swap them, because "from" is the lower bound (inclusive) and "to" ' +
+      'the upper bound (exclusive) in a reverse scan too',
+  );
 }
 
 export function rangeBytes(value: Bytes, what: string): Uint8Array {
