@@ -154,13 +154,15 @@ test('a JSON error includes the retry command, with access tokens hidden', async
   );
 });
 
-posix('a write with an id of its caller is applied once, and its printed repeat keeps the id', async () => {
-  const key = 'kvorum-id:job+0123abcd';
-  const first = await run(['add', 'own', '--idempotency-key', key], { client: await losingReplies() });
+posix.each([
+  ['kvorum-id:job+0123abcd', 'job+0123abcd'],
+  ['7-job+0123abcd', '7-job+0123abcd'],
+])('a write with the id %s of its caller is applied once, and its printed repeat keeps the id', async (key, id) => {
+  const first = await run(['add', id, '--idempotency-key', key], { client: await losingReplies() });
   expect(first.err).toContain('For 5m after the first attempt');
   expect(printed(first)).toContain(key);
   expect(await run(printed(first))).toMatchObject({ status: 0, err: '' });
-  expect((await cluster().client.get('own'))?.text).toBe('1');
+  expect(await cluster().client.add(id, 1, { idempotencyKey: id })).toMatchObject({ value: 1n });
 });
 
 test('a cluster without idempotency keys takes the write, and no repeat is offered', async () => {
@@ -174,8 +176,8 @@ test('a cluster without idempotency keys takes the write, and no repeat is offer
 });
 
 test.each([
-  ['put x 1 --idempotency-key mine', 'an idempotency key is'],
-  ['add x --idempotency-key mine', 'kvorum-id:ID, like idempotencyKeyFrom(id)'],
+  ['put x 1 --idempotency-key ""', 'must have 1 to 1024 bytes'],
+  ['add x --idempotency-key kvorum-id:', 'must have 1 to 1024 bytes'],
   ['delete x --prefix --idempotency-key k', 'takes no idempotency key'],
   ["txn 'put x 1 --idempotency-key k'", 'applies to a whole transaction'],
 ])('%s is refused', async (script, message) => {

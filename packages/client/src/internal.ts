@@ -27,12 +27,7 @@ export type { RecordRead, TransactionParts } from './gateway/transaction-parts.t
 export { transactionPartsOf } from './gateway/transaction-parts.ts';
 export type { Reservation } from './core/procedures/reservation.ts';
 export { isSnapshot } from './core/procedures/snapshot-read.ts';
-export {
-  digestOf,
-  hasIdempotencyKeys,
-  idempotencyKeyExpiryMs,
-  isIdempotencyKey,
-} from './api/writes/idempotency-key.ts';
+export { digestOf, hasIdempotencyKeys, idempotencyKeyExpiryMs, isDatedKey } from './api/writes/idempotency-key.ts';
 export { type FileKind, fileKindOf, FROM_CONSUL, FROM_ETCD } from './api/backup/file-kinds.ts';
 export { momentOf } from './api/history/moment.ts';
 export { type ConnectionUrl, formatConnectionUrl, isConnectionUrl } from './api/options/connection-url.ts';

@@ -27,7 +27,7 @@ const writes: Record<string, (options: IdempotencyOptions) => Promise<object>> =
 };
 
 it.each(Object.entries(writes))('%s is applied once, and a repeat gets its result', async (_, write) => {
-  for (const idempotencyKey of [createIdempotencyKey(), idempotencyKeyFrom(randomUUID())]) {
+  for (const idempotencyKey of [createIdempotencyKey(), idempotencyKeyFrom(randomUUID()), randomUUID()]) {
     await client.put('b/k', '5');
     const first = await write({ idempotencyKey });
     const { version } = await client.put('b/k', '5');
@@ -65,12 +65,11 @@ it.each(['price', 'w', 'x', 'y', 'z'])(
   },
 );
 
-it('refuses other arguments, a key without a date or from the future, and a call that cannot be repeated', async () => {
+it('refuses other arguments, a key from the future, and a call that cannot be repeated', async () => {
   const options = { idempotencyKey: createIdempotencyKey() };
   await client.add('n', 1, options);
   await expect(client.add('n', 2, options)).rejects.toMatchObject(refusal('idempotency-conflict'));
   for (const call of [
-    client.add('n', 1, { idempotencyKey: 'order-7' }),
     client.add('n', 1, { idempotencyKey: '9999999999-order-7' }),
     client.transaction((tx) => tx.add('n', 1), options as object),
     bucket.update('k', () => 1, options as object),
@@ -105,11 +104,12 @@ it('keeps the form of an own key, which programs may store', () => {
   expect(idempotencyKeyFrom('order-7')).toBe('kvorum-id\norder-7');
 });
 
-it('takes no value of a header for an own key', async () => {
+it('takes a plain id for idempotencyKeyFrom(id), and no value of a header for a tagged one', async () => {
   expect(() => validateHeaderValue('Idempotency-Key', idempotencyKeyFrom('a'))).toThrow('Invalid character');
-  await expect(client.add('header', 1, { idempotencyKey: 'kvorum-id:a' })).rejects.toMatchObject(
-    refusal('bad-request'),
-  );
+  const ids = ['order-7', 'kvorum-id:order-7', '€', '1700000000000-a'];
+  for (const idempotencyKey of [...ids, ...ids.map(idempotencyKeyFrom)])
+    await client.add('header', 1, { idempotencyKey });
+  expect((await client.get('header'))?.text).toBe(String(ids.length));
 });
 
 it.each([
@@ -124,22 +124,21 @@ it.each([
   expect(() => idempotencyKeyFrom(id as string)).toThrow(expect.objectContaining(refusal('bad-request', message)));
 });
 
-it('names idempotencyKeyFrom in every message about a plain id, and never denies the option', async () => {
+it.each(Object.entries(writes))('%s refuses a key that is no id, and writes nothing', async (_, write) => {
+  const { version } = await client.put('b/k', '5');
+  for (const idempotencyKey of ['', 7, null, ['a', 'b'], 'x'.repeat(1025)])
+    await expect(write({ idempotencyKey })).rejects.toMatchObject(refusal('bad-request', /idempotency key/));
+  expect(await client.get('b/k')).toMatchObject({ version });
+});
+
+it('names the calls that take a key when another one gets it, and never denies the option', async () => {
   const messages: string[] = [];
   vi.spyOn(process, 'emitWarning').mockImplementation((warning) => void messages.push(String(warning)));
   const options: object = { idempotencyKey: randomUUID() };
-  for (const value of ['on', 'off', 'on']) await client.put('plain', value, options);
-  expect((await client.get('plain', options))?.text).toBe('on');
-  await client.cas('plain', { expected: 'on' }, '1', options);
-  await client.delete('plain', options);
-  expect(messages.map((message) => message.split('(')[0])).toEqual(['put', 'get', 'cas', 'delete']);
+  await client.get('plain', options);
+  expect(messages).toHaveLength(1);
   for (const call of [
-    () => client.add('plain', 1, options),
-    () => client.touch('plain', 60_000, options),
-    () => client.persist('plain', options),
-    () => client.revert('plain', 1, options),
     () => client.deletePrefix('plain', options),
-    () => client.atomic().put('plain', '1').commit(options),
     () => client.atomic().put('plain', '1', options),
     () => client.transaction((tx) => tx.add('plain', 1), options),
     () => bucket.update('k', () => 1, options),
@@ -149,7 +148,7 @@ it('names idempotencyKeyFrom in every message about a plain id, and never denies
     messages.push((error as Error).message);
   }
   for (const message of messages) {
-    expect(message).toContain('idempotencyKeyFrom(id)');
+    expect(message).toContain('atomic().commit() take an idempotency key');
     expect(message).not.toMatch(/(?:unknown|no) option/);
   }
   expect(await client.get('plain')).toBeUndefined();

@@ -78,8 +78,8 @@ const lifetimes =
   'ttl TTL ttlMS ttl_ms ttlSeconds tllMs keepTTL EX px exat expireIn expiresAt expirationTtl maxAge leaseId leese';
 const existence = 'NX xx ifNotExists onlyIfNew';
 const comparisons = 'ifVersion if_match version expectedVersion expected prevValue versionstamp cas';
-const bounds = 'min max maxValue idempotency_key';
-const always = 'gaurd fencingToken token dryRun';
+const bounds = 'min max maxValue';
+const always = 'gaurd fencingToken token dryRun idempotency_key';
 /** The other writes refuse every unknown option. */
 const riskyFor = {
   put: [always, lifetimes, existence, comparisons],

@@ -17,7 +17,7 @@ export const expiryFlags: readonly FlagSpec[] = [
 export const idempotencyFlag: FlagSpec = {
   name: '--idempotency-key',
   value: 'KEY',
-  summary: 'repeat a write safely: a printed key, or your own kvorum-id:ID',
+  summary: 'repeat a write safely: a printed key, or an id of your own',
 };
 
 export const guardFlags: readonly FlagSpec[] = [

@@ -6,7 +6,7 @@
  */
 import type { CallOptions, IdempotencyOptions } from '@kvorum/client';
 import { createIdempotencyKey, DEFAULT_TIMEOUT_MS, hideTokens, idempotencyKeyFrom, KvorumError } from '@kvorum/client';
-import { accessTokenOf, hasIdempotencyKeys, idempotencyKeyExpiryMs, isIdempotencyKey } from '@kvorum/client/internal';
+import { accessTokenOf, hasIdempotencyKeys, idempotencyKeyExpiryMs, isDatedKey } from '@kvorum/client/internal';
 import type { Layout } from '@kvorum/common';
 import { formatAddress, showDuration } from '@kvorum/common';
 import type { CommandContext } from '../command.ts';
@@ -24,7 +24,7 @@ import { argumentsOf, checksumOf, promptLineOf, readsInput } from './write-reque
  * attempt that it has not received.
  */
 const WITH_CHECKSUM = /^(\d+-.*)\+([\da-f]{8})$/;
-/** Marks an id of the caller's own. */
+/** Marks an id of the caller's own, which may then look like a printed key. */
 const OWN_ID = 'kvorum-id:';
 
 const MAY_APPLY_TWICE = 'Running the original command again may apply it twice, even if a read shows no change.';
@@ -82,11 +82,7 @@ async function repeat<Result>(
 function parseKey(text: string): { idempotencyKey: string; checksum?: string | undefined } {
   if (text.startsWith(OWN_ID)) return { idempotencyKey: idempotencyKeyFrom(text.slice(OWN_ID.length)) };
   const [, idempotencyKey = text, checksum] = WITH_CHECKSUM.exec(text) ?? [];
-  if (isIdempotencyKey(idempotencyKey)) return { idempotencyKey, checksum };
-  throw new KvorumError(
-    'bad-request',
-    `an idempotency key is one that a write has printed or, for an id of your own, ${OWN_ID}ID, like idempotencyKeyFrom(id) in the library`,
-  );
+  return isDatedKey(idempotencyKey) ? { idempotencyKey, checksum } : { idempotencyKey: idempotencyKeyFrom(text) };
 }
 
 /**
@@ -99,7 +95,8 @@ function scopeOf({ clusterId }: Layout, { client }: CommandContext): string {
 }
 
 function withRepeat(error: KvorumError, request: WriteRequest, context: CommandContext, key: string): UnknownWrite {
-  const expiresAtMs = idempotencyKeyExpiryMs(parseKey(key).idempotencyKey);
+  const { idempotencyKey } = parseKey(key);
+  const expiresAtMs = idempotencyKeyExpiryMs(idempotencyKey);
   const leftMs = expiresAtMs - Date.now();
   if (leftMs <= 0) return new UnknownWrite(error, { hint: `It can no longer be repeated safely. ${MAY_APPLY_TWICE}` });
   const command = commandOf(request, context, key);
@@ -111,7 +108,7 @@ function withRepeat(error: KvorumError, request: WriteRequest, context: CommandC
   const period = showDuration(Math.ceil(leftMs / 1000) * 1000);
   const promise = `this command repeats the write without applying it twice.${needs.join('')}`;
   // Only the caller knows when an own key was first used.
-  if (key.startsWith(OWN_ID))
+  if (!isDatedKey(idempotencyKey))
     return new UnknownWrite(error, { hint: `For ${period} after the first attempt, ${promise}`, repeat: shown });
   return new UnknownWrite(error, {
     hint: `For the next ${period}, ${promise}`,

@@ -56,7 +56,6 @@ import { KeySource } from './indexes/key-source.ts';
 import { Reindex } from './indexes/reindex.ts';
 import { IndexedWrites } from './transactions/indexed-writes.ts';
 import type { View } from './view.ts';
-import { isIdempotencyKey, malformedKey } from './writes/idempotency-key.ts';
 
 export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input> {
   readonly name: string;
@@ -109,8 +108,6 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
 
   async create(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {
     refuseUnknownOptions("a bucket's create", options, known.write);
-    const { idempotencyKey } = options;
-    if (idempotencyKey !== undefined && !isIdempotencyKey(idempotencyKey)) throw malformedKey(idempotencyKey);
     const { bytes, validation } = this.#format.prepare(key, value);
     if (validation !== undefined) await validation;
     const fullKey = this.#format.fullKey(key);

@@ -73,13 +73,12 @@ export class KeyCalls {
     method: 'put' | 'cas' | 'add' | 'delete',
     key: Bytes,
     create: () => BasicCommand,
-    given: WriteOptions,
+    options: WriteOptions,
     extra: unknown,
     convert: Convert<Result>,
   ): Promise<Result> {
-    let options = given;
     try {
-      if (given !== NO_OPTIONS || extra !== undefined) options = checkWriteOptions(method, given, extra);
+      if (options !== NO_OPTIONS || extra !== undefined) checkWriteOptions(method, options, extra);
     } catch (error) {
       return this.#boundary.run(method, key, () => {
         throw error;

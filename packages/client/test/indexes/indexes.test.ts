@@ -236,7 +236,7 @@ describe.each([{}, { indexes }])('a bucket with %o', (options) => {
     const results = await Promise.allSettled([users.create('ada', { n: 1 }), users.create('ada', { email: 'b' })]);
     expect(results).toMatchObject([{ value: { version: expect.any(Number) } }, { reason: refusal('already-exists') }]);
     expect((await users.ttl('ada'))?.expiresInMs).toBeLessThanOrEqual(60_000);
-    await expect(users.create('cy', {}, { idempotencyKey: 'plain' })).rejects.toMatchObject(refusal('bad-request'));
+    await expect(users.create('cy', {}, { idempotencyKey: '' })).rejects.toMatchObject(refusal('bad-request'));
   });
 
   it("touches with the bucket's TTL", async () => {

@@ -22,7 +22,7 @@ const SETTINGS = [
 ];
 
 const WRITE_OPTIONS = [
-  { sessionId: 's1', session: 's1', requestId: 'r', idempotencyKey: 'order-7', nonce: 5 },
+  { sessionId: 's1', session: 's1', requestId: 'r', nonce: 5 },
   { prefix: 'tmp/', limit: 10, from: 'a', to: 'z', level: 'linearizable', snapshot: true, attempts: 3, all: true },
   { key: 'k', value: 'v', role: 'admin', mode: 'production', index: 3, amount: 5, duration: 9, seconds: 1 },
   { version: '1.2.0', schemaVersion: 2, lockedBy: 'ann', cacheTtl: 5, token: 'abc', uniqueId: 7, release: 'r1' },

@@ -10,15 +10,13 @@ import { editDistance } from '@kvorum/common/internal';
 
 export type Risk = keyof typeof REMEDIES;
 
-export const IDEMPOTENCY_KEY_FORMS = 'from createIdempotencyKey() or, for an id of your own, idempotencyKeyFrom(id)';
-
 export const REMEDIES = {
   lifetime: 'put, cas and add take a lifetime as ttlMs, keepTtl or lease',
   guard: 'pass a held lock as guard to a write that takes one',
   comparison: 'for a condition, use cas() or atomic().check()',
   existence: 'for a condition, use cas() or atomic().check()',
   bound: 'for a bound, use atomic().add(key, delta, { min, max })',
-  repeat: `pass as idempotencyKey an idempotency key ${IDEMPOTENCY_KEY_FORMS}`,
+  repeat: 'pass the id of the write as idempotencyKey',
   conversion: 'the call would store the value as it is given',
   format: 'a bucket takes a codec and a schema in its options',
   transaction: 'within a transaction, write through tx',

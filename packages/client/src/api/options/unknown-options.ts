@@ -6,7 +6,7 @@
 import type { KvorumError } from '@kvorum/common';
 import { badRequest, describe } from './arguments.ts';
 import type { Risk } from './risky-options.ts';
-import { IDEMPOTENCY_KEY_FORMS, isMisplaced, REMEDIES, riskOf, WRITE_RISKS } from './risky-options.ts';
+import { isMisplaced, REMEDIES, riskOf, WRITE_RISKS } from './risky-options.ts';
 
 /** Options of the HTTP API and the command line. Some calls accept them, and no message lists them. */
 const internal = { idempotency: true, isFirstAttempt: true, currentBytesMax: true } as const;
@@ -52,7 +52,8 @@ const WARNINGS_MAX = 20;
 const GUARD_ELSEWHERE =
   '; a guard applies to one write or a whole transaction: use commit({ guard }) or transaction(body, { guard })';
 
-const REPEATABLE_CALLS = `a client's put, cas, add, delete, touch, persist, revert and atomic().commit() take an idempotency key, ${IDEMPOTENCY_KEY_FORMS}`;
+const REPEATABLE_CALLS =
+  "a client's put, cas, add, delete, touch, persist, revert and atomic().commit() take an idempotency key";
 
 /** The unknown names that each method has warned of. */
 const warned = new Map<string, Set<string>>();
@@ -149,15 +150,6 @@ function isSetIn(options: unknown, name: string): boolean {
 function warn(method: string, name: string, names: object): void {
   if (name === 'idempotencyKey') warnOnce(method, name, () => `ignores "${name}"; ${REPEATABLE_CALLS}`);
   else warnOnce(method, name, () => `ignores the unknown option "${name}"; ${listOf(names)}`);
-}
-
-/** Warns that a write ignores an `idempotencyKey` of another form. */
-export function warnOfMalformedKey(method: string): void {
-  warnOnce(
-    method,
-    'idempotencyKey',
-    () => `ignores this "idempotencyKey", so a repeat is a new write; pass a key ${IDEMPOTENCY_KEY_FORMS}`,
-  );
 }
 
 function warnOnce(method: string, name: string, text: () => string): void {

@@ -64,7 +64,8 @@ export class IndexedWrites {
     options: WriteOptions,
     convert: Convert<Result>,
   ): Promise<Result> {
-    return writeWithOptions(this.#viewOf(key), () => command, checkWriteOptions(method, options, undefined), convert);
+    checkWriteOptions(method, options, undefined);
+    return writeWithOptions(this.#viewOf(key), () => command, options, convert);
   }
 
   #viewOf(key: string): WriteView {

@@ -2,12 +2,12 @@
  * The idempotency keys of the library and the command line. Stateless.
  *
  * A dated key begins with the time of its creation, so any process can tell whether the cluster still has the result of
- * its first use. An own key is a tag and the caller's id. It has the digest of an `Idempotency-Key` header with the
- * same id.
+ * its first use. Any other key is the caller's id, with or without the tag of `idempotencyKeyFrom`. It has the digest
+ * of an `Idempotency-Key` header with the same id.
  * Invariant: the digests depend on the key and the request alone, and are the same in every release.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import type { Command, Idempotency, KvorumError, Layout } from '@kvorum/common';
+import type { Command, Idempotency, Layout } from '@kvorum/common';
 import {
   encodeCommands,
   encodeUtf8,
@@ -19,7 +19,6 @@ import {
 import { supports } from '@kvorum/common/internal';
 import { backgroundClock } from '../../adapters/system-clock.ts';
 import { badArgument, badRequest } from '../options/arguments.ts';
-import { IDEMPOTENCY_KEY_FORMS } from '../options/risky-options.ts';
 import type { IdempotencyOptions } from '../key-value.ts';
 import type { KeyScope } from '../options/key-scope.ts';
 
@@ -31,7 +30,7 @@ const LIFETIME_MS = IDEMPOTENCY_RETENTION_MS / 2;
 /** How far in the future a key's time may be. A later key would outlive its result. */
 const CLOCK_SKEW_MS_MAX = 60_000;
 const DATED_KEY = /^(\d{10})-[!-~]{1,200}$/;
-/** No header can contain a line break, so a header's value is never an own key without `idempotencyKeyFrom`. */
+/** No header can contain a line break, so a header's value never begins with this tag. */
 const OWN_KEY_TAG = 'kvorum-id\n';
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const BEYOND_LATIN_1 = /[\u0100-\uffff]/;
@@ -47,8 +46,9 @@ export function createIdempotencyKey(): string {
 
 /**
  * Turns an id of your own, such as a UUID from a request's `Idempotency-Key` header, into a key for the option
- * `idempotencyKey`. The cluster keeps the write's result for ten minutes, after which a repeat is a new write. Throws
- * `bad-request` unless `id` is a string of 1 to 1,024 bytes.
+ * `idempotencyKey`. The option gives a plain id the same meaning, unless the id has the form of a key from
+ * {@link createIdempotencyKey}. The cluster keeps the write's result for ten minutes, after which a repeat is a new
+ * write. Throws `bad-request` unless `id` is a string of 1 to 1,024 bytes.
  */
 export function idempotencyKeyFrom(id: string): string {
   if (typeof id !== 'string')
@@ -71,29 +71,33 @@ function checkIdBytes(id: string): Uint8Array {
   );
 }
 
-export function isIdempotencyKey(key: unknown): boolean {
-  return typeof key === 'string' && (DATED_KEY.test(key) || isOwnKey(key));
+export function isDatedKey(key: string): boolean {
+  return DATED_KEY.test(key);
 }
 
-function isOwnKey(key: unknown): boolean {
-  return typeof key === 'string' && key.startsWith(OWN_KEY_TAG);
-}
-
-export function malformedKey(key: unknown): KvorumError {
-  return badArgument(`an idempotency key is ${IDEMPOTENCY_KEY_FORMS}`, key);
+/** Returns the bytes of the id in a key that has no date. */
+function ownIdOf(key: string): Uint8Array {
+  return checkIdBytes(key.startsWith(OWN_KEY_TAG) ? key.slice(OWN_KEY_TAG.length) : key);
 }
 
 /**
- * The wall-clock time at which a key expires. An own key has no date, so its time counts from now. Throws `bad-request`
- * for anything that is not a key.
+ * The wall-clock time at which a key expires. The time of a key without a date counts from now. Throws `bad-request`
+ * for anything but a string.
  */
 export function idempotencyKeyExpiryMs(key: unknown): number {
-  if (isOwnKey(key)) return backgroundClock.wallMs() + LIFETIME_MS;
-  const seconds = typeof key === 'string' ? DATED_KEY.exec(key)?.[1] : undefined;
-  if (seconds === undefined) throw malformedKey(key);
+  if (typeof key !== 'string')
+    throw badArgument(
+      'an idempotency key must be a string, such as a UUID or the result of createIdempotencyKey()',
+      key,
+    );
+  const seconds = DATED_KEY.exec(key)?.[1];
+  if (seconds === undefined) return backgroundClock.wallMs() + LIFETIME_MS;
   const createdAtMs = Number(seconds) * 1000;
   if (createdAtMs > backgroundClock.wallMs() + CLOCK_SKEW_MS_MAX)
-    throw badRequest("the idempotency key is dated in the future; check this machine's clock");
+    throw badRequest(
+      "the idempotency key is dated in the future; check this machine's clock, or pass an id of your own that " +
+        'begins with ten digits and "-" as idempotencyKeyFrom(id)',
+    );
   return createdAtMs + LIFETIME_MS;
 }
 
@@ -123,7 +127,7 @@ export function idempotencyOf(
 /** The key of a namespace has two more parts, so it equals no key of another namespace, nor of a plain client. */
 function digestOfKey(key: string, { prefix }: KeyScope): Uint8Array {
   const namespace = prefix === '' ? [] : [encodeUtf8('namespace'), encodeUtf8(prefix)];
-  if (isOwnKey(key)) return digestOf([checkIdBytes(key.slice(OWN_KEY_TAG.length)), ...namespace]);
+  if (!isDatedKey(key)) return digestOf([ownIdOf(key), ...namespace]);
   return digestOf([encodeUtf8('client'), encodeUtf8(key), ...namespace]);
 }
 

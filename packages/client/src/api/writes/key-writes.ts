@@ -11,11 +11,10 @@ import type { Bytes, CallOptions, Expectation, GuardOptions, ServedBy, WriteOpti
 import type { Convert } from '../calls/results.ts';
 import { unexpected } from '../calls/results.ts';
 import type { Risk } from '../options/risky-options.ts';
-import { riskOf } from '../options/risky-options.ts';
-import { known, refuseRiskyOptions, warnOfMalformedKey } from '../options/unknown-options.ts';
+import { known, refuseRiskyOptions } from '../options/unknown-options.ts';
 import type { Verdict, WriteView } from './commit.ts';
 import { atomicCommand, commitIn } from './commit.ts';
-import { idempotencyOf, isIdempotencyKey, malformedKey } from './idempotency-key.ts';
+import { idempotencyOf } from './idempotency-key.ts';
 import type { TouchResult, TtlResult } from './key-expiry.ts';
 import { checkCounterExpiry, checkExpiry, guardOf, hasExpiryOrGuard, ttlExpiry } from './write-options.ts';
 import type { KeyScope } from '../options/key-scope.ts';
@@ -28,26 +27,15 @@ const WRITE_OPTIONS = { ...known.write, ...known.internal };
 
 /** The options of each write, and what it cannot ignore. */
 const WRITES = {
-  put: { names: WRITE_OPTIONS, risks: [...STORING, 'comparison', 'existence'] },
-  cas: { names: WRITE_OPTIONS, risks: STORING },
+  put: { names: WRITE_OPTIONS, risks: [...STORING, 'comparison', 'existence', 'repeat'] },
+  cas: { names: WRITE_OPTIONS, risks: [...STORING, 'repeat'] },
   add: { names: WRITE_OPTIONS, risks: [...STORING, 'comparison', 'existence', 'bound', 'repeat'] },
-  delete: { names: known.repeatable, risks: ['guard', 'comparison', 'transaction', 'recursion', 'dryRun'] },
+  delete: { names: known.repeatable, risks: ['guard', 'comparison', 'transaction', 'recursion', 'dryRun', 'repeat'] },
 } satisfies Record<string, { names: object; risks: readonly Risk[] }>;
 
-/**
- * Returns the options that the write honours. Up to 0.3, `idempotencyKey` could only be the application's own, so one
- * in another form is ignored, unless that is a risk for the write.
- */
-export function checkWriteOptions(method: keyof typeof WRITES, options: WriteOptions, extra: unknown): WriteOptions {
+export function checkWriteOptions(method: keyof typeof WRITES, options: WriteOptions, extra: unknown): void {
   const { names, risks } = WRITES[method];
-  const key = checkOptions(options).idempotencyKey;
-  refuseRiskyOptions<object>(method, options, names, { risks, extra });
-  if (key === undefined || isIdempotencyKey(key)) return options;
-  if (riskOf('idempotencyKey', key, risks, () => false) !== undefined) throw malformedKey(key);
-  warnOfMalformedKey(method);
-  const others = Object.keys(names).filter((name) => name !== 'idempotencyKey');
-  const kept = [...others, 'ttl', 'lock'].filter((name) => name in options);
-  return Object.fromEntries(kept.map((name) => [name, options[name as keyof WriteOptions]]));
+  refuseRiskyOptions<object>(method, checkOptions(options), names, { risks, extra });
 }
 
 export function putCommand(scope: KeyScope, key: Bytes, value: Bytes): BasicCommand {
