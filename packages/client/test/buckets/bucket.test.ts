@@ -2,7 +2,7 @@
 import { expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import type { BucketChange } from '../../src/index.ts';
-import { DELETE, InvalidValueError, json, text } from '../../src/index.ts';
+import { DELETE, InvalidValueError, json, richJson, text } from '../../src/index.ts';
 import { collect, outcomeOf, refusal, sharedCluster } from '../shared-cluster.ts';
 
 const { client } = await sharedCluster();
@@ -169,6 +169,39 @@ it.each<[string, () => unknown]>([
   ['a cas without a condition', () => client.bucket('b').cas('k', null as never, 1)],
 ])('refuses %s', async (_, call) => {
   await expect(outcomeOf(call)).rejects.toMatchObject(refusal('bad-request'));
+});
+
+it.each([
+  '1234567890123456789',
+  '-9007199254740993',
+  '0.1234567890123456789012',
+  '1e400',
+  '1E-400',
+  `1${'0'.repeat(21)}`,
+])('never writes the stored number %s back as another', async (number) => {
+  const stored = `{"name":"a","ids":[1,{"id":${number}}]}`;
+  await client.put(`exact${number}/a`, stored);
+  const indexed = client.bucket(`exact${number}`, { indexes: { name: { unique: true, key: ({ name }) => name } } });
+  await indexed.reindex();
+  const ownJson = { encode: JSON.stringify, decode: (bytes) => JSON.parse(Buffer.from(bytes).toString()) };
+  const others = [{ codec: richJson() }, { codec: ownJson }, { schema: z.object({ name: z.string() }) }];
+  const writes = [
+    ...[indexed, ...others.map((options) => client.bucket(indexed.name, options))].map(
+      (bucket) => () => bucket.update('a', (record) => ({ ...record, seen: true })),
+    ),
+    ...['a', 'copy'].flatMap((key) =>
+      [(view) => view.get('a'), (view) => view.index('name').get('a')].map(
+        (read) => () => client.transaction(async (tx) => tx.in(indexed).put(key, (await read(tx.in(indexed))).value)),
+      ),
+    ),
+  ];
+  for (const write of writes) await expect(write()).rejects.toMatchObject(refusal('invalid-value'));
+  expect(await collect(client.scan({ prefix: `${indexed.name}/` }))).toMatchObject([{ text: stored }]);
+
+  await client.transaction(async (tx) => tx.in(indexed).put('b', { of: (await tx.in(indexed).get('a')).value.name }));
+  const texts = client.bucket(indexed.name, { codec: text() });
+  expect(await texts.update('a', (old) => `${old} `)).toBe(`${stored} `);
+  expect(await indexed.update('a', () => DELETE)).toBeUndefined();
 });
 
 it('refuses a reverse scan whose from is above its to, and no other empty range', async () => {

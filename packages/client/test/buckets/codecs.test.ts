@@ -4,6 +4,7 @@ import { inspect } from 'node:util';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { inexactNumbersIn } from '../../src/api/buckets/rounded-numbers.ts';
 import { bytes, json, richJson, text, valueBytes } from '../../src/index.ts';
 
 const roundTrip = (value: unknown): unknown => json().decode(valueBytes(json().encode(value)));
@@ -144,4 +145,19 @@ it.each([
   '{"$types": {"length":"undefined"},"value":[]}',
 ])('richJson() refuses the stored value %s', (source) => {
   expect(() => readRich(source)).toThrow(/does not match/);
+});
+
+it('counts a stored number as inexact only if JavaScript changes its value', () => {
+  const inexactIn = (source: string) => inexactNumbersIn(Buffer.from(source));
+  const double = fc.double({ noNaN: true, noDefaultInfinity: true });
+  fc.assert(
+    fc.property(fc.jsonValue(), double, fc.bigInt(-(2n ** 64n), 2n ** 64n), (value, number, integer) => {
+      const padded = number.toExponential().replace(/(\.\d+)?e/, (_, digits = '.') => `${digits}${'0'.repeat(20)}E`);
+      const source = `[${JSON.stringify([value, number, `"${integer}`])},${padded},${integer}]`;
+      expect(inexactIn(source)).toEqual(String(Number(integer)) === String(integer) ? [] : [String(integer)]);
+    }),
+    { seed: 1, numRuns: 300 },
+  );
+  expect(inexactIn('no JSON: 1234567890123456789')).toEqual([]);
+  expect(inexactIn(`["${'\\"'.repeat(400_000)}",0.${'0'.repeat(100_000)}1]`)).toHaveLength(1);
 });

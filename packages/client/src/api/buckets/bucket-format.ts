@@ -92,6 +92,11 @@ export class BucketFormat<Output> {
     return valueBytes(encoded, 'the encoded value');
   }
 
+  /** Returns the bytes that the codec makes of a stored value that it has decoded. */
+  reencode(key: string, stored: Versioned): Uint8Array {
+    return this.encode(key, this.#codec.decode(new Uint8Array(stored.value)));
+  }
+
   /** `stored` is undefined for bytes that are about to be written. */
   async decode(key: string, bytes: Uint8Array, stored?: Versioned): Promise<{ value: Output }> {
     const decoded = this.#guarded(key, stored, () => this.#codec.decode(bytes));

@@ -251,8 +251,8 @@ export interface Bucket<Output = unknown, Input = Output> {
    *   `undefined`, and may return `undefined` to leave the key absent.
    * @returns The new value, as a read would return it; `undefined` if the key is now absent.
    * @throws `bad-request` if `change` returns `undefined` for a key that exists; an {@link InvalidValueError} if the
-   *   current or the new value fails the codec or schema; `conflict` after the last attempt; or what `change` threw.
-   *   Nothing was written in these cases.
+   *   current or the new value fails the codec or schema, or if the codec would round a number in the current value;
+   *   `conflict` after the last attempt; or what `change` threw. Nothing was written in these cases.
    */
   update<Next extends Input | Deletion | undefined>(
     key: string,

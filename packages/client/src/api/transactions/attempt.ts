@@ -14,6 +14,7 @@ import { badRequest, keyBytes } from '../options/arguments.ts';
 import { awaiting } from '../calls/bridge.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
 import type { Bucket, BucketEntry } from '../buckets/buckets.ts';
+import { RoundedReads } from '../buckets/rounded-numbers.ts';
 import { indexesOf, indexNamed } from '../indexes/bucket-indexes.ts';
 import type { EntryTransaction } from '../indexes/entry-writes.ts';
 import { holderIn, writeEntries } from '../indexes/entry-writes.ts';
@@ -67,6 +68,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   readonly #validations: Promise<unknown>[] = [];
   /** The reads in flight, as promises that never reject. */
   readonly #pendingReads = new Set<Promise<unknown>>();
+  readonly #rounded = new RoundedReads();
   #indexed: IndexedRecords | undefined;
   #phase: Phase = 'running';
   #lateReadCount = 0;
@@ -111,12 +113,14 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
       get: (key, options?: unknown) =>
         this.#track(async () => {
           const found = await this.#read(format.fullKey(key), options);
+          if (found !== undefined) this.#rounded.note(format, key, found);
           return found && format.entryOf(key, found);
         }),
       put: (key, value, options, extra?: unknown) => {
         if (!this.#admitsWrite()) return;
         refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
         const { bytes, validation } = format.prepare(key, value);
+        this.#rounded.checkWrite(format.fullKey(key), bytes);
         this.#bufferRecord(bucket, key, putStep(format.fullKey(key), bytes, options, format.expiry));
         if (validation !== undefined) this.#validations.push(validation);
       },
@@ -139,7 +143,9 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     value: Uint8Array,
     options: ExpiryOptions,
   ): void {
-    this.#bufferRecord(bucket, key, putStep(formatOf(bucket).fullKey(key), value, options));
+    const fullKey = formatOf(bucket).fullKey(key);
+    this.#rounded.checkWrite(fullKey, value);
+    this.#bufferRecord(bucket, key, putStep(fullKey, value, options));
   }
 
   /** Takes over the operations of a command, in place of a body's writes. */
@@ -219,7 +225,11 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     const built = this.#scope.source().then((source) => requireBuilt(source, index));
     const [entry] = await Promise.all([this.#read(entryKey, undefined), built]);
     const keys = [...written.map(({ key }) => key), ...(entry === undefined ? [] : [holderIn(entry)])];
-    const records = keys.map(async (key) => recordAt(index, entryKey, key, await this.#read(format.fullKey(key), {})));
+    const records = keys.map(async (key) => {
+      const found = await this.#read(format.fullKey(key), {});
+      if (found !== undefined) this.#rounded.note(format, key, found);
+      return recordAt(index, entryKey, key, found);
+    });
     return (await Promise.all(records)).find((record) => record !== undefined);
   }
 

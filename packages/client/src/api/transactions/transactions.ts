@@ -202,7 +202,8 @@ export interface BucketTransaction<Output, Input = Output> {
    * Sets the value of a key at commit. The bucket's TTL applies as in {@link Bucket.put}.
    *
    * @throws An {@link InvalidValueError} at once if `value` fails the codec or a synchronous schema. An asynchronous
-   *   schema makes the transaction reject instead.
+   *   schema makes the transaction reject instead. It also throws this error if the transaction has read a number that
+   *   the codec rounds, and the write replaces that key or contains the rounded number.
    */
   put(key: string, value: Input, options?: StepOptions): void;
   /**
