@@ -67,7 +67,7 @@ it('names the first key of a transaction that conflicts', async () => {
   const conflicting = client.transaction(
     async (tx) => {
       await tx.get('contended');
-      await client.add('contended', 1);
+      await client.outsideTransaction(() => client.add('contended', 1));
       tx.put('contended', '0');
     },
     { attempts: 1 },

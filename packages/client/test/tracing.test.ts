@@ -88,7 +88,8 @@ it("counts a transaction's attempts, and runs its function in a bound store", as
   const { traces } = await record(() =>
     client.transaction(async (tx) => {
       await tx.get('contended');
-      if (parents.push(parent.getStore()) === 1) await client.put('contended', 'other');
+      if (parents.push(parent.getStore()) === 1)
+        await client.outsideTransaction(() => client.put('contended', 'other'));
       tx.put('contended', 'own');
     }),
   );

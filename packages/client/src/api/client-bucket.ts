@@ -54,6 +54,7 @@ import { indexReads } from './indexes/index-reads.ts';
 import type { IndexedBucket, ReindexOptions, ReindexResult, UniqueBucketIndex } from './indexes/indexes.ts';
 import { KeySource } from './indexes/key-source.ts';
 import { Reindex } from './indexes/reindex.ts';
+import { refuseInAttempt, runAsAttempt } from './transactions/enclosing-attempts.ts';
 import { IndexedWrites } from './transactions/indexed-writes.ts';
 import type { View } from './view.ts';
 
@@ -100,6 +101,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   }
 
   async put(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {
+    refuseInAttempt(this.#view.context);
     refuseUnknownOptions("a bucket's put", options, known.write);
     const { bytes, validation } = this.#format.prepare(key, value);
     if (validation !== undefined) await validation;
@@ -107,6 +109,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   }
 
   async create(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {
+    refuseInAttempt(this.#view.context);
     refuseUnknownOptions("a bucket's create", options, known.write);
     const { bytes, validation } = this.#format.prepare(key, value);
     if (validation !== undefined) await validation;
@@ -122,6 +125,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     next: Input,
     options: WriteOptions = {},
   ): Promise<BucketCasResult<Output>> {
+    refuseInAttempt(this.#view.context);
     refuseUnknownOptions("a bucket's cas", options, known.write);
     const format = this.#format;
     const { bytes, validation } = format.prepare(key, next);
@@ -138,6 +142,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     change: (current: Output | undefined) => Next | Promise<Next>,
     options: UpdateOptions = {},
   ): Promise<undefined extends Next ? Output | undefined : Deletion extends Next ? Output | undefined : Output> {
+    refuseInAttempt(this.#view.context);
     refuseUnknownOptions('update', options, { ...known.expiry, ...known.transaction });
     if (typeof change !== 'function') throw badArgument('update takes a function', change);
     const format = this.#format;
@@ -151,7 +156,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
       this.#client.transaction(
         async (tx) => {
           const found = await tx.in(this).get(key);
-          const next = await supervise(() => change(found?.value));
+          const next = await runAsAttempt(this.#view.context, () => supervise(() => change(found?.value)));
           if (next === undefined && found !== undefined) throw returnedNothing();
           if (next === undefined || Object.is(next, DELETE)) {
             tx.in(this).delete(key);
@@ -171,11 +176,13 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   }
 
   async delete(key: string, options?: GuardOptions): Promise<DeleteResult> {
+    refuseInAttempt(this.#view.context);
     refuseUnknownOptions("a bucket's delete", options, known.guarded);
     return this.#writes.delete(this.#format.fullKey(key), options);
   }
 
   async touch(key: string, ownTtlMs?: number, options?: GuardOptions): Promise<TouchResult> {
+    refuseInAttempt(this.#view.context);
     const { expiry } = this.#format;
     const ttlMs = ownTtlMs === undefined && expiry.type === 'ttl' ? expiry.ttlMs : ownTtlMs;
     if (ttlMs === undefined) throw badRequest('touch needs ttlMs, because the bucket has none; give one to either');
@@ -183,6 +190,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   }
 
   async persist(key: string, options?: GuardOptions): Promise<TouchResult> {
+    refuseInAttempt(this.#view.context);
     return this.#writes.persist(this.#format.fullKey(key), options);
   }
 
@@ -259,6 +267,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   }
 
   async reindex(options: ReindexOptions = {}): Promise<ReindexResult> {
+    refuseInAttempt(this.#view.context);
     refuseUnknownOptions('reindex', options, { drop: true, ...known.call });
     const { drop = [] } = checkOptions(options);
     if (!Array.isArray(drop) || !Array.from(drop).every((name) => typeof name === 'string'))

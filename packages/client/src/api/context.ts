@@ -37,6 +37,7 @@ import type { Convert } from './calls/results.ts';
 import { servedBy } from './calls/results.ts';
 import { TracedCore } from './calls/tracing.ts';
 import type { OpenTransport } from './connections/transport.ts';
+import { outsideAttempts } from './transactions/enclosing-attempts.ts';
 
 export interface ContextOptions {
   readonly servers: readonly Address[];
@@ -206,7 +207,7 @@ export class ClientContext {
   /** Describes who served a reply, and reports it to `onServed`. */
   servedBy(reply: OperationResult, group: GroupId, options: GetOptions): ServedBy {
     const by = servedBy(reply, group, this.core.layout?.groups[group]?.protocol ?? METADATA_PROTOCOL, options);
-    options.onServed?.(by);
+    if (options.onServed !== undefined) reportServed(options, by);
     return by;
   }
 
@@ -278,6 +279,11 @@ export class ClientContext {
       this.core.pollLayout();
     });
   }
+}
+
+/** Separate from `servedBy`, so that a call without `onServed` allocates no closure context. */
+function reportServed(options: CallOptions, served: ServedBy): void {
+  outsideAttempts(() => options.onServed?.(served));
 }
 
 function failureOf({ type, key }: Operation, error: unknown): Promise<never> {

@@ -17,6 +17,7 @@ import type { Bytes, GetManyOptions, GetOptions, GetResult, WriteOptions } from 
 import { badRequest } from './options/arguments.ts';
 import { known, warnOfUnknownOptions } from './options/unknown-options.ts';
 import { getSnapshot, wantsSnapshot } from './reads/snapshot-reads.ts';
+import { refuseInAttempt } from './transactions/enclosing-attempts.ts';
 import type { View } from './view.ts';
 import { checkWriteOptions, isPlainWrite, writeWithOptions } from './writes/key-writes.ts';
 
@@ -78,6 +79,7 @@ export class KeyCalls {
     convert: Convert<Result>,
   ): Promise<Result> {
     try {
+      refuseInAttempt(this.#view.context);
       if (options !== NO_OPTIONS || extra !== undefined) checkWriteOptions(method, options, extra);
     } catch (error) {
       return this.#boundary.run(method, key, () => {

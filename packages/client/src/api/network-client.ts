@@ -78,6 +78,7 @@ import { formatToken } from './options/session-token.ts';
 import { statusEvents } from './status-events.ts';
 import { isTracing, traceCall } from './calls/tracing.ts';
 import { AtomicBuilder } from './transactions/atomic-builder.ts';
+import { outsideAttempts, refuseInAttempt } from './transactions/enclosing-attempts.ts';
 import { runTransaction } from './transactions/run-transaction.ts';
 import type { Atomic, Transaction, TransactionOptions } from './transactions/transactions.ts';
 import { UpdateQueue } from './transactions/update-queue.ts';
@@ -216,6 +217,7 @@ export class NetworkClient implements Client {
   deletePrefix(prefix: Bytes, options: DeletePrefixOptions = {}, extra?: unknown): Promise<DeletePrefixResult> {
     return this.#boundary.run('deletePrefix', prefix, () => {
       refuseExtra('deletePrefix', extra, options);
+      refuseInAttempt(this.#context);
       return deletePrefix(this.#view, prefix, options);
     });
   }
@@ -223,6 +225,7 @@ export class NetworkClient implements Client {
   touch(key: Bytes, ttlMs: number, options: GuardOptions = {}, extra?: unknown): Promise<TouchResult> {
     return this.#boundary.run('touch', key, async () => {
       refuseUnknownOptions('touch', options, known.repeatable, extra);
+      refuseInAttempt(this.#context);
       return touch(this.#view, key, ttlMs, options);
     });
   }
@@ -230,6 +233,7 @@ export class NetworkClient implements Client {
   persist(key: Bytes, options: GuardOptions = {}, extra?: unknown): Promise<TouchResult> {
     return this.#boundary.run('persist', key, async () => {
       refuseUnknownOptions('persist', options, known.repeatable, extra);
+      refuseInAttempt(this.#context);
       return persist(this.#view, key, options);
     });
   }
@@ -252,11 +256,17 @@ export class NetworkClient implements Client {
     extra?: unknown,
   ): Promise<Result> {
     // A bucket's `update` has its own body, whose errors are not the application's.
-    const given = this.#boundary === withinCall ? body : keepingErrors(body);
+    const author = this.#boundary === withinCall ? 'library' : 'application';
+    const given = author === 'library' ? body : keepingErrors(body);
     return this.#boundary.run('transaction', undefined, () => {
       refuseUnknownOptions('transaction', options, known.transaction, extra);
-      return runTransaction(this.#view, given, options);
+      return runTransaction(this.#view, given, options, author);
     });
+  }
+
+  outsideTransaction<Result>(work: () => Result): Result {
+    if (typeof work !== 'function') throw badArgument('outsideTransaction takes a function', work);
+    return outsideAttempts(work);
   }
 
   bucket<Output, Input>(
@@ -279,6 +289,7 @@ export class NetworkClient implements Client {
   revert(key: Bytes, version: Version, options: RevertOptions = {}, extra?: unknown): Promise<RevertResult> {
     return this.#boundary.run('revert', key, () => {
       refuseExtra('revert', extra, options);
+      refuseInAttempt(this.#context);
       return revert(this.#view, key, version, options);
     });
   }
@@ -286,6 +297,7 @@ export class NetworkClient implements Client {
   revertPrefix(prefix: Bytes, options: RevertPrefixOptions, extra?: unknown): Promise<RevertPrefixResult> {
     return this.#boundary.run('revertPrefix', prefix, () => {
       refuseExtra('revertPrefix', extra, options);
+      if (options?.dryRun !== true) refuseInAttempt(this.#context);
       return revertPrefix(this.#view, prefix, options);
     });
   }
@@ -355,6 +367,7 @@ export class NetworkClient implements Client {
   restore(read: () => AsyncIterable<Uint8Array>, options: RestoreOptions = {}, extra?: unknown): Promise<number> {
     return this.#boundary.run('restore', undefined, () => {
       refuseExtra('restore', extra, options, ['dryRun', 'scope']);
+      refuseInAttempt(this.#context);
       return restore(this.#wholeCluster, read, options);
     });
   }

@@ -85,7 +85,8 @@ it('lets the next update overtake a slow callback, and loses no write', async ()
 it('runs an update that a callback of the same key starts', async () => {
   await using patient = await cluster.connect({ timeoutMs: 3_600_000 });
   const bucket = patient.bucket<number>('counts');
-  const outer = bucket.update('nested', async (count) => (count ?? (await bucket.update('nested', () => 10))) + 1);
+  const inner = () => patient.outsideTransaction(() => bucket.update('nested', () => 10));
+  const outer = bucket.update('nested', async (count) => (count ?? (await inner())) + 1);
   expect(await outer).toBe(11);
 });
 

@@ -70,7 +70,7 @@ describe('a unique index', () => {
     await client.transaction(async (tx) => {
       const byEmail = tx.in(users).index('email');
       seen.push((await byEmail.get('b'))?.key);
-      if (tx.attempt === 1) await users.put('ben', { email: 'b' });
+      if (tx.attempt === 1) await client.outsideTransaction(() => users.put('ben', { email: 'b' }));
       tx.in(users).put('ada', { email: 'c' });
       expect([await byEmail.get('a'), (await byEmail.get('c'))?.key]).toEqual([undefined, 'ada']);
     });

@@ -131,7 +131,7 @@ it('does not deadlock if a retried transaction awaits another one on the same ke
   const increment = async (tx: Transaction) => tx.put('nested', String((await numberAt(tx, 'nested')) + 1));
   await client.transaction(async (tx) => {
     await increment(tx);
-    if (tx.attempt <= 2) await client.transaction(increment);
+    if (tx.attempt <= 2) await client.outsideTransaction(() => client.transaction(increment));
   });
   expect(await client.get('nested')).toMatchObject({ text: '3' });
 });
@@ -156,9 +156,9 @@ it('retries a transaction that read two keys as absent which were never absent t
   await client.put(b, '');
   const found = await client.transaction(async (tx) => {
     const first = await tx.get(a);
-    if (tx.attempt === 1) await client.atomic().put(a, '').delete(b).commit();
+    if (tx.attempt === 1) await client.outsideTransaction(() => client.atomic().put(a, '').delete(b).commit());
     const second = await tx.get(b);
-    if (tx.attempt === 1) await client.atomic().put(b, '').delete(a).commit();
+    if (tx.attempt === 1) await client.outsideTransaction(() => client.atomic().put(b, '').delete(a).commit());
     return [first, second].filter(Boolean).length;
   });
   expect(found).toBe(1);

@@ -25,7 +25,7 @@ it('reports the reads and commits to onServed, and no reservation', async () => 
   await client.transaction(
     async (tx) => {
       await tx.get('served');
-      if (tx.attempt === 1) await client.put('served', 'outside');
+      if (tx.attempt === 1) await client.outsideTransaction(() => client.put('served', 'outside'));
       tx.put('served', 'inside');
     },
     { onServed },
@@ -38,7 +38,7 @@ it.each([[['one']], [['a', 'b', 'c', 'd', 'e']]])('commits although %j is writte
   await client.transaction(
     async (tx) => {
       await Promise.all(keys.map((key) => tx.get(key)));
-      writes.push(...keys.map((key) => client.add(key, 1)));
+      writes.push(...keys.map((key) => client.outsideTransaction(() => client.add(key, 1))));
       await client.get('pause');
       for (const key of keys) tx.add(key, 1000);
     },
@@ -55,7 +55,9 @@ it('commits although the send window is full of writes that wait for its reserva
     async (tx) => {
       await tx.get('{flood}');
       writes.push(
-        ...Array.from({ length: 4 }, () => client.put('{flood}', new Uint8Array(600_000), { timeoutMs: 60_000 })),
+        ...Array.from({ length: 4 }, () =>
+          client.outsideTransaction(() => client.put('{flood}', new Uint8Array(600_000), { timeoutMs: 60_000 })),
+        ),
       );
       await client.get('pause');
       await tx.get('{flood}/more');
@@ -71,7 +73,7 @@ it('still conflicts with a function that awaits its own write', async () => {
   const transaction = client.transaction(
     async (tx) => {
       await tx.get('own');
-      await client.put('own', 'outside');
+      await client.outsideTransaction(() => client.put('own', 'outside'));
       tx.put('own', 'inside');
     },
     { attempts: 3 },

@@ -47,7 +47,7 @@ it('repeats reads, and retries if a key that was absent has been created', async
   const seen: (string | undefined)[] = [];
   await client.transaction(async (tx) => {
     seen.push((await tx.get('{r}/k'))?.text);
-    if (tx.attempt === 1) await client.put('{r}/k', 'new');
+    if (tx.attempt === 1) await client.outsideTransaction(() => client.put('{r}/k', 'new'));
     seen.push((await tx.get('{r}/k'))?.text);
     tx.put('{r}/other', '');
   });
@@ -59,7 +59,7 @@ it.each(['returns', 'throws'])('retries a read-only body that %s after inconsist
   await client.put(from, '10');
   const result = await client.transaction(async (tx) => {
     const first = await numberAt(tx, from);
-    if (tx.attempt === 1) await client.atomic().add(from, -3).add(to, 3).commit();
+    if (tx.attempt === 1) await client.outsideTransaction(() => client.atomic().add(from, -3).add(to, 3).commit());
     const total = first + (await numberAt(tx, to));
     if (ending === 'throws' && total !== 10) throw new Error('money has appeared');
     return { total, attempt: tx.attempt };
@@ -73,7 +73,7 @@ it('passes on an exception after consistent reads, and writes nothing', async ()
   const transaction = client.transaction(async (tx) => {
     runs += 1;
     await tx.get('{x}/a');
-    await client.put('{x}/unrelated', '');
+    await client.outsideTransaction(() => client.put('{x}/unrelated', ''));
     await tx.get('{x}/b');
     tx.put('{x}/a', '');
     throw error;
@@ -85,7 +85,7 @@ it('passes on an exception after consistent reads, and writes nothing', async ()
 /** A body that always conflicts. */
 const doomed = (key: string, onRun: () => void) => async (tx: Transaction) => {
   await tx.get(key);
-  await client.add(key, 1);
+  await client.outsideTransaction(() => client.add(key, 1));
   tx.put(key, 'never');
   onRun();
 };

@@ -7,6 +7,7 @@ import type { KeptLease } from '../../core/index.ts';
 import { clientClosed } from '../../core/steps/errors.ts';
 import { withoutListenerLimit } from '../calls/bridge.ts';
 import type { Calls } from '../calls/calls.ts';
+import { outsideAttempts } from '../transactions/enclosing-attempts.ts';
 
 /**
  * `reasonFor` turns the end of the lease into the signal's reason. If it returns undefined, the signal never aborts.
@@ -21,7 +22,7 @@ export function lossSignal(
   const signal = withoutListenerLimit(controller.signal);
   const onEnd = (end: KvorumError): void => {
     const reason = reasonFor(end);
-    if (reason !== undefined) controller.abort(reason);
+    if (reason !== undefined) outsideAttempts(() => controller.abort(reason));
   };
   const { endReason } = lease;
   if (endReason !== undefined) onEnd(endReason);

@@ -17,6 +17,7 @@ import { guardCheck } from '../writes/write-options.ts';
 import type { Verdict, WriteView } from '../writes/commit.ts';
 import { atomicCommand, commitIn } from '../writes/commit.ts';
 import { commitIndexed } from './commit-indexed.ts';
+import { refuseInAttempt } from './enclosing-attempts.ts';
 import { IndexedRecords } from './indexed-records.ts';
 import { addStep, checkStep, putStep } from './steps.ts';
 import type {
@@ -116,6 +117,7 @@ export class AtomicBuilder implements Atomic {
     try {
       refuseUnknownOptions('commit', options, known.repeatable);
       this.#requireOpen();
+      if (this.#operations.some(({ type }) => type !== 'get')) refuseInAttempt(this.#view.context);
       this.#isCommitted = true;
       const command = atomicCommand(this.#checks, this.#operations, checkOptions(options), this.#keys);
       if (this.#validations === undefined) return this.#send(command, options);

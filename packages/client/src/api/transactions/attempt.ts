@@ -37,6 +37,8 @@ interface TransactionScope<Result> {
   readonly keys: KeyScope;
   readonly guard: TransactionCheck | undefined;
   readonly body: (tx: Transaction) => Result | Promise<Result>;
+  /** Wraps one run of the body, up to the end of the reads that it has left pending. */
+  readonly enclose: (run: () => Promise<Result>) => Promise<Result>;
   /**
    * Rejects if `key` cannot be in one transaction with `firstKey`. The commit checks the keys that are only written.
    */
@@ -156,25 +158,27 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
 
   /** Runs the body, and waits for its pending reads and for the schemas of its writes. Then writes index entries. */
   run(): Steps<Result> {
-    return awaiting(async () => {
-      try {
-        const result = await this.#scope.body(this);
-        this.#phase = 'returned';
-        await Promise.all(this.#validations);
-        // The turn lets the code that awaits a read continue, which may write or start the next read.
-        do {
-          await Promise.all(this.#pendingReads);
-          await this.#scope.nextTurn();
-        } while (this.#pendingReads.size > 0 && this.#lateFailure === undefined);
-        if (this.#lateFailure !== undefined) throw this.#lateFailure.error;
-        this.#phase = 'ended';
-        if (this.#indexed !== undefined) await this.#writeEntries(this.#indexed);
-        return result;
-      } catch (error) {
-        this.#phase = this.#phase === 'running' ? 'thrown' : 'failed';
-        throw error;
-      }
-    });
+    return awaiting(() => this.#scope.enclose(() => this.#run()));
+  }
+
+  async #run(): Promise<Result> {
+    try {
+      const result = await this.#scope.body(this);
+      this.#phase = 'returned';
+      await Promise.all(this.#validations);
+      // The turn lets the code that awaits a read continue, which may write or start the next read.
+      do {
+        await Promise.all(this.#pendingReads);
+        await this.#scope.nextTurn();
+      } while (this.#pendingReads.size > 0 && this.#lateFailure === undefined);
+      if (this.#lateFailure !== undefined) throw this.#lateFailure.error;
+      this.#phase = 'ended';
+      if (this.#indexed !== undefined) await this.#writeEntries(this.#indexed);
+      return result;
+    } catch (error) {
+      this.#phase = this.#phase === 'running' ? 'thrown' : 'failed';
+      throw error;
+    }
   }
 
   /**

@@ -25,6 +25,7 @@ import { traceAttempt } from '../calls/tracing.ts';
 import { commit } from '../writes/commit.ts';
 import { guardOf } from '../writes/write-options.ts';
 import { Attempt } from './attempt.ts';
+import { escapingWrite, isInAttempt, runAsAttempt } from './enclosing-attempts.ts';
 import { withRoomForEntries } from './indexed-records.ts';
 import { reserve } from './reserve.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
@@ -53,10 +54,12 @@ export interface RunOptions extends TransactionOptions {
   readonly [SEND]?: (command: AtomicCommand, options: CallOptions) => Promise<boolean>;
 }
 
+/** `author` says whose code `body` is. Only that of the application is kept from writing through the client. */
 export async function runTransaction<Result>(
   { context, scope }: View,
   body: (tx: Transaction) => Result | Promise<Result>,
   options: RunOptions,
+  author: 'application' | 'library' = 'library',
 ): Promise<Result> {
   if (typeof body !== 'function') throw badArgument('transaction takes a function', body);
   const { clock, random, keyQueue } = context;
@@ -64,6 +67,7 @@ export async function runTransaction<Result>(
   const attemptsMax = checkAttempts(options.attempts ?? DEFAULT_ATTEMPTS);
   const deadlineMs = options.timeoutMs === undefined ? Infinity : clock.monotonicMs() + checkTimeout(options.timeoutMs);
   const guard = guardOf(options, scope);
+  const isNested = author === 'application' && isInAttempt(context);
   let layout = context.core.layout ?? (await context.ready(options));
   requireLog(layout, 'transactions');
 
@@ -134,6 +138,7 @@ export async function runTransaction<Result>(
     commit: (command) =>
       awaiting(async () => {
         const attempt = latest as Attempt<Result>;
+        if (isNested && attempt.writes.length > 0) throw escapingWrite();
         if (mustYield(attempt)) return false;
         if (options[SEND] !== undefined) return options[SEND](command, callOptions());
         const sent = attempt.hasEntries ? withRoomForEntries(context, command) : command;
@@ -146,12 +151,13 @@ export async function runTransaction<Result>(
         await toPromise(sleep(delayMs), signal, 'the transaction');
       }),
   };
+  const enclose = (run: () => Promise<Result>) => (author === 'application' ? runAsAttempt(context, run) : run());
   const steps = transact(host, (number, reader) => {
     if (context.isClosing) throw clientClosed();
     throwIfAborted(signal, 'the transaction');
     traceAttempt(number);
     const readKey = (key: Uint8Array, firstKey: Uint8Array) => withLocalErrors(scope, read(reader, key, firstKey));
-    latest = new Attempt({ keys: scope, guard, body, nextTurn, source, read: readKey }, number);
+    latest = new Attempt({ keys: scope, guard, body, enclose, nextTurn, source, read: readKey }, number);
     return latest;
   });
   return runProcedure(steps).finally(() => position?.end());

@@ -258,6 +258,9 @@ export interface Transactions {
    * Reads that `body` leaves pending are awaited. If one of them fails, or a write follows the return of `body`, the
    * call rejects and nothing is written.
    *
+   * `body` writes through `tx`. While an attempt runs, a write that `body` makes through this client, or one of its
+   * namespaces or buckets, rejects with `bad-request`; see {@link Transactions.outsideTransaction}.
+   *
    * @returns The return value of the attempt that committed.
    * @throws `conflict` after the last attempt; the errors of {@link Atomic.commit}; or what `body` threw. A commit with
    *   an unknown outcome is never retried.
@@ -266,4 +269,19 @@ export interface Transactions {
     body: (tx: Transaction) => Result | Promise<Result>,
     options?: TransactionOptions,
   ): Promise<Result>;
+  /**
+   * Calls `work`, and lets it write through the client although the function of a transaction or of an update has
+   * called it. Those writes are not part of the transaction: each attempt repeats them, and they stay if it fails.
+   *
+   * @returns The return value of `work`.
+   * @throws `bad-request` unless `work` is a function; or what `work` threw.
+   * @example
+   * ```ts
+   * await client.transaction(async (tx) => {
+   *   await client.outsideTransaction(() => client.add('attempts', 1));
+   *   tx.put('seat/7', 'sold');
+   * });
+   * ```
+   */
+  outsideTransaction<Result>(work: () => Result): Result;
 }

@@ -3,6 +3,7 @@
  * others still run.
  */
 import { badArgument } from '../options/arguments.ts';
+import { outsideAttempts } from '../transactions/enclosing-attempts.ts';
 
 export class Listeners<Event> {
   readonly #listeners = new Set<(event: Event) => void>();
@@ -29,7 +30,7 @@ export class Listeners<Event> {
 /** Runs a callback of the application that has no caller to throw to. */
 export function callReporting(callback: () => void): void {
   try {
-    callback();
+    outsideAttempts(callback);
   } catch (error) {
     queueMicrotask(() => {
       throw error;
