@@ -58,6 +58,8 @@ test.each(['commit', 'discard', 'check a 1'])('%s needs a transaction', async (l
 test('keys need no common tag, and mget reads them at one instant', async () => {
   expect(await run(['txn', 'put e1 x', 'put e2 y', '--json'])).toMatchObject({ status: 0 });
   expect(await run('level eventual\nmget e1 e2 --snapshot')).toMatchObject({ status: 0, out: 'e1\tx\ne2\ty\n' });
+  expect(await run('mget e1 e2 --no-snapshot')).toMatchObject({ status: 0, out: 'e1\tx\ne2\ty\n' });
+  expect(await run('mget e1 --snapshot --no-snapshot')).toMatchObject({ status: 1, out: '' });
   const weak = await run(['mget', 'e1', '--snapshot', '--level', 'session', '--json']);
   expect(objectsOf(weak.out)).toMatchObject([{ error: { code: 'bad-request' } }]);
 });

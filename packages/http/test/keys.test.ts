@@ -293,6 +293,25 @@ it('commits a transaction across partitions once, and puts all of them into the 
   for (const answer of [first, again, read]) expect(parseToken(sessionOf(answer)).revisions.size).toBe(3);
 });
 
+it.each([4, 12])('reads %i keys at one instant, unless the request opts out', async (count) => {
+  const keys = Array.from({ length: count }, (_, n) => `${n}instant${count}`);
+  const path = `/v1/mget?${keys.map((key) => `key=${key}`).join('&')}`;
+  let isWriting = true;
+  const writing = async (): Promise<void> => {
+    for (let round = 0; round < 20; round += 1)
+      await keys.reduce((atomic, key) => atomic.add(key, 1), cluster.client.atomic()).commit();
+    isWriting = false;
+  };
+  const valuesOf = async (query: string) =>
+    new Set((await api.send('GET', path + query)).json.entries.map(({ value }) => value));
+  const reading = async (): Promise<void> => {
+    do expect((await valuesOf('')).size).toBe(1);
+    while (isWriting);
+  };
+  await Promise.all([writing(), reading(), reading()]);
+  expect(await valuesOf('&snapshot=false')).toEqual(new Set(['20']));
+});
+
 it.each(['', 'key=', 'key=a&snapshot=true&level=eventual', 'key=a&'.repeat(101)])('refuses mget?%s', async (query) => {
   expect(await api.send('GET', `/v1/mget?${query}`)).toMatchObject(failure(400, 'bad-request'));
 });

@@ -4,7 +4,7 @@
 import type { Fallback, GetOptions, GetResult, KeyResult, ReadLevel, ScanOptions } from '@kvorum/client';
 import { fallbacks, levelNames, parseLevel } from '@kvorum/client';
 import type { Flags, Given } from '../arguments/command-arguments.ts';
-import { numberFlag } from '../arguments/command-arguments.ts';
+import { atMostOne, numberFlag } from '../arguments/command-arguments.ts';
 import type { FlagSpec } from '../arguments/command-spec.ts';
 import { keyArgument, prefixArgument, sections } from '../arguments/command-spec.ts';
 import type { CommandContext } from '../command.ts';
@@ -74,22 +74,26 @@ const mget = defineCommand({
   section: sections.data,
   summary: 'print several keys with their values',
   arguments: [{ ...keyArgument, repeats: true }],
-  flags: [{ name: '--snapshot', summary: 'print the values that all keys had at one instant' }, ...readFlags],
+  flags: [
+    { name: '--snapshot', summary: "read one instant, whatever the session's level" },
+    { name: '--no-snapshot', summary: 'read each key separately: faster, but can show part of a transaction' },
+    ...readFlags,
+  ],
   example: 'mget city country',
   details: [
     'Each line holds a key, a tab and the value. Absent keys are named on standard error, and the exit status is 3.',
-    'Without --snapshot, the keys are read independently. A snapshot is linearizable, and takes no other --level.',
+    'A linearizable read prints the values of one instant. A weaker level reads each key separately.',
   ],
   parse: ({ operands, flags }) => ({
     keys: operands.map((word) => word.bytes),
-    snapshot: flags.has('--snapshot'),
+    snapshot: parseSnapshot(flags),
     ...parseConsistency(flags),
   }),
   async run(args, context) {
     const options = await readOptions(args, context);
     // The level of the session does not apply to a snapshot.
-    const snapshot = args.snapshot && { snapshot: true, level: args.level };
-    const values = await context.client.getMany(args.keys, { ...options, ...snapshot });
+    const level = args.snapshot === true ? args.level : options.level;
+    const values = await context.client.getMany(args.keys, { ...options, level, snapshot: args.snapshot });
     const entries = args.keys.map((key, index) => ({ key, found: values[index] }));
     const notices = entries.flatMap(({ key, found }) => (found ? [] : [`not found: ${showBytes(key)}`]));
     return {
@@ -155,6 +159,12 @@ function parseConsistency(flags: Flags): Consistency {
   if (known === undefined && fallback !== undefined)
     throw new UsageError(`--fallback is ${fallbacks.join(', ')}, not "${fallback}"`);
   return { level: levelOf(flags.get('--level')), fallback: known };
+}
+
+function parseSnapshot(flags: Flags): boolean | undefined {
+  atMostOne(flags, ['--snapshot', '--no-snapshot']);
+  if (flags.has('--no-snapshot')) return false;
+  return flags.has('--snapshot') ? true : undefined;
 }
 
 export function levelOf(word: Word | undefined): ReadLevel | undefined {

@@ -171,12 +171,13 @@ export interface Client
    */
   get(key: Bytes, options?: GetOptions): Promise<GetResult | undefined>;
   /**
-   * Reads several keys in batched requests. Rejects if any read fails. Each key is a separate `get`, unless `snapshot`
-   * asks for the values of one instant.
+   * Reads several keys in batched requests. Rejects if any read fails. It returns the values of one instant, unless
+   * `snapshot` is false or `level` is weaker than linearizable. Keys in several partitions are read at least twice for
+   * that. The client's default timeout applies to the first reads, and once more to all others.
    *
    * @returns One result per key, in input order; `undefined` for an absent key.
-   * @throws With `snapshot`: `unsupported` under a protocol without a log; `conflict` if keys in several partitions
-   *   keep changing and the cluster cannot take a cluster snapshot, as before `cluster finalize`.
+   * @throws `unsupported` for `snapshot: true` under a protocol without a log; `conflict` if keys in several partitions
+   *   keep changing and the cluster cannot take a cluster snapshot, as below cluster version 3.
    */
   getMany(keys: readonly Bytes[], options?: GetManyOptions): Promise<(GetResult | undefined)[]>;
   /**

@@ -10,13 +10,12 @@ import type { Boundary } from './calls/calls.ts';
 import { withinCall } from './calls/calls.ts';
 import type { Convert } from './calls/results.ts';
 import { getResult } from './calls/results.ts';
-import { withCallersKey } from './calls/scoped-boundary.ts';
 import { isTracing, traceCall } from './calls/tracing.ts';
 import type { ClientContext } from './context.ts';
 import type { Bytes, GetManyOptions, GetOptions, GetResult, WriteOptions } from './key-value.ts';
 import { badRequest } from './options/arguments.ts';
 import { known, warnOfUnknownOptions } from './options/unknown-options.ts';
-import { getSnapshot, wantsSnapshot } from './reads/snapshot-reads.ts';
+import { getMany } from './reads/get-many.ts';
 import { refuseInAttempt } from './transactions/enclosing-attempts.ts';
 import type { View } from './view.ts';
 import { checkWriteOptions, isPlainWrite, writeWithOptions } from './writes/key-writes.ts';
@@ -37,16 +36,14 @@ export class KeyCalls {
   readonly #boundary: Boundary;
   /** Sends an operation as a call of the application. */
   readonly #call: Send;
-  /** Sends an operation as a step of a call that has passed the boundary. */
-  readonly #step: Send;
 
   constructor(view: View, boundary: Boundary) {
     const { context } = view;
     this.#view = view;
     this.#boundary = boundary;
-    this.#step = direct(context, boundary);
-    if (boundary === withinCall) this.#call = this.#step;
-    else if (boundary === context.calls) this.#call = traced(this.#step);
+    const send = direct(context, boundary);
+    if (boundary === withinCall) this.#call = send;
+    else if (boundary === context.calls) this.#call = traced(send);
     else this.#call = inNamespace(context, boundary);
   }
 
@@ -60,14 +57,7 @@ export class KeyCalls {
     warnOfUnknownOptions('getMany', options, known.getMany);
     const isList: boolean = Array.isArray(keys);
     if (!isList) throw badRequest('getMany takes an array of keys');
-    if (wantsSnapshot(options)) return getSnapshot(this.#view, keys, options);
-    const { scope } = this.#view;
-    return Promise.all(
-      keys.map((key) => {
-        const result = this.#step('get', key, () => ({ type: 'get', key: scope.key(key) }), options, getResult);
-        return withCallersKey(scope, key, result);
-      }),
-    );
+    return getMany(this.#view, keys, options);
   }
 
   write<Result>(

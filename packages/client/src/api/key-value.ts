@@ -88,8 +88,10 @@ export interface GetOptions extends CallOptions {
 /** Options of `getMany`. */
 export interface GetManyOptions extends GetOptions {
   /**
-   * If true, returns the values that all keys had at one instant during the call, even across partitions. It needs only
-   * the right to read, and allows no `level` other than `linearizable`. Default: false.
+   * Whether to return the values that all keys had at one instant during the call, even across partitions. That needs
+   * only the right to read. `false` reads each key separately, which is faster across partitions but can show part of a
+   * transaction. `true` allows no `level` other than `linearizable`. Default: one instant for a linearizable `getMany`,
+   * except under a protocol of the lab; false for the reads of an index.
    */
   readonly snapshot?: boolean | undefined;
 }

@@ -1,8 +1,8 @@
 /**
- * Reads several keys, separately or as they were at one instant.
+ * Reads several keys, as they were at one instant or separately.
  */
 import { setMaxListeners } from 'node:events';
-import type { Client, GetOptions, GetResult } from '@kvorum/client';
+import type { Client, GetManyOptions, GetOptions, GetResult, ServedBy } from '@kvorum/client';
 import { badRequest, HttpError } from '../errors.ts';
 import { bytesField, bytesFields } from '../json-bytes.ts';
 import { bytes, flag, repeated } from '../parameters.ts';
@@ -27,7 +27,9 @@ export const mgetRoute = route({
   description: `The values may have ${VALUES_MIB_MAX} MiB together.`,
   query: {
     key: repeated(bytes(`A key to read. Give the parameter 1 to ${KEYS_MAX} times.`)),
-    snapshot: flag('Returns the values that all keys had at one instant. It takes no weaker `level`. Default: false.'),
+    snapshot: flag(
+      'Whether to return the values that all keys had at one instant. `false` is faster, but can show part of a transaction. `true` takes no weaker `level`. Default: true for a linearizable read.',
+    ),
     ...readQuery,
   },
   // Each request holds all of its values.
@@ -40,10 +42,7 @@ export const mgetRoute = route({
     await beforeRead(call, level);
     const session = new Session(call);
     const options = { timeoutMs: call.options.timeoutMs, level, fallback, onServed: session.note.bind(session) };
-    // A snapshot holds all values before their size is known, so a large one is measured first.
-    const isMeasured = snapshot !== true || keys.length > UNMEASURED_KEYS_MAX;
-    let found = isMeasured ? await getEach(call.client, keys, options) : [];
-    if (snapshot === true) found = await call.client.getMany(keys, { ...options, snapshot });
+    const found = await getBounded(call.client, keys, { ...options, snapshot });
     checkSize(found.reduce((sum, each) => sum + (each?.value.length ?? 0), 0));
     const states = keys.map((key, index) => {
       const { value, version = 0 } = found[index] ?? {};
@@ -52,6 +51,26 @@ export const mgetRoute = route({
     return json({ entries: states }, 200, session.headers());
   },
 });
+
+/** `getMany` holds all values before their size is known, so many keys are measured first. */
+async function getBounded(
+  client: Client,
+  keys: readonly Uint8Array[],
+  { snapshot, ...options }: GetManyOptions,
+): Promise<(GetResult | undefined)[]> {
+  if (keys.length > UNMEASURED_KEYS_MAX) {
+    const states = new Set<string>();
+    const onServed = (served: ServedBy): void => {
+      states.add(`${served.group} ${served.revision}`);
+      options.onServed?.(served);
+    };
+    const measured = await getEach(client, keys, { ...options, onServed });
+    const isWeak = options.level?.startsWith('linearizable') === false;
+    // One group at one revision is one instant already.
+    if (snapshot === false || (snapshot === undefined && (isWeak || states.size === 1))) return measured;
+  }
+  return client.getMany(keys, { ...options, snapshot });
+}
 
 /** Reads the keys in parallel. Cancels the other reads as soon as the values are too large. */
 async function getEach(

@@ -39,7 +39,7 @@ const inTransaction: Way = (app, readKeys, done) => {
   runTransaction(app, { readKeys, write: () => [] }, ({ reads }) => done(reads));
 };
 
-/** Reads the keys as `getMany` does with `snapshot: true`. */
+/** Reads the keys as a linearizable `getMany` does. */
 export const inRounds: Way = (app, keys, done) => {
   function* steps(): Steps<TransactionRead[]> {
     const reads = yield* readSnapshot(readHost(app.core), keys.map(encodeUtf8));

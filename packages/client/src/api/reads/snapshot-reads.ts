@@ -1,16 +1,11 @@
-/** Implements `getMany` with `snapshot`: checks the arguments, and runs core/procedures/snapshot-read.ts. */
+/** What the reads of one instant share: the option `snapshot`, and the way to run their procedures. */
 import { clientClosed, throwAsNotApplied } from '../../core/steps/errors.ts';
-import { readHost } from '../../core/procedures/read-host.ts';
-import { readSnapshot } from '../../core/procedures/snapshot-read.ts';
 import type { Action, Steps } from '../../core/steps/steps.ts';
 import { run } from '../../core/steps/steps.ts';
 import { badRequest, checkFlag, checkLevel, checkSignal } from '../options/arguments.ts';
 import { toPromise } from '../calls/bridge.ts';
 import type { ClientContext } from '../context.ts';
-import { requireLog } from '../current-layout.ts';
-import type { Bytes, CallOptions, GetManyOptions, GetResult } from '../key-value.ts';
-import { getResult } from '../calls/results.ts';
-import type { View } from '../view.ts';
+import type { CallOptions, GetManyOptions } from '../key-value.ts';
 
 /** Returns the option `snapshot`. Throws if it is not a boolean, or is combined with a weaker level. */
 export function wantsSnapshot(options: GetManyOptions | null): boolean {
@@ -18,20 +13,6 @@ export function wantsSnapshot(options: GetManyOptions | null): boolean {
   if (checkLevel(options) !== undefined)
     throw badRequest(`a snapshot is linearizable; omit the level ${options.level}`);
   return true;
-}
-
-export async function getSnapshot(
-  { context, scope }: View,
-  keys: readonly Bytes[],
-  options: GetManyOptions,
-): Promise<(GetResult | undefined)[]> {
-  const names = Array.from(keys, (key) => scope.key(key));
-  requireLog(context.core.layout ?? (await context.ready(options)), 'snapshot reads');
-  const reads = await runReads(context, readSnapshot(readHost(context.core), names), options);
-  return reads.map(({ found, group, served }) => {
-    const reply = { type: 'value', found, served } as const;
-    return getResult(reply, context.servedBy(reply, group, options));
-  });
 }
 
 /** Runs a procedure that only reads, within the timeout of one call. */

@@ -50,8 +50,19 @@ const ROUNDS_MAX = 32;
 
 /** Returns one read per key, in input order. */
 export function* readSnapshot(host: ReadHost, keys: readonly Uint8Array[]): Steps<KeyRead[]> {
-  let pinAtLeftMs = 0.75 * (yield* timeLeft());
-  let reads = yield* host.read(keys);
+  const timeoutMs = yield* timeLeft();
+  return yield* continueFrom(host, yield* host.read(keys), timeoutMs);
+}
+
+/** Like `readSnapshot` after a first round that the caller has read. Returns `first` itself if it is consistent. */
+export function* completeSnapshot(host: ReadHost, first: KeyRead[]): Steps<KeyRead[]> {
+  return yield* continueFrom(host, first, yield* timeLeft());
+}
+
+function* continueFrom(host: ReadHost, first: KeyRead[], timeoutMs: number): Steps<KeyRead[]> {
+  const keys = first.map(({ key }) => key);
+  let pinAtLeftMs = 0.75 * timeoutMs;
+  let reads = first;
   let steadyBefore = reads.map(() => false);
   for (let round = 1; !isSnapshot(reads); round += 1) {
     if (round % TRIES_BEFORE_PIN === 0 || (yield* timeLeft()) < pinAtLeftMs) {
