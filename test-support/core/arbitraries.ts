@@ -85,6 +85,7 @@ const expiry = fc.oneof(
   tagged('ttl', { ttlMs: uint }),
   tagged('initial-ttl', { ttlMs: uint }),
   tagged('past-deadline', { ttlMs: uint, deadlineMs: uint }),
+  tagged('unix-deadline', { ttlMs: uint, unixMs: uint }),
   tagged('lease', { lease: uint }),
 );
 const check = fc.oneof(
@@ -359,6 +360,7 @@ export const groupReply: fc.Arbitrary<GroupReply> = fc.oneof(
     ),
     served,
   }),
+  tagged('record', { found: fc.record({ version: uint, value: bytes }), expiresInMs: uint, unixMs: uint, served }),
   tagged('record', {
     found: optional(fc.record({ version: uint, value: bytes })),
     expiresInMs: optional(uint),

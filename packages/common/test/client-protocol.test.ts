@@ -69,7 +69,7 @@ describe('requests', () => {
       'access cancel check-in clients credit group layout snapshot status create enforce fetch backup restore list revoke',
       'execute local-read open-session read revision get gets scan ttl lock-state lock-list removals history record usage quota-use',
       'add cas cas-version delete put atomic delete-range lock fence lease-grant lease-link lease-list lease-renew lease-revoke lease-break',
-      'version exists value touch expire none keep initial-ttl past-deadline lease idempotent',
+      'version exists value touch expire none keep initial-ttl past-deadline unix-deadline lease idempotent',
       'distributed prepare decide finish resolve forget history-set history-hold purge reserve part end-parts decide-parts',
       'record-backup',
     ];

@@ -47,7 +47,7 @@ it('sends protocol 10 only the basic operations, wherever they are in a batch', 
     const steps = commands
       .map(unwrapped)
       .map((command) => (command.type === 'atomic' ? command.operations : []))
-      .filter((operations) => !operations.some((step) => step.expiry?.type === 'past-deadline'))
+      .filter((operations) => !operations.some((step) => step.expiry?.type.endsWith('-deadline')))
       .flat();
     const hasNewerStep = steps.some(
       (step) =>

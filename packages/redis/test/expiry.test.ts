@@ -48,6 +48,53 @@ it.each([
   );
 });
 
+const AT_MS = 4_000_000_000_123;
+
+it.each(
+  [
+    [`pexpireat KEY ${AT_MS}`],
+    [`set KEY 2 pxat ${AT_MS}`, 'set KEY 3 keepttl', 'incr KEY', 'append KEY 0'],
+    [`getex KEY pxat ${AT_MS}`],
+    [`set KEY-a 1 pxat ${AT_MS}`, 'rename KEY-a KEY-b', 'rename KEY-b KEY-c', 'copy KEY-c KEY replace'],
+    [`pexpireat KEY ${AT_MS}`, 'move KEY 1', 'select 1'],
+    ['del KEY', 'rpush KEY a', `pexpireat KEY ${AT_MS}`, `rpush KEY ${'b'.repeat(5000)}`],
+  ].map((lines, at) => [at, lines] as const),
+)('stores the given deadline, in case %i', async (at, lines) => {
+  using redis = await gateway.open();
+  const call = (line: string) => redis.call(...line.replaceAll('KEY', `deadline-${at}`).split(' '));
+  for (const line of ['set KEY 1', ...lines]) await call(line);
+  // Another node's clock may differ.
+  vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 5000);
+  for (const [line, expected] of [
+    ['pexpiretime KEY', AT_MS],
+    ['expiretime KEY', 4_000_000_000],
+    [`pexpireat KEY ${AT_MS} gt`, 0],
+    [`pexpireat KEY ${AT_MS} lt`, 0],
+    [`pexpireat KEY ${AT_MS + 1} gt`, 1],
+    [`pexpireat KEY ${AT_MS} lt`, 1],
+    ['expireat KEY 4000000000 lt', 1],
+    ['expireat KEY 4000000000 lt', 0],
+  ] as const)
+    expect(numberIn(await call(line)), line).toBe(expected);
+  const script = "return redis.call('pexpiretime', KEYS[1]) - 4000000000000";
+  expect(await redis.call('eval', script, 1, `deadline-${at}`)).toBe(':0\r\n');
+});
+
+it('reports a fixed deadline for a relative TTL, also one from a client of Kvorum', async () => {
+  using redis = await gateway.open();
+  await cluster.client.put('native', '1', { ttlMs: 1_000_000 });
+  await redis.call('set', 'relative', 1, 'ex', 1000);
+  const read = () => redis.pipeline(['native', 'relative'].map((key) => ['pexpiretime', key]));
+  const before = await read();
+  vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 5000);
+  expect(await read()).toEqual(before);
+});
+
+it('sends no Unix time before the finalize', () => {
+  const outcome = runOn(40, 'pexpireat hits 90');
+  expect(outcome.type === 'done' && outcome.changes).toEqual([{ type: 'expire', key: 'hits', ttl: 90 }]);
+});
+
 it.each(['set KEY 1 px', 'pexpire KEY'])('a key expires although "%s" keeps writing its PTTL back', async (line) => {
   using redis = await gateway.open();
   const write = line.replace('KEY', 'copied').split(' ');

@@ -169,7 +169,8 @@ function operate(model: GroupModel, operation: TransactionOperation): void {
   model.dropStaleTimer(key);
   if (expiry.type === 'keep') return;
   if (expiry.type === 'past-deadline') throw new Error('the model has no reverts');
-  if (expiry.type !== 'initial-ttl') model.setLifetime(key, expiry);
+  if (expiry.type === 'unix-deadline') model.setLifetime(key, { type: 'ttl', ttlMs: expiry.ttlMs });
+  else if (expiry.type !== 'initial-ttl') model.setLifetime(key, expiry);
   else if (isNew) model.setLifetime(key, { ...expiry, type: 'ttl' });
 }
 

@@ -48,6 +48,8 @@ import { wholeView } from '../api/view.ts';
 export interface RecordRead extends KeyRead {
   /** Undefined if the key never expires, or if its TTL was not read. */
   readonly expiresInMs?: number | undefined;
+  /** The deadline of the TTL as a Unix time, if the key stores it. */
+  readonly unixMs?: number | undefined;
 }
 
 const NO_OPTIONS = {};
@@ -79,8 +81,15 @@ export class TransactionParts {
       NO_OPTIONS,
       (reply, served) => {
         if (reply.type !== 'value' && reply.type !== 'record') throw unexpected(reply);
-        const expiresInMs = reply.type === 'record' ? reply.expiresInMs : undefined;
-        return { key, found: reply.found, expiresInMs, group: served.group, served };
+        const record = reply.type === 'record' ? reply : undefined;
+        return {
+          key,
+          found: reply.found,
+          expiresInMs: record?.expiresInMs,
+          unixMs: record?.unixMs,
+          group: served.group,
+          served,
+        };
       },
     );
   }
@@ -104,10 +113,14 @@ export class TransactionParts {
       },
     };
     const reads: (RecordRead & PinnedRead)[] = await runReads(this.#context, readSnapshot(host, keys), NO_OPTIONS);
-    // A cluster snapshot does not record the time that a lease has left.
-    for (const [place, read] of reads.entries())
-      if (read.lease !== undefined)
-        reads[place] = { ...read, expiresInMs: (await this.read(read.key, true)).expiresInMs };
+    // A cluster snapshot records neither the time that a lease has left, nor a Unix time.
+    for (const [place, read] of reads.entries()) {
+      const lacksUnixTime = withTtl && read.expiresInMs !== undefined && !('unixMs' in read);
+      if (read.lease === undefined && !lacksUnixTime) continue;
+      const { found, expiresInMs, unixMs } = await this.read(read.key, true);
+      if (read.lease !== undefined) reads[place] = { ...read, expiresInMs };
+      else if (found?.version === read.found?.version) reads[place] = { ...read, unixMs };
+    }
     return reads;
   }
 

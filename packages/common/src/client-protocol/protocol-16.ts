@@ -1,5 +1,5 @@
 /**
- * The dialect of client protocol 16, spoken by release 0.7. It knows no deadlines in the history. A node that joins
+ * The dialect of client protocol 16, spoken by release 0.7. It knows no deadlines in the history or in a record. A node that joins
  * with it supports cluster version 7.
  */
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
@@ -12,5 +12,8 @@ export const protocol16 = {
   upgradeRequest: (request: RequestBody): RequestBody =>
     request.type === 'check-in' ? { ...request, clusterVersionMax: 7 } : request,
 
-  downgradeReply: (reply: ReplyBody): ReplyBody => (reply.type === 'history' ? { ...reply, logMs: undefined } : reply),
+  downgradeReply: (reply: ReplyBody): ReplyBody => {
+    if (reply.type === 'record') return { ...reply, unixMs: undefined };
+    return reply.type === 'history' ? { ...reply, logMs: undefined } : reply;
+  },
 };

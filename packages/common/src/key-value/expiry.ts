@@ -23,6 +23,8 @@ export type Expiry =
    * cluster version 8.
    */
   | { readonly type: 'past-deadline'; readonly ttlMs: number; readonly deadlineMs: number }
+  /** Like `ttl`. The key also stores `unixMs`, the same deadline by the sender's clock. Needs cluster version 8. */
+  | { readonly type: 'unix-deadline'; readonly ttlMs: number; readonly unixMs: number }
   /** A new key gets this TTL, and an existing one keeps its expiry. Needs cluster version 3. */
   | { readonly type: 'initial-ttl'; readonly ttlMs: number }
   /** The key is deleted when the lease ends. The lease must have a part in the key's group. */
@@ -33,12 +35,13 @@ export const NO_EXPIRY: Expiry = { type: 'none' };
 /** @internal */
 export const KEEP_EXPIRY: Expiry = { type: 'keep' };
 
-const expiryTypes = ['none', 'keep', 'ttl', 'lease', 'initial-ttl', 'past-deadline'] as const;
+const expiryTypes = ['none', 'keep', 'ttl', 'lease', 'initial-ttl', 'past-deadline', 'unix-deadline'] as const;
 
 export function writeExpiry(writer: Writer, expiry: Expiry): void {
   writer.u8(expiryTypes.indexOf(expiry.type));
   if ('ttlMs' in expiry) writer.uint(expiry.ttlMs);
   if (expiry.type === 'past-deadline') writer.uint(expiry.deadlineMs);
+  if (expiry.type === 'unix-deadline') writer.uint(expiry.unixMs);
   if (expiry.type === 'lease') writer.uint(expiry.lease);
 }
 
@@ -46,6 +49,7 @@ export function readExpiry(reader: Reader): Expiry {
   const type = readKind(reader, expiryTypes);
   if (type === 'ttl' || type === 'initial-ttl') return { type, ttlMs: reader.uint() };
   if (type === 'past-deadline') return { type, ttlMs: reader.uint(), deadlineMs: reader.uint() };
+  if (type === 'unix-deadline') return { type, ttlMs: reader.uint(), unixMs: reader.uint() };
   if (type === 'lease') return { type, lease: reader.uint() };
   return type === 'none' ? NO_EXPIRY : KEEP_EXPIRY;
 }

@@ -151,8 +151,13 @@ export function newerOptionOf(command: Steps): Feature | undefined {
 
 /** The option, if any, that is newer than every kind of transaction. */
 export function newestOptionOf({ operations }: Steps): Feature | undefined {
-  if (!operations.some((step) => 'expiry' in step && step.expiry.type === 'past-deadline')) return undefined;
-  return { clusterVersion: SINCE.pastDeadlines, displayName: 'restoring a deadline', isNegotiated: true };
+  const uses = (type: Expiry['type']): boolean =>
+    operations.some((step) => 'expiry' in step && step.expiry.type === type);
+  if (uses('past-deadline'))
+    return { clusterVersion: SINCE.pastDeadlines, displayName: 'restoring a deadline', isNegotiated: true };
+  if (uses('unix-deadline'))
+    return { clusterVersion: SINCE.unixDeadlines, displayName: 'storing a deadline', isNegotiated: true };
+  return undefined;
 }
 
 const VERSION_2_TTL_MS_MAX = 365 * 24 * 60 * 60 * 1000;

@@ -105,6 +105,10 @@ export const SINCE = {
   pastDeadlines: 8,
   /** A lease records the namespace that granted it, and a namespace lists only its own leases. */
   leaseNamespaces: 8,
+  /** A command carries its token's prefixes, which must cover the owners of the attachments that it names. */
+  pageRights: 8,
+  /** A key with a TTL also stores its deadline as a Unix time, which Redis commands report and compare. */
+  unixDeadlines: 8,
 } as const;
 
 /** @internal */

@@ -47,7 +47,7 @@ function rename(draft: Draft, [from, to]: Arguments): Reply {
   const value = draft.value(from) ?? fail('ERR no such key');
   if (from === to) return OK;
   // The TTL of an overdue key is 0, so such a key ends here.
-  draft.set(to, value, draft.ttlOf(from));
+  draft.set(to, value, draft.deadlineOf(from));
   draft.delete(from);
   return OK;
 }
@@ -72,7 +72,7 @@ function copy(draft: Draft, [from, to, ...words]: Arguments): Reply {
   if (from === to && target === selected) fail('ERR source and destination objects are the same');
   const value = draft.value(from);
   if (value === undefined) return 0;
-  const ttl = draft.ttlOf(from);
+  const ttl = draft.deadlineOf(from);
   draft.database = target;
   try {
     if (!replaces && draft.has(to)) return 0;
@@ -92,7 +92,7 @@ function move(draft: Draft, [key, database]: Arguments): Reply {
   if (target === selected) fail('ERR source and destination objects are the same');
   const value = draft.value(key);
   if (value === undefined) return 0;
-  const ttl = draft.ttlOf(key);
+  const ttl = draft.deadlineOf(key);
   draft.database = target;
   try {
     if (draft.has(key)) return 0;

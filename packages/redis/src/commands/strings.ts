@@ -2,7 +2,7 @@
 import { CHUNK_BYTES } from '../data/chunks.ts';
 import type { Draft } from '../data/draft.ts';
 import { missingLongValues } from '../data/draft-chunks.ts';
-import type { Ttl } from '../data/draft-host.ts';
+import type { Deadline, Ttl } from '../data/draft-host.ts';
 import { addLongDoubles } from '../data/long-double.ts';
 import { LongText, overwritten } from '../data/long-text.ts';
 import { addInt64, isInt64, NOT_A_FLOAT, parseInt64 } from '../data/numbers.ts';
@@ -117,7 +117,7 @@ function parseOptions(words: readonly string[], flags: readonly string[]): Optio
   return options;
 }
 
-function ttlOf(draft: Draft, name: string, { lifetime, time }: Options): Ttl {
+function ttlOf(draft: Draft, name: string, { lifetime, time }: Options): Ttl | Deadline {
   if (time !== undefined) return parsePositiveTtl(name, time, lifetime as TimeUnit, draft.host.nowMs);
   return lifetime === 'keepttl' ? 'keep' : 'none';
 }
@@ -143,7 +143,7 @@ function getWithTtl(draft: Draft, [key, ...words]: Arguments): Reply {
   const value = draft.get(key, 'string');
   if (value === undefined) return null;
   const ttl = ttlOf(draft, 'getex', options);
-  if (typeof ttl === 'number') draft.expire(key, ttl);
+  if (typeof ttl !== 'string') draft.expire(key, ttl);
   else if (options.lifetime === 'persist' && draft.ttlOf(key) < Infinity) draft.expire(key, 'none');
   return value;
 }

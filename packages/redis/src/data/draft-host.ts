@@ -11,6 +11,8 @@ export interface Stored {
   readonly version: Version;
   /** The remaining TTL; undefined if the key never expires. If it is `unread`, the key's `ttl` query has it. */
   readonly expiresInMs: number | undefined | 'unread';
+  /** The deadline of the TTL as a Unix time, if it was read and the key stores it. */
+  readonly unixMs?: number | undefined;
 }
 
 /**
@@ -25,9 +27,22 @@ export type Reads = ReadonlyMap<string, Stored | undefined>;
 /** A TTL to write, in milliseconds from now. `keep` also keeps a lease. */
 export type Ttl = number | 'none' | 'keep';
 
+/** A TTL whose Unix time is given, and so need not be exactly that far from now. */
+export interface Deadline {
+  readonly ttlMs: number;
+  readonly unixMs: number;
+}
+
+interface Expiring {
+  readonly key: string;
+  readonly ttl: Ttl;
+  /** The Unix time to store with a numeric TTL. It needs cluster version 8. */
+  readonly unixMs?: number;
+}
+
 export type Change =
-  | { readonly type: 'put'; readonly key: string; readonly value: string; readonly ttl: Ttl }
-  | { readonly type: 'expire' | 'touch'; readonly key: string; readonly ttl: Ttl }
+  | (Expiring & { readonly type: 'put'; readonly value: string })
+  | (Expiring & { readonly type: 'expire' | 'touch' })
   | { readonly type: 'delete'; readonly key: string };
 
 /** The part of the layout that passes to a thread. */

@@ -6,6 +6,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { KEY_TTL_MS_MAX } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import { checkResultBytes } from '../resp/encode-reply.ts';
 import { VALUE_BYTES_MAX } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
@@ -13,7 +14,7 @@ import { fail } from '../resp/reply.ts';
 import { bytesOf } from '../resp/request-parser.ts';
 import { ConsumerTest } from './consumer-test.ts';
 import { cursorOf } from './cursor.ts';
-import type { Change, DraftHost, Stored, Ttl } from './draft-host.ts';
+import type { Change, Deadline, DraftHost, Stored, Ttl } from './draft-host.ts';
 import { checkKeyCount, FOREIGN_HEAD, requireHiddenKeys } from './draft-host.ts';
 import { Glob } from './glob.ts';
 import { encodeItems, parseItems } from './items.ts';
@@ -38,6 +39,13 @@ export interface GroupRead {
   readonly lastDeliveredId: string;
   /** The number of undelivered entries. */
   readonly backlog: number;
+}
+
+/** What a commit does to a key. `unixMs` comes with a numeric TTL. */
+interface KeyChange {
+  readonly isWritten: boolean;
+  readonly ttl: Ttl;
+  readonly unixMs?: number | undefined;
 }
 
 export class Draft {
@@ -67,7 +75,7 @@ export class Draft {
   readonly #writes: Writes;
   /** The current values of the keys that were decoded or written. */
   readonly #values = new Map<string, Value | LongText | undefined>();
-  readonly #changed = new Map<string, { readonly isWritten: boolean; readonly ttl: Ttl }>();
+  readonly #changed = new Map<string, KeyChange>();
   /** What `reportTtl` has returned for the keys whose stored TTL was unchanged. */
   readonly #reportedTtls = new Map<string, number>();
   /** The latest size that `countComputed` got for each key, and their sum. */
@@ -146,6 +154,15 @@ export class Draft {
     return ttl === 'none' ? Infinity : ttl;
   }
 
+  /** The TTL with its Unix time. Both are Infinity without a TTL. */
+  deadlineOf(name: string): Deadline {
+    const key = this.keyOf(name);
+    const { ttl = 'keep', unixMs } = this.#changed.get(key) ?? {};
+    const ttlMs = this.ttlOf(name);
+    const known = ttl === 'keep' ? this.#storedExpiry(key)?.unixMs : unixMs;
+    return { ttlMs, unixMs: known ?? this.host.nowMs + (ttl === 'keep' ? Math.max(1, ttlMs) : ttlMs) };
+  }
+
   /**
    * The TTL for a reply. It is at least 1, because rate limiters take 0 for a missing TTL, and would renew an overdue
    * key with its old count. Writing this number back keeps the stored deadline, which would otherwise move by the time
@@ -163,13 +180,13 @@ export class Draft {
   }
 
   /** A TTL that has run out deletes the key. */
-  set(name: string, value: Value | LongText, ttl: Ttl): void {
-    if (typeof ttl === 'number' && ttl <= 0) return this.delete(name);
+  set(name: string, value: Value | LongText, ttl: Ttl | Deadline): void {
+    if (hasRunOut(ttl)) return this.delete(name);
     const key = this.keyOf(name);
     if (this.#values.get(key) !== value && POPPED.includes(typeOf(value)) && !this.filled.has(key))
       this.filled.set(key, this.step);
     this.#values.set(key, value);
-    this.#changed.set(key, { isWritten: true, ttl: this.#nextTtl(key, ttl) });
+    this.#changed.set(key, this.#changeOf(key, true, ttl));
   }
 
   /** Writes the value, and keeps the TTL. An empty collection is deleted, unless it is a stream. */
@@ -189,10 +206,10 @@ export class Draft {
   }
 
   /** The key must exist. */
-  expire(name: string, ttl: Exclude<Ttl, 'keep'>): void {
-    if (ttl !== 'none' && ttl <= 0) return this.delete(name);
+  expire(name: string, ttl: Exclude<Ttl, 'keep'> | Deadline): void {
+    if (hasRunOut(ttl)) return this.delete(name);
     const key = this.keyOf(name);
-    this.#changed.set(key, { isWritten: this.#changed.get(key)?.isWritten ?? false, ttl: this.#nextTtl(key, ttl) });
+    this.#changed.set(key, this.#changeOf(key, this.#changed.get(key)?.isWritten ?? false, ttl));
   }
 
   delete(name: string): void {
@@ -267,7 +284,18 @@ export class Draft {
       // Unlike `touch`, `expire` raises the version, so the checks of other transactions notice the new TTL.
       else this.#writes.changes.push({ type: 'expire', key, ttl });
     }
-    return this.#writes.finish();
+    const changes = this.#writes.finish();
+    return this.#storesDeadlines() ? changes.map((change) => this.#withUnixTime(change)) : changes;
+  }
+
+  #storesDeadlines(): boolean {
+    return supports(this.host.layout, 'unixDeadlines');
+  }
+
+  #withUnixTime(change: Change): Change {
+    if (change.type === 'delete' || typeof change.ttl !== 'number') return change;
+    const unixMs = this.#changed.get(change.key)?.unixMs;
+    return unixMs === undefined ? change : { ...change, unixMs };
   }
 
   /**
@@ -293,9 +321,13 @@ export class Draft {
     return stored;
   }
 
-  #storedTtl(key: string): number {
+  #storedExpiry(key: string): Omit<Stored, 'value' | 'version'> | undefined {
     const stored = this.#stored(key);
-    const { expiresInMs } = (stored?.expiresInMs === 'unread' ? this.#read(queryOf('ttl', key)) : stored) ?? {};
+    return stored?.expiresInMs === 'unread' ? this.#read(queryOf('ttl', key)) : stored;
+  }
+
+  #storedTtl(key: string): number {
+    const expiresInMs = this.#storedExpiry(key)?.expiresInMs;
     return typeof expiresInMs === 'number' ? expiresInMs : Infinity;
   }
 
@@ -311,10 +343,23 @@ export class Draft {
     return head && this.#writes.open(link, key, head.value);
   }
 
-  /** Returns the TTL to write for the requested one. A TTL that is too long for the cluster never ends. */
-  #nextTtl(key: string, ttl: Ttl): Ttl {
-    if (ttl === 'keep') return this.#changed.get(key)?.ttl ?? ttl;
-    if (ttl === 'none' || ttl > KEY_TTL_MS_MAX) return 'none';
-    return ttl === this.#reportedTtls.get(key) ? 'keep' : ttl;
+  /** Returns the change that gives the key the requested TTL. A TTL that is too long for the cluster never ends. */
+  #changeOf(key: string, isWritten: boolean, given: Ttl | Deadline): KeyChange {
+    if (given === 'none') return { isWritten, ttl: given };
+    if (given === 'keep') {
+      const earlier = this.#changed.get(key);
+      return { isWritten, ttl: earlier?.ttl ?? given, unixMs: earlier?.unixMs };
+    }
+    const isRelative = typeof given === 'number';
+    const ttl = isRelative ? given : given.ttlMs;
+    if (ttl > KEY_TTL_MS_MAX) return { isWritten, ttl: 'none' };
+    const isWrittenBack = ttl === this.#reportedTtls.get(key) && (isRelative || !this.#storesDeadlines());
+    if (isWrittenBack) return { isWritten, ttl: 'keep' };
+    return { isWritten, ttl, unixMs: isRelative ? this.host.nowMs + ttl : given.unixMs };
   }
+}
+
+function hasRunOut(ttl: Ttl | Deadline): boolean {
+  if (typeof ttl === 'string') return false;
+  return (typeof ttl === 'number' ? ttl : ttl.ttlMs) <= 0;
 }

@@ -240,10 +240,10 @@ export class Reader {
     if (query !== undefined) {
       const [kind, argument] = query;
       if (kind === 'ttl') {
-        const { expiresInMs } = await this.#readKey(argument, true);
+        const { expiresInMs, unixMs } = await this.#readKey(argument, true);
         this.#hasSeparateTtl = true;
         this.hasReadTtls = true;
-        this.#setValue(need, { value: '', version: 0, expiresInMs });
+        this.#setValue(need, { value: '', version: 0, expiresInMs, unixMs });
       } else {
         const value = await this.#answerQuery(kind, argument);
         this.#setValue(need, value === undefined ? undefined : { value, version: 0, expiresInMs: undefined });
@@ -309,12 +309,13 @@ export class Reader {
     return this.#store.parts.read(toBytes(key), withTtl, this.#reservation);
   }
 
-  #storedOf({ found, expiresInMs }: RecordRead): Stored | undefined {
+  #storedOf({ found, expiresInMs, unixMs }: RecordRead): Stored | undefined {
     if (found === undefined) return undefined;
     return {
       value: fromBytes(found.value),
       version: found.version,
       expiresInMs: this.#withTtl ? expiresInMs : 'unread',
+      unixMs,
     };
   }
 

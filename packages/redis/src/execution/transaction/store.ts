@@ -233,14 +233,14 @@ function mayRefuseShortTtl(cause: unknown): boolean {
 export function operationOf(change: Change): TransactionOperation {
   const key = toBytes(change.key);
   if (change.type === 'delete') return { type: 'delete', key };
-  const expiry = expiryOf(change.ttl);
+  const expiry = expiryOf(change.ttl, change.unixMs);
   return change.type === 'put'
     ? { type: 'put', key, value: toBytes(change.value), expiry }
     : { type: change.type, key, expiry };
 }
 
-function expiryOf(ttl: Ttl): Expiry {
+function expiryOf(ttl: Ttl, unixMs: number | undefined): Expiry {
   if (ttl === 'none') return NO_EXPIRY;
   if (ttl === 'keep') return KEEP_EXPIRY;
-  return { type: 'ttl', ttlMs: ttl };
+  return unixMs === undefined ? { type: 'ttl', ttlMs: ttl } : { type: 'unix-deadline', ttlMs: ttl, unixMs };
 }

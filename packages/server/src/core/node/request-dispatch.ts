@@ -5,7 +5,6 @@
  * the report is built once per turn, however many requests ask for it, and again only if a scrub is added.
  */
 import type { GroupReply, GroupRequest, Layout, PeerTransport, ReplyBody, RequestBody } from '@kvorum/common';
-import { clusterVersionOf } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
 import { extended, supports } from '@kvorum/common/internal';
 import type { AccessControl } from './access/access-control.ts';
@@ -218,7 +217,7 @@ export class RequestDispatcher {
     const token = supports(layout, 'history') ? this.#handlers.access.tokenOf(credential) : undefined;
     if (request.type !== 'execute' || token === undefined) return extended(request, { principal });
     const { name: author, prefixes } = token;
-    const needsPrefixes = prefixes.length > 0 && clusterVersionOf(layout) >= 8 && namesAttachments(request.commands);
+    const needsPrefixes = prefixes.length > 0 && supports(layout, 'pageRights') && namesAttachments(request.commands);
     return extended(request, needsPrefixes ? { principal, author, prefixes } : { principal, author });
   }
 }

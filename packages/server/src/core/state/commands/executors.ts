@@ -161,7 +161,8 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
     case 'record': {
       const found = (live ?? keys).get(query.key);
       const { expiresInMs } = lifetimeOf(leases, found, now) ?? {};
-      return { type: 'record', found: found && { version: found.version, value: found.value }, expiresInMs };
+      const value = found && { version: found.version, value: found.value };
+      return { type: 'record', found: value, expiresInMs, unixMs: found?.unixMs };
     }
     case 'lock-state':
       return lockState(leases, overdue, query);

@@ -202,21 +202,31 @@ class Transaction {
         return undefined;
       case 'keep':
         return found && keptLifetime(found);
-      case 'ttl': {
-        const deadlineMs = this.#context.logMs + expiry.ttlMs;
-        return supports(this.#context.header, 'undo') ? { deadlineMs, ttlMs: expiry.ttlMs } : { deadlineMs };
-      }
+      case 'ttl':
+        return this.#endingIn(expiry.ttlMs, expiry.ttlMs);
+      case 'unix-deadline':
+        return this.#endingIn(expiry.ttlMs, expiry.ttlMs, expiry.unixMs);
       case 'past-deadline': {
         const { logMs } = this.#context;
         // If the deadline has passed since the client read it, the key expires with the next entry.
         const leftMs = Math.min(Math.max(1, expiry.deadlineMs - logMs), expiry.ttlMs);
-        return { deadlineMs: logMs + leftMs, ttlMs: expiry.ttlMs };
+        return this.#endingIn(leftMs, expiry.ttlMs);
       }
       case 'initial-ttl':
         return this.#lifetime(found === undefined ? { ...expiry, type: 'ttl' } : KEEP_EXPIRY, found);
       case 'lease':
         return { lease: expiry.lease };
     }
+  }
+
+  /** Without `unixMs`, the wall-clock time of the entry gives the Unix time. */
+  #endingIn(leftMs: number, ttlMs: number, unixMs?: number): Lifetime {
+    const { logMs, header } = this.#context;
+    const deadlineMs = logMs + leftMs;
+    if (header === undefined || !supports(header, 'undo')) return { deadlineMs };
+    if (!supports(header, 'unixDeadlines')) return { deadlineMs, ttlMs };
+    // An intent stores 0 for an absent time.
+    return { deadlineMs, ttlMs, unixMs: Math.max(1, unixMs ?? header.wallMs + leftMs) };
   }
 
   /** Returns false if the value does not fit into the reply. */

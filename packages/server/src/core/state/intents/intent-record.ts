@@ -4,7 +4,8 @@
  *
  * Stored form (side record 9, from cluster version 3): the name is the intent's revision. The body has the revision,
  * home, base and log time, and then the lists of shared locks, exclusive locks, overdue expiries and writes. From
- * cluster version 4, each write's TTL follows if any write has one. In a part of a large transaction (cluster version
+ * cluster version 4, each write's TTL follows if any write has one. From cluster version 8, each write's deadline as a
+ * Unix time follows in the same way. In a part of a large transaction (cluster version
  * 5), the bytes 0 and 1 precede the home.
  *
  * A write is a key and a version, which is 0 for a delete. Any other version is followed by the deadline and the lease,
@@ -47,6 +48,9 @@ export interface Intent extends NamedLocks {
 /** Each step locks its key, that key's lease, and the lease that it names. */
 const NAMES_MAX = 3 * 2 * EXTENDED_TRANSACTION_STEPS_MAX;
 
+/** The optional fields that follow the writes, in this order. Each is stored for all writes, with 0 for none. */
+const NOTES = ['ttlMs', 'unixMs'] as const;
+
 /** Named by the revision. */
 export const intentRecords: RecordKind<Intent> = {
   prefix: [SIDE_RECORD, sideKinds.intent],
@@ -57,9 +61,8 @@ export const intentRecords: RecordKind<Intent> = {
       .uint(logMs);
     for (const names of [shared, exclusive, overdue]) writer.list(names, (w, name) => w.bytes(mapKeyToBytes(name)));
     writer.list(writes, writeWrite);
-    // The TTLs are stored only from cluster version 4.
-    if (writes.some(({ record }) => record?.ttlMs !== undefined))
-      for (const { record } of writes) writer.uint(record?.ttlMs ?? 0);
+    const last = NOTES.findLastIndex((note) => writes.some(({ record }) => record?.[note] !== undefined));
+    for (const note of NOTES.slice(0, last + 1)) for (const { record } of writes) writer.uint(record?.[note] ?? 0);
   },
   read: (reader) => ({
     revision: reader.uint(),
@@ -91,12 +94,15 @@ function writeWrite(writer: Writer, { key, record }: Write): void {
 }
 
 function readWrites(reader: Reader): Write[] {
-  const writes = reader.list(EXTENDED_TRANSACTION_STEPS_MAX, readWrite);
-  if (reader.remaining === 0) return writes;
-  return writes.map(({ key, record }) => {
-    const ttlMs = reader.uint();
-    return { key, record: record && ttlMs > 0 ? { ...record, ttlMs } : record };
-  });
+  let writes = reader.list(EXTENDED_TRANSACTION_STEPS_MAX, readWrite);
+  for (const note of NOTES) {
+    if (reader.remaining === 0) break;
+    writes = writes.map(({ key, record }) => {
+      const ms = reader.uint();
+      return { key, record: record && ms > 0 ? { ...record, [note]: ms } : record };
+    });
+  }
+  return writes;
 }
 
 function readWrite(reader: Reader): Write {

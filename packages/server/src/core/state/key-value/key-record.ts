@@ -3,7 +3,7 @@
  * value.
  *
  * The deadline is present with flag 1, and the lease with flag 2. With flag 4 (cluster version 4), the TTL that the key
- * was written with precedes the value.
+ * was written with follows. With flag 8 (cluster version 8), the deadline as a Unix time precedes the value.
  */
 import type { PageEntry, Reader, Version, Writer } from '@kvorum/common';
 import { DecodeError } from '@kvorum/common';
@@ -18,6 +18,8 @@ export interface Lifetime {
   readonly lease?: number;
   /** The TTL that this version was written with, for the history. It ends nothing, and needs cluster version 4. */
   readonly ttlMs?: number | undefined;
+  /** The deadline as a Unix time, for Redis commands. It ends nothing, and needs cluster version 8. */
+  readonly unixMs?: number | undefined;
 }
 
 export interface KeyRecord extends Lifetime {
@@ -29,10 +31,12 @@ const FORMAT = 1;
 const HAS_DEADLINE = 1;
 const HAS_LEASE = 2;
 const HAS_TTL = 4;
-const FLAGS = HAS_DEADLINE | HAS_LEASE | HAS_TTL;
+const HAS_UNIX_TIME = 8;
+const FLAGS = HAS_DEADLINE | HAS_LEASE | HAS_TTL | HAS_UNIX_TIME;
 
 /** The fields of the lifetime alone, so that nothing keeps a record's value through them. Undefined if it has none. */
-export function lifetimeIn({ deadlineMs, lease, ttlMs }: Lifetime): Lifetime | undefined {
+export function lifetimeIn({ deadlineMs, lease, ttlMs, unixMs }: Lifetime): Lifetime | undefined {
+  if (deadlineMs !== undefined && unixMs !== undefined) return { deadlineMs, ttlMs, unixMs };
   const end = deadlineMs !== undefined ? { deadlineMs } : lease !== undefined ? { lease } : undefined;
   return ttlMs === undefined ? end : extended(end ?? {}, { ttlMs });
 }
@@ -67,12 +71,14 @@ export function writeKeyFields(writer: Writer, version: Version, lifetime: Lifet
     writer.u8(0).uint(version);
     return;
   }
-  const { deadlineMs, lease, ttlMs } = lifetime;
+  const { deadlineMs, lease, ttlMs, unixMs } = lifetime;
   const flags = (deadlineMs === undefined ? 0 : HAS_DEADLINE) | (lease === undefined ? 0 : HAS_LEASE);
-  writer.u8(ttlMs === undefined ? flags : flags | HAS_TTL).uint(version);
+  const notes = (ttlMs === undefined ? 0 : HAS_TTL) | (unixMs === undefined ? 0 : HAS_UNIX_TIME);
+  writer.u8(flags | notes).uint(version);
   if (deadlineMs !== undefined) writer.uint(deadlineMs);
   if (lease !== undefined) writer.uint(lease);
   if (ttlMs !== undefined) writer.uint(ttlMs);
+  if (unixMs !== undefined) writer.uint(unixMs);
 }
 
 /**
@@ -99,5 +105,6 @@ export function readKeyRecord(reader: Reader): KeyRecord {
   const deadline = flags & HAS_DEADLINE ? { deadlineMs: reader.uint() } : undefined;
   const lease = flags & HAS_LEASE ? { lease: reader.uint() } : undefined;
   const ttl = flags & HAS_TTL ? { ttlMs: reader.uint() } : undefined;
-  return { version, ...deadline, ...lease, ...ttl, value: reader.raw(reader.remaining) };
+  const unixTime = flags & HAS_UNIX_TIME ? { unixMs: reader.uint() } : undefined;
+  return { version, ...deadline, ...lease, ...ttl, ...unixTime, value: reader.raw(reader.remaining) };
 }
