@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import type { ReplyBody } from '../src/index.ts';
-import { decodeAll, dialectOf, Writer } from '../src/index.ts';
+import { decodeAll, Writer } from '../src/index.ts';
 import type { HistoryAnswer } from '../src/key-value/history.ts';
 import { historyAnswer } from '../src/key-value/history.ts';
 
@@ -22,12 +21,12 @@ function pageWith(deadlines: object, logMs?: number): HistoryAnswer {
   return { type: 'history', changes: [change], next: change.position, reach, logMs };
 }
 
-it('sends the deadlines of the history only to clients that can decode them', () => {
-  const page = pageWith({ deadlineMs: 1000, previousDeadlineMs: 750 }, 100);
-  const received = [12, 13, 16, 17].map((version) => {
+it('encodes the deadlines of a page only with its log time', () => {
+  const deadlines = { deadlineMs: 1000, previousDeadlineMs: 750 };
+  const received = [pageWith(deadlines), pageWith(deadlines, 100)].map((page) => {
     const writer = new Writer();
-    historyAnswer.write(writer, dialectOf(version).downgradeReply(page as ReplyBody) as HistoryAnswer);
+    historyAnswer.write(writer, page);
     return decodeAll(writer.finish(), historyAnswer.read);
   });
-  expect(received).toEqual([pageWith({}), pageWith({}), pageWith({}), page]);
+  expect(received).toEqual([pageWith({}), pageWith(deadlines, 100)]);
 });

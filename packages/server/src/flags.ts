@@ -200,7 +200,7 @@ function checkAddresses(raw: RawFlags): void {
   }
 }
 
-/** A node whose directory is in use may start without a size, and so may a replacement. Neither then forms a cluster. */
+/** A node with a used directory may start without a size, and so may a replacement. Neither forms a cluster. */
 function requireSizeOfNewNode({ seedName, replace }: RawFlags, dataDir: string): void {
   if (seedName?.lacksClusterSize !== true || replace !== undefined) return;
   if (existsSync(path.join(dataDir, 'FORMAT'))) return;

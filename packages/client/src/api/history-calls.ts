@@ -174,8 +174,8 @@ export interface RevertProgress {
 /** The result of `revertPrefix`, or of its preview. */
 export interface RevertPrefixResult extends RevertProgress {
   /**
-   * The number of restored keys whose TTL the history cannot restore, as for changes before cluster version 8. They keep
-   * their present TTL or lease. Present unless it is 0.
+   * The number of restored keys whose TTL the history cannot restore, as for changes before cluster version 8. They
+   * keep their present TTL or lease. Present unless it is 0.
    */
   readonly withoutDeadline?: number;
   /** The number of restored keys that had a TTL at the moment, and come back without one. Present unless it is 0. */
@@ -217,7 +217,8 @@ export interface History {
    * The value regains the deadline that it had when it was replaced, and a permanent value is permanent again.
    *
    * @returns The kind and the version of the new change.
-   * @throws `not-in-history` if the version is not retained, or has expired by now; `conflict` if the key changes meanwhile.
+   * @throws `not-in-history` if the version is not retained, or has expired by now; `conflict` if the key changes
+   *   meanwhile.
    */
   revert(key: Bytes, version: Version, options?: RevertOptions): Promise<RevertResult>;
   /**

@@ -31,7 +31,7 @@ export interface ChangeDetails {
   readonly wasAbsent: boolean;
   readonly expiry: PastExpiry;
   readonly previousExpiry: PastExpiry;
-  /** The log time at which the written value was to expire. Most changes before cluster version 8 lack both deadlines. */
+  /** The written value's deadline, in log time. Most changes before cluster version 8 lack both deadlines. */
   readonly deadlineMs?: number | undefined;
   /** The deadline that the previous value had when it was replaced, and so after any touch. */
   readonly previousDeadlineMs?: number | undefined;

@@ -1,6 +1,6 @@
 /** The query for a page of a group's past changes, and the commands that change how many of them the group keeps. */
 import type { Reader, Writer } from '../encoding/codec.ts';
-import { DecodeError } from '../encoding/codec.ts';
+import { SINCE } from '../settings/features.ts';
 import {
   HISTORY_AGE_MS_DEFAULT,
   HISTORY_AGE_MS_MAX,
@@ -54,6 +54,8 @@ export interface HistoryQuery {
   readonly changesMax: number;
   /** Also asks for the details of each change, and for the reach. Needs cluster version 4. */
   readonly isDetailed?: true | undefined;
+  /** With `isDetailed`, also asks for the deadlines and the log time. Needs cluster version 8. */
+  readonly hasDeadlines?: true | undefined;
 }
 
 /** @internal */
@@ -81,7 +83,7 @@ export interface HistoryAnswer {
   readonly next: HistoryPosition | undefined;
   /** How far back the history is complete. Present if the query is detailed. Every change then has its details. */
   readonly reach?: HistoryReach | undefined;
-  /** The group's log time. A detailed page has it from cluster version 8 on. Without it, no deadlines are sent. */
+  /** The group's log time. Present if the query asks for deadlines, which the details then have. */
   readonly logMs?: number | undefined;
 }
 
@@ -156,25 +158,30 @@ export interface HistoryPolicyResult extends HistoryPolicy {
 
 const feature = { clusterVersion: 3, displayName: 'history', isGroupAddressed: true } as const;
 const undo = { clusterVersion: 4, displayName: 'undoing changes', isNegotiated: true } as const;
+const deadlines = {
+  clusterVersion: SINCE.pastDeadlines,
+  displayName: 'reading deadlines',
+  isNegotiated: true,
+} as const;
 
 export const historyQuery: Definition<HistoryQuery> = {
   ...feature,
   tag: 6,
   metricLabel: 'scan',
   scope: rangeScope,
-  write: (writer, { end, before, sinceWallMs, version, changesMax, isDetailed }) => {
+  write: (writer, { end, before, sinceWallMs, version, changesMax, isDetailed, hasDeadlines }) => {
     writeOptionalBytes(writer, end);
-    writeOptionalPosition(writer, before, isDetailed === true);
+    writeOptionalPosition(writer, before, { isDetailed, hasDeadlines });
     writeOptionalUint(writer.uint(sinceWallMs), version);
     writer.uint(changesMax);
   },
   read: (reader, key) => {
     const end = readOptionalBytes(reader);
-    const [before, isDetailed] = readOptionalPosition(reader);
+    const [before, detail] = readOptionalPosition(reader);
     const [sinceWallMs, version, changesMax] = [reader.uint(), readOptionalUint(reader), reader.uint()];
-    return { type: 'history', key, end, before, sinceWallMs, version, changesMax, ...(isDetailed && { isDetailed }) };
+    return { type: 'history', key, end, before, sinceWallMs, version, changesMax, ...detail };
   },
-  newerOption: ({ isDetailed }) => isDetailed && undo,
+  newerOption: ({ isDetailed, hasDeadlines }) => isDetailed && (hasDeadlines ? deadlines : undo),
   problem: (query, limits) =>
     rangeProblem(query, limits) ??
     integerProblem('the number of changes in a page', query.changesMax, 1, PAGE_KEYS_MAX),
@@ -187,16 +194,10 @@ export function pastChangeBytes({ key, author, value, previous }: PastChange): n
   return CHANGE_HEAD_BYTES + key.length + author.length + (value?.length ?? 0) + (previous?.value.length ?? 0);
 }
 
-/** The flags that say which optional parts a page has. */
-const HAS_NEXT = 1;
-const HAS_DETAILS = 2;
-const HAS_DEADLINES = 4;
-
 export const historyAnswer: AnswerDefinition<HistoryAnswer> = {
   write: (writer, { changes, next, reach, logMs }) => {
-    const detail = logMs === undefined ? HAS_DETAILS : HAS_DETAILS | HAS_DEADLINES;
-    writer.list(changes, writeChange).u8((next ? HAS_NEXT : 0) | (reach ? detail : 0));
-    if (next !== undefined) writer.uint(next.segment).uint(next.offset);
+    const detail = { isDetailed: reach !== undefined || undefined, hasDeadlines: logMs !== undefined || undefined };
+    writeOptionalPosition(writer.list(changes, writeChange), next, detail);
     if (reach === undefined) return;
     writeReach(writer, reach);
     for (const { details } of changes) writeDetails(writer, details as ChangeDetails);
@@ -206,13 +207,11 @@ export const historyAnswer: AnswerDefinition<HistoryAnswer> = {
   },
   read: (reader) => {
     const changes = reader.list(PAGE_KEYS_MAX, readChange);
-    const flags = reader.uint(HAS_NEXT | HAS_DETAILS | HAS_DEADLINES);
-    const next = flags & HAS_NEXT ? readPosition(reader) : undefined;
-    if (flags <= HAS_NEXT) return { type: 'history', changes, next };
-    if ((flags & HAS_DETAILS) === 0) throw new DecodeError('a page of the history has deadlines without details');
+    const [next, { isDetailed, hasDeadlines }] = readOptionalPosition(reader);
+    if (!isDetailed) return { type: 'history', changes, next };
     const reach = readReach(reader);
     for (const change of changes) Object.assign(change, { details: readDetails(reader) });
-    if ((flags & HAS_DEADLINES) === 0) return { type: 'history', changes, next, reach };
+    if (!hasDeadlines) return { type: 'history', changes, next, reach };
     const logMs = reader.uint();
     for (const { details } of changes) Object.assign(details as ChangeDetails, readDeadlines(reader));
     return { type: 'history', changes, next, reach, logMs };
@@ -336,14 +335,20 @@ function readPrefixes(reader: Reader): Uint8Array[] {
   return reader.list(PAGE_KEYS_MAX, (r) => new Uint8Array(r.bytes(anyBytes)));
 }
 
-function writeOptionalPosition(writer: Writer, position: HistoryPosition | undefined, isDetailed: boolean): void {
-  writeExtendedBool(writer, position !== undefined, isDetailed);
+type Detail = Pick<HistoryQuery, 'isDetailed' | 'hasDeadlines'>;
+
+/** The levels of detail, by their codes. The byte that announces a position adds twice the code. */
+const DETAILS: readonly Detail[] = [{}, { isDetailed: true }, { isDetailed: true, hasDeadlines: true }];
+
+function writeOptionalPosition(writer: Writer, position: HistoryPosition | undefined, detail: Detail): void {
+  const level = detail.isDetailed ? (detail.hasDeadlines ? 2 : 1) : 0;
+  writer.u8(2 * level + Number(position !== undefined));
   if (position !== undefined) writer.uint(position.segment).uint(position.offset);
 }
 
-function readOptionalPosition(reader: Reader): [position: HistoryPosition | undefined, isDetailed: boolean] {
-  const [isPresent, isDetailed] = readExtendedBool(reader);
-  return [isPresent ? readPosition(reader) : undefined, isDetailed];
+function readOptionalPosition(reader: Reader): [position: HistoryPosition | undefined, detail: Detail] {
+  const code = reader.uint(2 * DETAILS.length - 1);
+  return [code % 2 === 1 ? readPosition(reader) : undefined, DETAILS[code >> 1] as Detail];
 }
 
 function readPosition(reader: Reader): HistoryPosition {

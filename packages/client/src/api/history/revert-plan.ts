@@ -7,7 +7,7 @@
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, encodeUtf8, fnv1a, groupsOfPrefix, KvorumError } from '@kvorum/common';
 import type { HistoryAnswer, HistoryQuery, HistoryReach } from '@kvorum/common/internal';
-import { NEVER, widthLimitsOf } from '@kvorum/common/internal';
+import { NEVER, supports, widthLimitsOf } from '@kvorum/common/internal';
 import { hasLargeTransactions } from '../../core/procedures/large-transaction.ts';
 import { badArgument, badRequest } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
@@ -132,7 +132,8 @@ export class RevertPlan {
   }
 
   async #read(group: GroupId, part: Partial<HistoryQuery>): Promise<Page> {
-    const query = { ...filterOf(this.range, Infinity), before: undefined, ...part, isDetailed: true } as const;
+    const detail = { isDetailed: true, hasDeadlines: supports(this.#layout, 'pastDeadlines') || undefined } as const;
+    const query = { ...filterOf(this.range, Infinity), before: undefined, ...part, ...detail };
     const { reply } = await this.#context.submit(query, this.#options, undefined, group);
     if (reply.type !== 'history' || reply.reach === undefined) throw unexpected(reply);
     for (const { prefix, timeMs } of reply.reach.gaps) if (timeMs > this.toMs) this.excluded.add(bytesToMapKey(prefix));

@@ -17,7 +17,7 @@ import { HISTORY_HOLD_MS, isSpaceRefusal } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
 import { badArgument, badRequest, checkFlag, rangeBytes } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
-import { requireFeature } from '../current-layout.ts';
+import { currentLayout, requireFeature } from '../current-layout.ts';
 import type { Bytes, CallOptions } from '../key-value.ts';
 import { textDecoder, withKeyText, withText } from '../calls/results.ts';
 import { timeSlice } from '../calls/time-slices.ts';
@@ -60,7 +60,9 @@ export async function revertPrefix(
   if (prefix.length === 0 && options.all !== true)
     throw badRequest('the empty prefix reverts every key; pass { all: true } to confirm that');
   const call = { signal: options.signal, timeoutMs: options.timeoutMs, onServed: options.onServed };
-  const layout = await requireFeature(context, 'undo', 'a revert of a prefix', call).catch(throwAsNotApplied);
+  const layout = await requireFeature(context, 'undo', 'a revert of a prefix', call)
+    .then((found) => currentLayout(context, found, call, 'pastDeadlines'))
+    .catch(throwAsNotApplied);
   const plan = new RevertPlan(view, call, layout, range, goal);
   if (options.restoreTtl !== undefined && options.restoreTtl !== plan.restoreTtl)
     throw badRequest('the plan was made with another setting for restoring TTLs; omit the setting, or make a new plan');

@@ -9,7 +9,7 @@ import { linkOf, supports } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
 import { checkFlag, checkInteger, checkVersion } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
-import { requireFeature } from '../current-layout.ts';
+import { currentLayout, requireFeature } from '../current-layout.ts';
 import type { Bytes, CallOptions } from '../key-value.ts';
 import { unexpected } from '../calls/results.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
@@ -203,9 +203,10 @@ async function lookUp(
     currentVersion === version ? { currentVersion, value: reply.found?.value, expiry: KEEP_EXPIRY } : undefined;
   if (current !== undefined && !restoreTtl) return current;
 
-  const layout = await context.ready(options);
+  const layout = await currentLayout(context, await context.ready(options), options, 'pastDeadlines');
+  const hasDeadlines = supports(layout, 'pastDeadlines') || undefined;
   const isDetailed = restoreTtl || supports(layout, 'undo') || undefined;
-  const filter = { ...filterOf(rangeOfKey(key), 1, 0, version), isDetailed };
+  const filter = { ...filterOf(rangeOfKey(key), 1, 0, version), isDetailed, hasDeadlines };
   const history = new GroupHistory(context, options, filter, { group: groupOfKey(layout, key) });
   await history.fill();
   if (history.newest === undefined) return current;

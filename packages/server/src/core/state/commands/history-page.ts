@@ -28,7 +28,7 @@ export function historyPage(history: HistoryView, query: HistoryQuery, logMs: nu
   const page = changesPage(history, query);
   if (query.isDetailed !== true) return page;
   const reach = history.reachOf({ start: query.key, end: query.end });
-  return history.reportsDeadlines ? { ...page, reach, logMs: Math.floor(logMs) } : { ...page, reach };
+  return query.hasDeadlines ? { ...page, reach, logMs: Math.floor(logMs) } : { ...page, reach };
 }
 
 function changesPage(history: HistoryView, query: HistoryQuery): HistoryAnswer {

@@ -59,6 +59,8 @@ export class HistoryRecorder {
   /** The author in the last origin that this entry has written. */
   #writtenAuthor: string | undefined;
   #isBusy = false;
+  /** Only the entry's own header decides this, because a restart loses the cluster version of earlier ones. */
+  #recordsDeadlines = false;
   /** The home of the intent whose changes are being added; otherwise 0. */
   #home: GroupId = 0;
 
@@ -129,6 +131,7 @@ export class HistoryRecorder {
     this.#prefixes = this.#summary.policy.prefixes;
     this.#writtenAuthor = undefined;
     this.#isBusy = header?.isBusy === true;
+    this.#recordsDeadlines = supports(header, 'pastDeadlines');
   }
 
   /**
@@ -247,9 +250,9 @@ export class HistoryRecorder {
   }
 
   #addLifetime(lifetime: Lifetime): void {
-    const { open, header, timeline } = this.#summary;
+    const { open, timeline } = this.#summary;
     if (timeline !== undefined) writeExpiry(open, lifetime);
-    if (supports(header, 'pastDeadlines')) writeDeadline(open, lifetime);
+    if (this.#recordsDeadlines) writeDeadline(open, lifetime);
   }
 
   // ---- Intents ----

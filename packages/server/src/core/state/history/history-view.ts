@@ -1,7 +1,6 @@
 /** What queries, watches and the status read of a group's history. Stateless. */
 import type { FloorReason, KeyRange, Version } from '@kvorum/common';
 import type { HistoryLimits, HistoryPolicy, HistoryReach } from '@kvorum/common/internal';
-import { supports } from '@kvorum/common/internal';
 import type { HistoryTable } from './history-table.ts';
 import type { HistoryTrimmer } from './history-trimmer.ts';
 import type { PreviousReader } from './previous-values.ts';
@@ -45,11 +44,6 @@ export class HistoryView {
     const { policy, header, timeline } = this.#summary;
     const bytes = budgetOf(policy, header.shares, header.spareBytes);
     return { bytes, ageMs: policy.ageMs, sinceMs: timeline?.sinceMs ?? 0 };
-  }
-
-  /** Whether every member can read a page with deadlines, and apply the write that restores one. */
-  get reportsDeadlines(): boolean {
-    return supports(this.#summary.header, 'pastDeadlines');
   }
 
   reachOf(range: KeyRange): HistoryReach {

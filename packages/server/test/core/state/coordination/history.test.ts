@@ -151,7 +151,7 @@ it('keeps the previous values of the largest batch of a delete by prefix', () =>
 });
 
 describe('deadlines', () => {
-  const detailed = historyOf('', undefined, { isDetailed: true });
+  const detailed = historyOf('', undefined, { isDetailed: true, hasDeadlines: true });
 
   /** Each key is written at log time 0. */
   function replacing(clusterVersion: number): Rig {
@@ -166,7 +166,9 @@ describe('deadlines', () => {
   const openSegmentOf = (rig: Rig) => historyIn(rig).view.segment(historyIn(rig).view.openNumber)?.bytes ?? [];
 
   it('are those that the values had when they were replaced, also after a restart', () => {
-    const changes = changesOf(replacing(8).reopen(), detailed).slice(0, 4);
+    const rig = replacing(8).reopen();
+    const changes = changesOf(rig, detailed).slice(0, 4);
+    expect(rig.state.query(detailed)).toMatchObject({ logMs: 1000 });
     expect(changes.map(({ key, details }) => [text(key), details?.previousDeadlineMs, details?.deadlineMs])).toEqual([
       ['expired', 900, undefined],
       ['overwritten', 900, 7000],
@@ -180,11 +182,10 @@ describe('deadlines', () => {
     expect(Buffer.from(openSegmentOf(replacing(8))).toString('hex')).toBe(stored);
   });
 
-  it('are neither stored nor reported before cluster version 8', () => {
+  it('are not stored in a segment before cluster version 8', () => {
     const rig = replacing(7);
     expect(changesOf(rig, detailed).filter(({ details }) => details?.deadlineMs)).toEqual([]);
     expect(changesOf(rig, detailed)[0]?.details).toMatchObject({ previousExpiry: 900, previousDeadlineMs: undefined });
-    expect(rig.state.query(detailed)).not.toHaveProperty('logMs');
   });
 
   it('are restored exactly, but never beyond the TTL, and a passed one ends the key', () => {
