@@ -8,6 +8,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type * as library from '@kvorum/client';
+import type * as local from 'kvorum/local';
 import { expect } from 'vitest';
 import { withLock } from './lock-file.ts';
 
@@ -90,6 +91,13 @@ export class Release {
   /** Node.js loads it, so that its imports resolve inside its own checkout. */
   get library(): typeof library {
     return createRequire(import.meta.url)(path.join(this.#root, 'packages/client/dist/index.js')) as typeof library;
+  }
+
+  /** The entry point `kvorum/local`. */
+  get local(): typeof local {
+    return createRequire(import.meta.url)(
+      path.join(this.#root, 'packages/kvorum/bundle/library/local.js'),
+    ) as typeof local;
   }
 
   /** Runs the program `kvorum` to its end, with empty input. */

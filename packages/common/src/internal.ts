@@ -202,3 +202,24 @@ export { clientAdvice, inTermsOfFlags, inTermsOfOptions } from './errors/client-
 export { hideTokens } from './errors/hide-tokens.ts';
 export { isRunFolderName, RUN_FOLDER_PREFIX } from './transport/run-folder-name.ts';
 export { socketPath } from './transport/socket-path.ts';
+export type {
+  Access,
+  Challenge,
+  Ending,
+  Grant,
+  Proof,
+  RedisLogin,
+  Report,
+  Request,
+} from './embedded/embedded-protocol.ts';
+export {
+  ACCESS_FILE,
+  directoryIdOf,
+  EMBEDDED_ADDRESS,
+  FIRST_HOLD_DESCRIPTOR,
+  LOOPBACK,
+  NETWORK_NAMESPACE_FILE,
+  provenText,
+  SERVER_SOCKET,
+} from './embedded/embedded-protocol.ts';
+export { readLine, sendLine } from './embedded/json-lines.ts';

@@ -3,21 +3,23 @@
  *
  * State: the embedding, which is set before server.ts is loaded.
  */
-import type { Address } from '@kvorum/common';
+import type { PortClaim } from './adapters/http/port-claim.ts';
 import type { DataDirectory } from './adapters/storage/data-directory.ts';
 import type { Node } from './core/index.ts';
+import type { PasswordCheck, RedisPort } from './redis-port.ts';
 import type { Failure } from './start-failure.ts';
 
 export interface EmbeddedServer {
   readonly node: Node;
-  readonly address: Address;
-  /** Opens the Redis port, and returns its number. Call it at most once. */
-  serveRedis(port: number): Promise<number>;
+  /** Opens the Redis port. Call it at most once. */
+  serveRedis(port: number, isPassword: PasswordCheck): Promise<RedisPort>;
 }
 
 export interface Embedding {
   /** The data directory, which is already claimed. */
   readonly directory: DataDirectory;
+  /** Replaces the node's TCP port. */
+  readonly port: PortClaim;
   onStarted(server: EmbeddedServer): Promise<void>;
   onFailure(failure: Failure, cause: unknown): void;
 }

@@ -1,2 +1,2 @@
 /** For Kvorum's own packages. These names may change in any release. */
-export type { Ending, Grant, Greeting, HoldNote, Report, Request } from './embedded/protocol.ts';
+export { Gate } from './embedded/gate.ts';

@@ -40,6 +40,8 @@ import { packageVersion } from './flags.ts';
 import { RedisFailover } from './redis-failover.ts';
 import { RedisPortUnusable } from './start-failure.ts';
 
+export type PasswordCheck = (password: string) => boolean;
+
 export interface RedisPortDependencies {
   readonly flags: Pick<ServerFlags, 'redisAdvertise' | 'redisFailover' | 'redisSentinelName'>;
   readonly settings: Settings;
@@ -49,6 +51,8 @@ export interface RedisPortDependencies {
   readonly registry: ClientRegistry;
   /** The check of callers' credentials; undefined on a node without certificates. */
   readonly guard: RequestGuard | undefined;
+  /** The check of an embedded server's password, which gives all rights. */
+  readonly isPassword?: PasswordCheck | undefined;
   readonly layout: () => Layout | undefined;
   readonly quotas: () => readonly QuotaStatus[];
   readonly revisionOf: (group: GroupId, scope: KeyScope) => Version | undefined;
@@ -69,6 +73,8 @@ export interface RedisPort {
   readonly warning: string | undefined;
   /** Makes the port known to the cluster of the node, which advertises `nodeAddress`. */
   attach(node: Node, nodeAddress: Address): void;
+  /** Serves a connection that has arrived elsewhere, and has a password of its own. */
+  accept(socket: Socket, isPassword: PasswordCheck): void;
   /** Stops listening, and gives the commands that have arrived `graceMs` to finish. */
   drain(graceMs: number): Promise<void>;
 }
@@ -126,16 +132,17 @@ export async function openRedisPort(at: Address, dependencies: RedisPortDependen
       onFailure: (remote, reason) => guard.onHandshakeFailure(remote, reason),
     });
   const keepAlive = { keepAlive: true, keepAliveInitialDelay: settings.timings.keepAliveMs };
-  const server = createServer({ allowHalfOpen: true, noDelay: true, ...keepAlive }, (accepted) => {
+  const accept = (accepted: Socket, isPassword = dependencies.isPassword): void => {
     const serve = (stream: Socket): void => {
       const node = dependencies.dialingNode();
       if (node === undefined || !server.listening) stream.destroy();
-      else gateway.serve(stream, peerOf(node, dependencies, { accepted, stream }));
+      else gateway.serve(stream, peerOf(node, dependencies, { accepted, stream }, isPassword));
     };
     budget.onAccepted(accepted);
     if (acceptor === undefined) serve(accepted);
     else acceptor.accept(accepted, serve);
-  });
+  };
+  const server = createServer({ allowHalfOpen: true, noDelay: true, ...keepAlive }, accept);
   const listen = async (host: string, port: number): Promise<void> => {
     server.listen(port, host, BACKLOG);
     await once(server, 'listening');
@@ -180,6 +187,7 @@ export async function openRedisPort(at: Address, dependencies: RedisPortDependen
         },
       });
     },
+    accept,
     drain: (graceMs) => {
       failover?.stop();
       server.close();
@@ -199,14 +207,19 @@ function certificateWarning({ flags, guard }: RedisPortDependencies): string | u
 }
 
 /** A connection counts as a client's from its first login on. Until then it has the deadline of a handshake. */
-function peerOf(node: DialingNode, dependencies: RedisPortDependencies, sockets: Sockets): Peer {
+function peerOf(
+  node: DialingNode,
+  dependencies: RedisPortDependencies,
+  sockets: Sockets,
+  isPassword: PasswordCheck | undefined,
+): Peer {
   const { registry, tokenOf, directReadsOf } = dependencies;
   let connection: ClientConnection | undefined;
   const { remoteAddress = '', remotePort = 0, localAddress = '', localPort = 0 } = sockets.stream;
   return {
     address: formatAddress({ host: remoteAddress, port: remotePort }),
     localAddress: formatAddress({ host: localAddress, port: localPort }),
-    takesTokens: node.tls !== undefined,
+    takesTokens: node.tls !== undefined || isPassword !== undefined,
     seesAllKeys: (password) => {
       if (node.tls === undefined || password === undefined) return true;
       const token = tokenOf(tokenCredential(password));
@@ -220,6 +233,7 @@ function peerOf(node: DialingNode, dependencies: RedisPortDependencies, sockets:
       return token.prefixes.length === 0 || token.prefixes.some(covers);
     },
     authenticate: (password) => {
+      if (isPassword !== undefined && (password === undefined || !isPassword(password))) return undefined;
       const credential = identify(node, sockets.stream, password);
       if (credential === undefined) return undefined;
       const name = connection?.claim.name ?? '';

@@ -73,7 +73,7 @@ import { NodeMetrics } from './node-metrics.ts';
 import { nodeProbes } from './node-probes.ts';
 import type { NodeSecurity } from './node-security.ts';
 import { loadSecurity } from './node-security.ts';
-import type { RedisPort } from './redis-port.ts';
+import type { PasswordCheck, RedisPort } from './redis-port.ts';
 import { openSeedName } from './seed-name-port.ts';
 import { logFormat, startProgress } from './server-start.ts';
 import { Shutdown } from './shutdown.ts';
@@ -163,7 +163,7 @@ startServer(flags, logger).catch((error: unknown) => fail(describeFailure(error,
 async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise<void> {
   // The port is claimed first, so that a start that cannot listen creates no data directory.
   startProgress.enter('port');
-  const port = await claimPort(flags);
+  const port = embedding?.port ?? (await claimPort(flags));
   startProgress.setPort(port.port);
   if (flags.security !== undefined) {
     startProgress.enter('certificates');
@@ -224,7 +224,8 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
 
   const guard = security && new RequestGuard(security.tls, { logger, metrics, node: () => running.node });
   startProgress.enter('port');
-  const serveRedis = (port: number): Promise<RedisPort> => startRedis(port, budget, registry, guard);
+  const serveRedis = (port: number, isPassword?: PasswordCheck): Promise<RedisPort> =>
+    startRedis(port, budget, registry, guard, isPassword);
   const redis = flags.redisPort === undefined ? undefined : await serveRedis(flags.redisPort);
   const web = await startWeb(flags, port, security, processMetrics, budget, registry, guard);
   const address = advertisedAddress(flags, web.address);
@@ -309,12 +310,11 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   );
   await embedding?.onStarted({
     node,
-    address,
-    serveRedis: async (port) => {
-      const late = await serveRedis(port);
+    serveRedis: async (port, isPassword) => {
+      const late = await serveRedis(port, isPassword);
       late.attach(node, address);
       logger.info(`serves the Redis protocol on ${formatAddress(late.address)}`);
-      return late.address.port;
+      return late;
     },
   });
 }
@@ -324,7 +324,8 @@ function redisPort(): number | undefined {
 }
 
 function logListening(flags: ServerFlags, web: WebServer, redis: RedisPort | undefined, directory: string): void {
-  if (startProgress.claimAddressLine()) logger.info(listensOn(web.address, directory));
+  if (embedding !== undefined) logger.info(`listens on a private socket, data in ${directory}`);
+  else if (startProgress.claimAddressLine()) logger.info(listensOn(web.address, directory));
   if (redis !== undefined) logger.info(`serves the Redis protocol on ${formatAddress(redis.address)}`);
   if (redis?.warning !== undefined) logger.warn(redis.warning);
   const exposure = flags.security === undefined ? exposureWarning(flags.host) : undefined;
@@ -360,6 +361,7 @@ async function startRedis(
   budget: SocketBudget,
   registry: ClientRegistry,
   guard: RequestGuard | undefined,
+  isPassword: PasswordCheck | undefined,
 ): Promise<RedisPort> {
   const { openRedisPort } = await import('./redis-port.ts');
   const dialingNode = () => {
@@ -377,6 +379,7 @@ async function startRedis(
       budget,
       registry,
       guard,
+      isPassword,
       dialingNode,
       layout: () => dialingNode()?.node.knownLayout,
       status: () => running.node?.report(),

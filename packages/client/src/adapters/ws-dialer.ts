@@ -5,7 +5,7 @@
  * close completes, because a socket whose other end does not answer the close frame is destroyed.
  */
 import dns from 'node:dns';
-import type { LookupFunction, Socket } from 'node:net';
+import type { createConnection, LookupFunction, Socket } from 'node:net';
 import { isIP } from 'node:net';
 import type {
   Address,
@@ -68,6 +68,8 @@ export interface WsDialerOptions {
   readonly name?: string;
   /** Keeps the process alive in place of the connections. @internal */
   readonly keepAlive?: KeepAlive | undefined;
+  /** Opens the socket of every connection, whatever its address. Resolves with undefined if that fails. @internal */
+  readonly openSocket?: (() => Promise<Socket | undefined>) | undefined;
   /** Called for each connection, which then uses TLS. Default: plaintext. */
   readonly credentials?: (() => DialCredentials) | undefined;
 }
@@ -218,7 +220,7 @@ function maskOptions({ host }: Address, isEncrypted: boolean): ClientOptions {
   return isEncrypted || isLoopback ? { generateMask: (mask) => mask.fill(0) } : {};
 }
 
-function socketOptions({ localPort, closeTimeoutMs, keepAlive }: WsDialerOptions): ClientOptions {
+function socketOptions({ localPort, closeTimeoutMs, keepAlive, openSocket }: WsDialerOptions): ClientOptions {
   const options: ClientOptions & { closeTimeout: number } = {
     perMessageDeflate: false,
     maxPayload: FRAME_BYTES_MAX,
@@ -226,9 +228,21 @@ function socketOptions({ localPort, closeTimeoutMs, keepAlive }: WsDialerOptions
     followRedirects: false,
     closeTimeout: closeTimeoutMs,
     ...(keepAlive && { finishRequest: (request) => sendUnreferenced(request, keepAlive) }),
+    ...(openSocket && { createConnection: connectingWith(openSocket) }),
   };
   // ws forwards its options to net.connect, although its types do not list `localPort`.
   return localPort === undefined ? options : Object.assign(options, { localPort });
+}
+
+/** Node.js also takes a socket through a callback, although the types of ws do not say so. */
+function connectingWith(openSocket: () => Promise<Socket | undefined>): typeof createConnection {
+  const connect = (_options: unknown, done: (error: Error | null, socket?: Socket) => void): void => {
+    void openSocket().then((socket) => {
+      if (socket === undefined) done(Object.assign(new Error('connection refused'), { code: 'ECONNREFUSED' }));
+      else done(null, socket);
+    });
+  };
+  return connect as unknown as typeof createConnection;
 }
 
 class WsConnection implements Connection {

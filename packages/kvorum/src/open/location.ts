@@ -8,16 +8,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { KvorumError } from '@kvorum/client';
+import type { Directory } from '@kvorum/client/internal';
 import { isConnectionUrl } from '@kvorum/client/internal';
 
-export interface Directory {
-  readonly type: 'directory';
-  /** Absolute, so that a later `chdir` changes nothing. */
-  readonly path: string;
-  readonly isTemporary: boolean;
-}
-
-export type Location = Directory | { readonly type: 'url'; readonly url: string };
+export type Location = (Directory & { readonly type: 'directory' }) | { readonly type: 'url'; readonly url: string };
 
 /** The other schemes that `connect` takes. */
 const SERVER_URL = /^(?:wss?|https?):\/\//i;
@@ -28,7 +22,7 @@ const MANGLED_URL = /^kvorums?\/\/|[\\/]kvorums?:[\\/]/i;
 const UNSET_IN_TEMPLATE = /^(?:undefined|null)(?:[\\/]|$)/;
 const SET_VARIABLE = 'set the variable that it comes from, or pass a directory such as "./data"';
 
-export function temporaryDirectory(): Directory {
+export function temporaryDirectory(): Location {
   return directoryAt(path.join(tmpdir(), `kvorum-open-${randomUUID()}`), true);
 }
 
@@ -42,7 +36,7 @@ export function parseLocation(given: unknown): Location {
   return directoryAt(checkPath(/^file:/i.test(text) ? pathOfFileUrl(text) : text), false);
 }
 
-function directoryAt(directory: string, isTemporary: boolean): Directory {
+function directoryAt(directory: string, isTemporary: boolean): Location {
   return { type: 'directory', path: path.resolve(directory), isTemporary };
 }
 

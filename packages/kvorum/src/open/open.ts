@@ -1,8 +1,7 @@
 /** `open`: checks its arguments, and connects to a cluster or to the embedded server of a directory. */
 import type { Client, ConnectOptions } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
-import { connectAllowingExit, connectEmbedded, refuseUnknownOptions } from '@kvorum/client/internal';
-import { EmbeddedServer } from './embedded-server.ts';
+import { connectAllowingExit, openDirectory, refuseUnknownOptions } from '@kvorum/client/internal';
 import { parseLocation, temporaryDirectory } from './location.ts';
 
 /** The path or `file:` URL of a directory, or a connection URL. */
@@ -20,8 +19,8 @@ export interface OpenOptions extends Omit<ConnectOptions, 'servers'> {
 /** The result of {@link open}. */
 export interface OpenedClient extends Client {
   /**
-   * The URL of the Redis port, such as `redis://127.0.0.1:40123`. Only a directory that was opened with `redis: true`
-   * has one: a cluster's Redis port has its own address and credentials.
+   * The URL of the Redis port with its password, such as `redis://default:PASSWORD@127.0.0.1:40123`. Only a directory
+   * that was opened with `redis: true` has one: a cluster's Redis port has its own address and credentials.
    */
   readonly redisUrl?: string;
 }
@@ -51,9 +50,9 @@ export function open(
 /** Opens a temporary directory, which is removed when the client closes or its process ends. */
 export function open(...options: [] | [options: OpenOptions]): Promise<OpenedClient>;
 /**
- * Opens a directory, and creates it if it is missing. Its server is a child process that all openers share, and that
- * ends after the last of them. Every user of the machine can reach that server on loopback. Given a URL, `open`
- * connects to that cluster. It refuses `undefined`, so that an unset variable loses no data.
+ * Opens a directory, and creates it if it is missing. Its server is a process that all openers share, and that ends
+ * after the last of them. Other users of the machine cannot reach it. A directory of an earlier release is finalized.
+ * Given a URL, `open` connects to that cluster. It refuses `undefined`, so that an unset variable loses no data.
  *
  * @returns A ready client. It keeps the process alive only while it has work: a call in progress, an open watch, mirror
  *   or `status` iterator, a lease that it renews, or a lock.
@@ -74,9 +73,7 @@ export async function open(...args: [first?: unknown, second?: OpenOptions | und
 
   const location = args.length === 0 || isOptionsFirst ? temporaryDirectory() : parseLocation(first);
   if (location.type === 'url') return connectAllowingExit(location.url, connectOptions);
-  const server = new EmbeddedServer(location, { redis });
-  const client = await connectEmbedded(server, connectOptions);
-  return redis ? Object.defineProperty(client, 'redisUrl', { get: () => server.redisUrl, enumerable: true }) : client;
+  return openDirectory(location, redis, connectOptions);
 }
 
 /** Also true for an object of another realm, as in Jest. */

@@ -1,10 +1,11 @@
 /** Which directories `open` takes, and how one becomes a cluster. */
 import { execFile } from 'node:child_process';
-import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { formatAddress } from '@kvorum/common';
+import { claimDirectory } from '@kvorum/server';
 import { fingerprint } from '@kvorum/test-support/fixture';
 import { freePort, testBench } from '@kvorum/test-support/servers/bench';
 import { HOST, isLinux } from '@kvorum/test-support/servers/platform';
@@ -83,14 +84,6 @@ test('the directory of a one-node server opens by its URL while that runs, and b
   expect((await (await openIn(bench, directory)).get('shop/city'))?.text).toBe('Lund');
 });
 
-test('the command line reaches an open directory at the port in PORTS', async () => {
-  const bench = testBench();
-  await (await openIn(bench, bench.directory('data'))).put('city', 'Lund');
-  const { port } = JSON.parse(readFileSync(bench.directory('data/PORTS'), 'utf8')) as { port: number };
-  const args = [PROGRAM, 'client', '-s', `${HOST}:${port}`, 'get', 'city'];
-  expect((await promisify(execFile)(process.execPath, args)).stdout).toContain('Lund');
-});
-
 test("the guide's steps make a directory the first node of a cluster that survives its loss", async () => {
   const bench = testBench();
   const keys = Array.from({ length: 500 }, (_, index) => `key-${index}`).sort();
@@ -118,6 +111,6 @@ test("the guide's steps make a directory the first node of a cluster that surviv
   expect(found).toEqual(keys);
   await cluster.put('after', 'the loss');
 
-  rmSync(bench.directory('data/LOCK'));
+  claimDirectory(bench.directory('data')).release();
   await expectRefusal(bench.directory('data'), 'bad-request', /one node of a larger cluster/);
 });

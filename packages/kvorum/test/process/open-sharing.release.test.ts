@@ -1,6 +1,6 @@
 /** The life of an embedded server: who shares it, and what it survives. */
 import { once } from 'node:events';
-import { cpSync, existsSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { createConnection, createServer } from 'node:net';
 import path from 'node:path';
@@ -34,6 +34,14 @@ async function occupy(bench: Bench, port: number | undefined): Promise<number> {
     for (const socket of sockets) socket.destroy();
   });
   return (server.address() as { port: number }).port;
+}
+
+function hasEnded(pid: number): boolean {
+  try {
+    return /Z \(zombie\).*Threads:\s+1\n/s.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
+  } catch {
+    return true;
+  }
 }
 
 function recordWarnings(): string[] {
@@ -171,16 +179,34 @@ describe.runIf(isLinux)('sharing', () => {
     await eventually('end of the server', () => serversIn(directory).length === 0);
   });
 
-  test('a connection that sends something else to the hold port is closed', async () => {
+  test("a connection that sends something else to the server's socket is closed", async () => {
     const { bench, directory } = setUp();
     const client = await openIn(bench, directory);
     for (const text of ['PING\r\n', 'null\n', 'x'.repeat(2000)]) {
-      const socket = createConnection(readJson(directory, 'LOCK')['holdPort'] as number, HOST).resume();
-      socket.write(text);
+      const socket = createConnection(path.join(directory, String(readJson(directory, 'LOCK')['runFolder']), 'server'));
+      socket.resume().write(text);
       await once(socket, 'close');
     }
     await client.close();
     expect(serversIn(directory)).toEqual([]);
+  });
+
+  test("the server is no child of its starter, whose descendants a process manager kills", async () => {
+    const { bench, directory } = setUp();
+    await openIn(bench, directory);
+    const parentOf = (pid: number) => Number(/PPid:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
+    for (let pid = ownerOf(directory); pid !== 0; pid = parentOf(pid)) expect(pid).not.toBe(process.pid);
+  });
+
+  test('openers share a directory whose path is too long for a socket', async () => {
+    const bench = testBench();
+    const directory = bench.directory('\u00e5'.repeat(60));
+    const first = await openIn(bench, directory);
+    const second = await openIn(bench, directory);
+    await first.put('city', 'Lund');
+    expect((await second.get('city'))?.text).toBe('Lund');
+    await Promise.all([first.close(), second.close()]);
+    expect(readdirSync(bench.directory('.'))).toEqual([path.basename(directory)]);
   });
 });
 
@@ -207,54 +233,57 @@ describe.runIf(isLinux)('restarts', () => {
     expect(client.redisUrl).toBe(connection.url);
   });
 
-  test('the ports stay from run to run, until another program or another store takes them', async () => {
+  test('the Redis port and its password stay from run to run, until another program takes the port', async () => {
     const { bench, directory } = setUp();
-    const run = async () => {
-      const client = await openIn(bench, directory, { redis: true });
+    const run = async (location = directory) => {
+      const client = await openIn(bench, location, { redis: true });
       const { value } = await client.add('runs', 1);
       await client.close();
-      const { port, redisPort } = readJson(directory, 'PORTS');
-      expect(client.redisUrl).toBe(`redis://${HOST}:${redisPort}`);
-      return { value, port, redisPort };
+      const { port, password } = new URL(client.redisUrl as string);
+      return { value, port, password };
     };
     const first = await run();
     expect(await run()).toEqual({ ...first, value: 2n });
 
-    await occupy(bench, first.redisPort);
-    const other = bench.start('-p', String(first.port), '--cluster-size', '1', '--data-dir', bench.directory('other'));
-    await other.address();
+    cpSync(directory, bench.directory('copy'), { recursive: true });
+    expect((await run(bench.directory('copy'))).password).not.toBe(first.password);
+
+    await occupy(bench, Number(first.port));
     const third = await run();
     expect(third.value).toBe(3n);
     expect(third.port).not.toBe(first.port);
-    expect(third.redisPort).not.toBe(first.redisPort);
+    expect(third.password).not.toBe(first.password);
 
-    writeFileSync(path.join(directory, 'PORTS'), '{"port":');
+    writeFileSync(path.join(directory, 'PORTS'), '{"redisPort":');
     expect((await run()).value).toBe(4n);
   });
 
-  test('a client follows a restart whose ports are taken', async () => {
+  test('a client follows a restart whose Redis port is taken', async () => {
     const { bench, directory } = setUp();
     const warnings = recordWarnings();
     const client = await openIn(bench, directory, { redis: true });
     const { redisUrl } = client;
     await client.put('city', 'Lund');
-    const { port, redisPort } = readJson(directory, 'PORTS');
     const server = ownerOf(directory);
 
     // The opener cannot start a server until this thread yields.
     process.kill(server, 'SIGKILL');
-    while (!/Z \(zombie\).*Threads:\s+1\n/s.test(readFileSync(`/proc/${server}/status`, 'utf8')));
-    await Promise.all([occupy(bench, port), occupy(bench, redisPort)]);
+    while (!hasEnded(server));
+    await occupy(bench, readJson(directory, 'PORTS')['redisPort']);
 
     expect((await client.get('city'))?.text).toBe('Lund');
     expect(client.redisUrl).not.toBe(redisUrl);
-    expect(warnings).toEqual([expect.stringContaining(`connect Redis clients to ${client.redisUrl}`)]);
+    expect(warnings).toEqual([expect.stringMatching(/connect Redis clients to the new redisUrl$/)]);
   });
 
-  test("a crashed server's hold port may belong to a silent program", async () => {
+  test("a crashed server's fallback port may belong to a silent program", async () => {
     const { bench, directory } = setUp();
     await (await openIn(bench, directory)).close();
-    writeFileSync(path.join(directory, 'LOCK'), JSON.stringify({ pid: 0, holdPort: await occupy(bench, 0) }));
+    const runFolder = '.run-abcdef';
+    const access = { secret: 'old', fallback: { port: await occupy(bench, 0) } };
+    mkdirSync(path.join(directory, runFolder));
+    writeFileSync(path.join(directory, runFolder, 'access'), JSON.stringify(access));
+    writeFileSync(path.join(directory, 'LOCK'), JSON.stringify({ pid: 0, runFolder }));
     await (await openIn(bench, directory)).put('city', 'Lund');
   });
 

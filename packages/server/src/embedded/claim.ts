@@ -2,25 +2,37 @@
  * Claims the directory of an embedded server. An application's path is easily wrong, so unlike `kvorum server` this
  * accepts only a directory that is new, empty or Kvorum's.
  */
-import { realpathSync } from 'node:fs';
+import { readFileSync, realpathSync, statSync } from 'node:fs';
+import path from 'node:path';
 import { KvorumError } from '@kvorum/common';
+import { directoryIdOf } from '@kvorum/common/internal';
 import type { DataDirectory } from '../adapters/storage/data-directory.ts';
 import { claimIgnoredDirectory, DirectoryInUse, runningOwner } from '../adapters/storage/data-directory.ts';
 import { namesIn } from '../adapters/storage/data-parts.ts';
 import { hasNodeRecords, readDataFormat } from '../adapters/storage/format-file.ts';
 import { holdsLmdbFiles } from '../adapters/storage/lmdb-directory.ts';
-import type { HoldNote } from './protocol.ts';
+import type { RunFolder } from '../adapters/storage/run-folder.ts';
 
 /** What a first start writes before FORMAT. */
 const FIRST_FILES = /^(?:LOCK(?:\.\d+\..+)?|FORMAT\.new)$/;
 /** The folders in the directory of `kvorum local`. */
 const LOCAL_FOLDERS = ['n1', 'n2'];
 
-/** The result has the directory's real path. */
-export function claimForEmbedding(directory: string, note: HoldNote): DataDirectory {
+/** Its path is the real one. */
+export interface ClaimedDirectory extends DataDirectory {
+  readonly id: string;
+  readonly runFolder: RunFolder;
+}
+
+export function claimForEmbedding(directory: string): ClaimedDirectory {
   refuseForeign(directory);
   try {
-    return { ...claimIgnoredDirectory(directory, note), path: realpathSync.native(directory) };
+    const claimed = claimIgnoredDirectory(directory);
+    return {
+      ...claimed,
+      path: realpathSync.native(directory),
+      id: directoryIdOf(statSync(directory, { bigint: true })),
+    };
   } catch (error) {
     throw error instanceof DirectoryInUse ? inUse(directory) : error;
   }
@@ -66,6 +78,13 @@ function unusable(directory: string, causeAndRemedy: string): KvorumError {
 function inUse(directory: string): KvorumError {
   const pid = runningOwner(directory);
   const owner = pid === undefined ? 'a process in another container' : `process ${pid}`;
+  if (isOpenedByRelease07(directory)) {
+    return new KvorumError(
+      'unavailable',
+      `${directory} is in use by ${owner}, a server of release 0.7 that every user of the machine can reach; stop all ` +
+        'programs that have opened the directory with that release, and then open it again',
+    );
+  }
   // Only Linux tells a crashed server from a later process with its pid.
   const ifReused = process.platform === 'linux' ? '' : '. If that process is no Kvorum server, delete the file LOCK';
   return new KvorumError(
@@ -73,4 +92,12 @@ function inUse(directory: string): KvorumError {
     `${directory} is in use by ${owner}, which does not share it; if that is "kvorum server" or "kvorum local", stop it ` +
       `or open its kvorum:// URL. If the directory was copied while it was open, close the original and copy it again${ifReused}`,
   );
+}
+
+function isOpenedByRelease07(directory: string): boolean {
+  try {
+    return 'holdPort' in (JSON.parse(readFileSync(path.join(directory, 'LOCK'), 'utf8')) as object);
+  } catch {
+    return false;
+  }
 }

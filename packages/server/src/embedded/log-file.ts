@@ -9,6 +9,8 @@ import path from 'node:path';
 import { Writable } from 'node:stream';
 import type { LogOutput } from '../adapters/logs/log-output.ts';
 
+const NAME = 'server.log';
+export const LOG_FILES = [NAME, `${NAME}.1`];
 const FILE_BYTES_MAX = 1024 * 1024;
 
 export class LogFile implements LogOutput {
@@ -22,7 +24,7 @@ export class LogFile implements LogOutput {
   #descriptor: number | undefined;
 
   constructor(directory: string) {
-    this.#file = path.join(directory, 'server.log');
+    this.#file = path.join(directory, NAME);
     this.stream.cork();
   }
 

@@ -1,30 +1,35 @@
 /**
  * `kvorum server embedded --data-dir DIR [--temporary]`: the server that `open` from `kvorum/local` starts. It is a
- * one-node cluster on loopback that runs for as long as somebody holds it. protocol.ts describes the exchange.
+ * one-node cluster without a port, which runs for as long as somebody holds it. embedded-protocol.ts in `common`
+ * describes the exchange.
  *
  * The directory is claimed before the rest of the server is loaded, so that a server that loses a race ends early.
  */
 import { rmSync, writeSync } from 'node:fs';
+import { Socket } from 'node:net';
 import { parseArgs } from 'node:util';
 import type { ErrorCode } from '@kvorum/common';
 import { InvalidSettings, KvorumError } from '@kvorum/common';
+import type { Ending, Report } from '@kvorum/common/internal';
+import { FIRST_HOLD_DESCRIPTOR, sendLine } from '@kvorum/common/internal';
 import { redirectLog } from '../adapters/logs/log-output.ts';
 import { DirectoryUnusable } from '../adapters/storage/data-directory.ts';
 import { CorruptRecord, UnknownFormat } from '../core/index.ts';
 import { embed } from '../embedding.ts';
 import { ignoreSignals, signalActions } from '../signals.ts';
 import { claimForEmbedding } from './claim.ts';
+import { Gate } from './gate.ts';
 import { Holds } from './holds.ts';
 import { LogFile } from './log-file.ts';
 import { checkIsOneNode } from './one-node.ts';
-import { portOrAny, readPorts } from './ports-file.ts';
-import type { Report } from './protocol.ts';
+import { makeDataPrivate } from './private-files.ts';
 import { Service } from './service.ts';
+import { SocketPort } from './socket-port.ts';
 
 /** The default would take a container's whole limit, which the application needs too. */
 const MEMORY = '256MiB';
 const NO_PERMISSION = ['EACCES', 'EPERM', 'EROFS'];
-/** PM2 and nodemon send these to all descendants of an application, whose shutdown handler still needs the server. */
+/** A process manager may send these to all processes of an application, whose shutdown handler needs the server. */
 const APPLICATION_SIGNALS = ['SIGINT', 'SIGUSR2'] as const;
 const STANDARD_OUTPUT = 1;
 const OPTIONS = { 'data-dir': { type: 'string' }, temporary: { type: 'boolean' } } as const;
@@ -50,39 +55,50 @@ async function prepare(given: string, isTemporary: boolean): Promise<void> {
   const stopIfReleased = (): void => {
     if (hasStarted && holds.areReleased) signalActions.stop('SIGTERM');
   };
-  const holds: Holds = new Holds(process.stdin, {
-    greeting: () => ({ directory: directory.path }),
-    grant: async (request) => (await serving).grant(request),
-    onReleased: stopIfReleased,
-  });
-  const holdPort = await holds.listen();
-  const directory = claimForEmbedding(given, { holdPort });
+  const holds = new Holds(firstHold(), stopIfReleased);
+  const directory = claimForEmbedding(given);
   process.on('exit', () => {
     directory.release();
     // While it is held, an opener starts the server again.
     if (isTemporary && holds.areReleased) rmSync(directory.path, { recursive: true, force: true, maxRetries: 3 });
   });
+  const gate = new Gate(directory.id, (socket, request) => {
+    // This opener waits until the process has ended, and then starts another.
+    if (request.type === 'hold' && !holds.add(socket)) sendLine(socket, { isEnding: true } satisfies Ending);
+    else void serving.then((service) => service.serve(socket, request));
+  });
+  await gate.open(directory.runFolder);
   await checkIsOneNode(directory.path);
+  makeDataPrivate(directory.path);
   report({ type: 'claimed' });
 
   // The starter stops reading the standard error.
   process.stderr.on('error', () => undefined);
   const log = new LogFile(directory.path);
   redirectLog(log);
-  const ports = readPorts(directory.path);
-  const port = await portOrAny(ports.port);
-  const flags = ['--data-dir', directory.path, '--port', String(port), '--cluster-size', '1', '--memory', MEMORY];
+  const port = new SocketPort();
+  const flags = ['--data-dir', directory.path, '--cluster-size', '1', '--memory', MEMORY, '--no-http-api'];
   process.argv = [...process.argv.slice(0, 2), ...flags];
   embed({
     directory,
+    port,
     onStarted: async (server) => {
       hasStarted = true;
       log.open();
       stopIfReleased();
-      onServing(await Service.start(server, directory.path, ports));
+      onServing(await Service.start(server, directory, (socket) => port.accept(socket)));
     },
     onFailure: ({ message }, cause) => reportFailure(message, cause),
   });
+}
+
+function firstHold(): Socket {
+  try {
+    return new Socket({ fd: FIRST_HOLD_DESCRIPTOR, readable: true, writable: false });
+  } catch (cause) {
+    const message = 'only open() of the same release starts an embedded server; after an upgrade, restart the program';
+    throw new KvorumError('unsupported-version', message, { cause });
+  }
 }
 
 function reportFailure(message: string, cause: unknown): void {

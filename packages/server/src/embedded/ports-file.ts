@@ -1,43 +1,46 @@
 /**
- * The file `PORTS`, from which an embedded server takes the ports of its previous run, and in which people find
- * them. Losing the file only changes the ports, so it is not synced.
+ * The file `PORTS`, which keeps the Redis port and its password from run to run, because Redis clients reconnect.
+ * Losing the file only changes both, so it is not synced.
  */
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import type { RedisLogin } from '@kvorum/common/internal';
+import { LOOPBACK } from '@kvorum/common/internal';
 import { claimPort } from '../adapters/http/port-claim.ts';
-import { LOOPBACK } from './holds.ts';
-
-export interface Ports {
-  readonly port?: number;
-  readonly redisPort?: number;
-}
+import { isOpenToOthers } from './private-files.ts';
 
 /** It holds JSON, but tools such as nodemon restart the application when a `.json` file changes. */
 const NAME = 'PORTS';
 
-/** A copy of a directory has no ports, because it may run beside the original. */
-export function readPorts(directory: string): Ports {
+interface Content {
+  readonly redisPort: number;
+  readonly redisPassword: string;
+  readonly directoryId: string;
+}
+
+/**
+ * Returns the login of the previous run, if it can be used again. A copy of a directory gets its own. So does a
+ * directory whose port is taken, because clients may have sent the password to the program there.
+ */
+export async function reusableLogin(directory: string, directoryId: string): Promise<RedisLogin | undefined> {
   try {
-    const text = readFileSync(path.join(directory, NAME), 'utf8');
-    const { directory: writtenIn, ...ports } = JSON.parse(text) as Ports & { readonly directory?: string };
-    return writtenIn === directory ? ports : {};
+    const file = path.join(directory, NAME);
+    const content = JSON.parse(readFileSync(file, 'utf8')) as Partial<Content>;
+    const { redisPort: port, redisPassword: password } = content;
+    if (content.directoryId !== directoryId || isOpenToOthers(statSync(file).mode)) return undefined;
+    if (typeof port !== 'number' || port === 0 || typeof password !== 'string' || password === '') return undefined;
+    await claimPort({ host: LOOPBACK, port });
+    return { port, password };
   } catch {
-    return {};
+    return undefined;
   }
 }
 
-export function writePorts(directory: string, ports: Ports): void {
+export function saveLogin(directory: string, directoryId: string, { port, password }: RedisLogin): void {
   const file = path.join(directory, NAME);
   const fresh = `${file}.new`;
-  writeFileSync(fresh, `${JSON.stringify({ ...ports, directory })}\n`, { mode: 0o600 });
+  const content: Content = { redisPort: port, redisPassword: password, directoryId };
+  rmSync(fresh, { force: true });
+  writeFileSync(fresh, `${JSON.stringify(content)}\n`, { mode: 0o600, flag: 'wx' });
   renameSync(fresh, file);
-}
-
-/** Returns the port if it is free, and otherwise 0, with which the system chooses one. */
-export async function portOrAny(port: number | undefined): Promise<number> {
-  if (!Number.isInteger(port) || !port) return 0;
-  return claimPort({ host: LOOPBACK, port }).then(
-    () => port,
-    () => 0,
-  );
 }

@@ -1,65 +1,104 @@
 /**
- * Grants the requests of openers: waits until the node serves, opens the Redis port when the first opener asks for it,
- * and records the ports.
+ * Serves the requests of openers: grants holds, opens the Redis port when the first opener asks for it, and hands
+ * connections to the node.
  *
- * State: the recorded ports, and the Redis port once it has been asked for.
+ * State: the Redis port once it has been asked for.
  */
+import { statSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import { isSameAddress, KvorumError } from '@kvorum/common';
+import type { Layout } from '@kvorum/common';
+import { clusterVersionOf, isSameAddress, KvorumError } from '@kvorum/common';
+import type { Grant, RedisLogin, Request } from '@kvorum/common/internal';
+import { EMBEDDED_ADDRESS, NETWORK_NAMESPACE_FILE, sendLine } from '@kvorum/common/internal';
+import { NEWEST_VERSION } from '../core/layout/cluster-version.ts';
 import type { EmbeddedServer } from '../embedding.ts';
-import type { Ports } from './ports-file.ts';
-import { portOrAny, writePorts } from './ports-file.ts';
-import type { Grant, Request } from './protocol.ts';
+import type { RedisPort } from '../redis-port.ts';
+import type { ClaimedDirectory } from './claim.ts';
+import { reusableLogin, saveLogin } from './ports-file.ts';
+import { isSameSecret, newSecret } from './secrets.ts';
 
 const LOOK_MS = 5;
 /** Half a minute. An election takes a fifth of a second, unless the disk is full. */
 const LOOKS_MAX = 6000;
 
+interface ServedRedis {
+  readonly port: RedisPort;
+  readonly login: RedisLogin;
+}
+
 export class Service {
   readonly #server: EmbeddedServer;
-  readonly #directory: string;
-  #ports: Ports;
-  #redisPort: Promise<number> | undefined;
+  readonly #directory: ClaimedDirectory;
+  readonly #onClient: (socket: Socket) => void;
+  #redis: Promise<ServedRedis> | undefined;
 
-  private constructor(server: EmbeddedServer, directory: string, ports: Ports) {
+  private constructor(server: EmbeddedServer, directory: ClaimedDirectory, onClient: (socket: Socket) => void) {
     this.#server = server;
     this.#directory = directory;
-    this.#ports = ports;
+    this.#onClient = onClient;
   }
 
-  /** Resolves once the layout has the server's address. The earlier address may belong to the original of a copy. */
-  static async start(server: EmbeddedServer, directory: string, ports: Ports): Promise<Service> {
-    const { node, address } = server;
-    const service = new Service(server, directory, ports);
-    service.#record({ port: address.port });
-    const isListed = (): boolean => node.layout?.nodes.some((each) => isSameAddress(each.address, address)) === true;
+  /** Resolves once the layout has the server's address. `kvorum server` may have given the node another one. */
+  static async start(
+    server: EmbeddedServer,
+    directory: ClaimedDirectory,
+    onClient: (socket: Socket) => void,
+  ): Promise<Service> {
+    const isListed = (): boolean =>
+      server.node.layout?.nodes.some(({ address }) => isSameAddress(address, EMBEDDED_ADDRESS)) === true;
     for (let looks = 0; !isListed(); looks += 1) {
       if (looks === LOOKS_MAX)
-        throw new KvorumError('timeout', `the server of ${directory} does not get ready; see server.log there`);
+        throw new KvorumError('timeout', `the server of ${directory.path} does not get ready; see server.log there`);
       await delay(LOOK_MS);
     }
-    return service;
+    return new Service(server, directory, onClient);
   }
 
-  async grant({ redis }: Request): Promise<Grant> {
-    const { node, address } = this.#server;
-    const grant = { clusterId: node.clusterId, port: address.port };
-    if (!redis) return grant;
-    this.#redisPort ??= this.#serveRedis();
-    return { ...grant, redisPort: await this.#redisPort };
+  async serve(socket: Socket, request: Request): Promise<void> {
+    switch (request.type) {
+      case 'hold':
+        return sendLine(socket, await this.#grant(request.redis));
+      case 'client':
+        return handOver(socket, this.#onClient);
+      case 'redis': {
+        const { port } = await this.#servedRedis();
+        return handOver(socket, () => port.accept(socket, (given) => isSameSecret(given, request.password)));
+      }
+      default:
+        socket.destroy();
+    }
   }
 
-  async #serveRedis(): Promise<number> {
-    const redisPort = await this.#server.serveRedis(await portOrAny(this.#ports.redisPort));
-    this.#record({ redisPort });
-    return redisPort;
+  async #grant(hasRedis: boolean): Promise<Grant> {
+    const { clusterId, layout } = this.#server.node;
+    const grant = { clusterId, isFinalized: clusterVersionOf(layout as Layout) === NEWEST_VERSION.number };
+    if (!hasRedis) return grant;
+    const { login } = await this.#servedRedis();
+    const network = statSync(NETWORK_NAMESPACE_FILE, { throwIfNoEntry: false })?.ino;
+    return { ...grant, redis: { ...login, network } };
   }
 
-  #record(change: Ports): void {
-    const ports = { ...this.#ports, ...change };
+  #servedRedis(): Promise<ServedRedis> {
+    this.#redis ??= this.#serveRedis();
+    return this.#redis;
+  }
+
+  async #serveRedis(): Promise<ServedRedis> {
+    const { path, id } = this.#directory;
+    const former = await reusableLogin(path, id);
+    const password = former?.password ?? newSecret();
+    const port = await this.#server.serveRedis(former?.port ?? 0, (given) => isSameSecret(given, password));
+    const login = { port: port.address.port, password };
     // An unchanged file is not rewritten, so that a directory on a full disk still opens.
-    if (ports.port === this.#ports.port && ports.redisPort === this.#ports.redisPort) return;
-    writePorts(this.#directory, ports);
-    this.#ports = ports;
+    if (former === undefined) saveLogin(path, id, login);
+    return { port, login };
   }
+}
+
+/** The opener waits for the answer, so no byte of the next protocol has been read yet. */
+function handOver(socket: Socket, accept: (socket: Socket) => void): void {
+  if (socket.destroyed || socket.readableEnded) return void socket.destroy();
+  sendLine(socket, {});
+  accept(socket);
 }

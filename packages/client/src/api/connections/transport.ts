@@ -25,7 +25,7 @@ export interface Transport {
 export type OpenTransport = (onTrouble: () => void, dialMsMax: number) => Transport;
 
 export function webSocketTransport(
-  options: Pick<WsDialerOptions, 'credentials' | 'localPort' | 'name' | 'keepAlive'>,
+  options: Pick<WsDialerOptions, 'credentials' | 'localPort' | 'name' | 'keepAlive' | 'openSocket'>,
 ): OpenTransport {
   const { connectTimeoutMs, tlsConnectTimeoutMs } = defaultClientTimings;
   return (onTrouble, dialMsMax) => {

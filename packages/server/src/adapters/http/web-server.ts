@@ -208,7 +208,7 @@ export async function listen(at: Address | PortClaim, handlers: WebHandlers): Pr
     });
   });
   await ('open' in at ? at.open(server) : startListening(server, at));
-  const { port } = server.address() as AddressInfo;
+  const { port } = 'open' in at ? at : (server.address() as AddressInfo);
   return {
     address: { host: at.host, port },
     get clientConnections() {

@@ -27,16 +27,15 @@ export function claimDirectory(directory: string): DataDirectory {
 }
 
 /**
- * Like {@link claimDirectory}, but Git ignores a directory that this call creates. The lock file also gets the fields
- * of `note`.
+ * Like {@link claimDirectory}, but Git ignores a directory that this call creates.
  *
  * @internal
  */
-export function claimIgnoredDirectory(directory: string, note?: object): DataDirectory & DirectoryLock {
-  return claim(directory, makeIgnoredDirectory, note);
+export function claimIgnoredDirectory(directory: string): DataDirectory & DirectoryLock {
+  return claim(directory, makeIgnoredDirectory);
 }
 
-function claim(directory: string, make: (directory: string) => void, note: object = {}): DataDirectory & DirectoryLock {
+function claim(directory: string, make: (directory: string) => void): DataDirectory & DirectoryLock {
   try {
     checkPath(directory);
     make(directory);
@@ -45,7 +44,7 @@ function claim(directory: string, make: (directory: string) => void, note: objec
     const unlockInSystem = lockInSystem(directory);
     try {
       checkRoom(directory);
-      const lock = lockDirectory(directory, note);
+      const lock = lockDirectory(directory);
       let isReleased = false;
       return {
         path: directory,

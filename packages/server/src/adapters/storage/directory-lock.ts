@@ -66,13 +66,12 @@ export function lockInSystem(directory: string): () => void {
   throw inUse(directory, isRunning(owner) ? `process ${owner.pid}` : OTHER_CONTAINER);
 }
 
-/** The lock file also gets the fields of `note`. */
-export function lockDirectory(directory: string, note: object): DirectoryLock {
+export function lockDirectory(directory: string): DirectoryLock {
   const lock = path.join(directory, 'LOCK');
   const startedAt = startOf(process.pid);
   // The socket listens before the lock file names it, so a live owner never looks dead.
   const runFolder = makingRoom(directory, () => RunFolder.create(directory));
-  const content = JSON.stringify({ pid: process.pid, startedAt, runFolder: runFolder.name, ...note } satisfies Owner);
+  const content = JSON.stringify({ pid: process.pid, startedAt, runFolder: runFolder.name } satisfies Owner);
   const release = (): void => {
     releaseLock(lock, content);
     runFolder.remove();

@@ -38,15 +38,17 @@ export class RunFolder {
     return path.basename(this.path);
   }
 
-  /** Returns false if the system or the file system cannot have this socket. */
-  listen(server: Server, name: string): boolean {
-    if (process.platform === 'win32') return false;
+  /** Returns the socket's path, or undefined if the system or the file system cannot have this socket. */
+  listen(server: Server, name: string): string | undefined {
+    if (process.platform === 'win32') return undefined;
     this.#descriptor ??= openSync(this.path, 'r');
     // Node.js binds a socket at once, but reports a failure later.
     server.on('error', () => undefined);
-    server.listen({ path: socketPath(this.path, this.#descriptor, name), exclusive: true });
-    if (server.listening) this.#servers.push(server);
-    return server.listening;
+    const socket = socketPath(this.path, this.#descriptor, name);
+    server.listen({ path: socket, exclusive: true });
+    if (!server.listening) return undefined;
+    this.#servers.push(server);
+    return socket;
   }
 
   /** Removes the folders that crashed processes have left. Only the owner of the directory may call this. */

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
-import { KvorumError } from '@kvorum/client';
+import { KvorumError } from '@kvorum/common';
 
 /** In these, `process.execPath` is not Node.js. */
 const OTHER_RUNTIMES = { electron: 'Electron', bun: 'Bun', deno: 'Deno', pkg: 'an executable of pkg' };
@@ -20,8 +20,8 @@ export function findServerProgram(): string {
   if (program !== undefined && existsSync(program)) return program;
   throw new KvorumError(
     'unsupported',
-    'open() cannot find the server in the package kvorum, probably because a bundler has moved this code; mark kvorum as ' +
-      `external (esbuild: --external:kvorum, Next.js: serverExternalPackages) and install it beside the bundle, or ${RUN_SERVER}`,
+    'cannot find the server in the package kvorum, which is not installed, or which a bundler has moved; install kvorum, and ' +
+      `mark it as external (esbuild: --external:kvorum, Next.js: serverExternalPackages), or ${RUN_SERVER}`,
   );
 }
 

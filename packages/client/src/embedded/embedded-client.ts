@@ -1,0 +1,52 @@
+/** Creates the client of a directory's server. Its connections have no TLS and no token. */
+import { EMBEDDED_ADDRESS } from '@kvorum/common/internal';
+import type { KeepAlive } from '../adapters/keep-alive.ts';
+import { cancelled, onAbort, throwIfAborted } from '../api/calls/bridge.ts';
+import type { Client, ConnectOptions } from '../api/client.ts';
+import { nameOf, settingsOf } from '../api/connect.ts';
+import type { OpenTransport } from '../api/connections/transport.ts';
+import { webSocketTransport } from '../api/connections/transport.ts';
+import { ClientContext } from '../api/context.ts';
+import { NetworkClient } from '../api/network-client.ts';
+import { checkSignal } from '../api/options/arguments.ts';
+import { wholeView } from '../api/view.ts';
+import type { EmbeddedServer } from './embedded-server.ts';
+
+/** Checks the options, and acquires the server. Closing the client releases the server. */
+export async function embeddedClient(
+  server: EmbeddedServer,
+  options: ConnectOptions,
+  keepAlive?: KeepAlive,
+): Promise<Client> {
+  const settings = settingsOf(options);
+  await acquire(server, checkSignal(options));
+  const openSocket = () => server.connect({ type: 'client' }, keepAlive !== undefined);
+  const transport = releasing(server, webSocketTransport({ name: nameOf(options), keepAlive, openSocket }));
+  return new NetworkClient(wholeView(new ClientContext({ servers: [EMBEDDED_ADDRESS], transport, ...settings })));
+}
+
+function acquire(server: EmbeddedServer, signal: AbortSignal | undefined): Promise<void> {
+  throwIfAborted(signal, 'opening');
+  return new Promise((resolve, reject) => {
+    const removeListener = onAbort(signal, () => {
+      void server.release();
+      reject(cancelled(signal, 'opening'));
+    });
+    server.acquire().finally(removeListener).then(resolve, reject);
+  });
+}
+
+/** Releases the server after the last connection. */
+function releasing(server: EmbeddedServer, openTransport: OpenTransport): OpenTransport {
+  return (onTrouble, dialMsMax) => {
+    const transport = openTransport(onTrouble, dialMsMax);
+    return {
+      ...transport,
+      closed: async (timeoutMs) => {
+        await transport.closed(timeoutMs);
+        const released = server.release();
+        if (timeoutMs !== 0) await released;
+      },
+    };
+  };
+}

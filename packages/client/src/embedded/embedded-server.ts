@@ -1,0 +1,127 @@
+/**
+ * One opener's view of a directory's server: it holds the server from `acquire` to `release`, and attaches again
+ * whenever the server dies.
+ *
+ * State: the latest hold. Invariants: at most one attach is in flight, and `release` waits for it; a restart never
+ * creates a store in place of one that was removed.
+ */
+import { rm } from 'node:fs/promises';
+import type { Socket } from 'node:net';
+import type { Request } from '@kvorum/common/internal';
+import { backgroundClock } from '../adapters/system-clock.ts';
+import { attach } from './attach.ts';
+import type { Directory } from './directory.ts';
+import { holdsStore } from './directory.ts';
+import { ask } from './endpoint.ts';
+import type { Hold } from './hold.ts';
+import { RedisAccess } from './redis-access.ts';
+
+/** The pause after a restart has failed, as on a full disk. */
+const RESTART_PAUSE_MS = 5000;
+
+export class EmbeddedServer {
+  readonly #directory: Directory;
+  readonly #redis: RedisAccess | undefined;
+  #hold: Hold | undefined;
+  #attaching: Promise<void> | undefined;
+  #cancelRestart: (() => void) | undefined;
+  #released: Promise<void> | undefined;
+  /** The latest warning of this outage, which is not repeated. */
+  #warning: string | undefined;
+
+  constructor(directory: Directory, redis: boolean) {
+    this.#directory = directory;
+    this.#redis = redis ? new RedisAccess((request) => this.connect(request, true)) : undefined;
+  }
+
+  get redisUrl(): string | undefined {
+    return this.#redis?.url;
+  }
+
+  get isFinalized(): boolean {
+    return this.#hold?.grant.isFinalized === true;
+  }
+
+  async acquire(): Promise<void> {
+    try {
+      this.#attaching = this.#attach().then((hold) => this.#keep(hold));
+      await this.#attaching;
+    } catch (error) {
+      await this.release();
+      throw error;
+    }
+  }
+
+  /** Opens a connection to the server that is held. Resolves with undefined while that server is down. */
+  async connect(request: Request, allowsExit: boolean): Promise<Socket | undefined> {
+    if (this.#hold === undefined) return undefined;
+    return (await ask(this.#hold.endpoint, request, { allowsExit }))?.socket;
+  }
+
+  /** Resolves once the server has ended, or serves only others. Never rejects. */
+  release(): Promise<void> {
+    this.#cancelRestart?.();
+    this.#released ??= this.#release();
+    return this.#released;
+  }
+
+  async #release(): Promise<void> {
+    await Promise.allSettled([this.#attaching]);
+    await this.#hold?.release();
+    this.#redis?.close();
+    if (!this.#directory.isTemporary) return;
+    // The server removes the directory too, unless it was killed.
+    await rm(this.#directory.path, { recursive: true, force: true, maxRetries: 3 }).catch(() => undefined);
+  }
+
+  #attach(): Promise<Hold> {
+    return attach(this.#directory, this.#redis !== undefined);
+  }
+
+  async #keep(hold: Hold): Promise<void> {
+    const { redis } = hold.grant;
+    try {
+      if (redis !== undefined) await this.#redis?.follow(redis);
+    } catch (error) {
+      await hold.release();
+      throw error;
+    }
+    this.#hold = hold;
+    this.#warning = undefined;
+    void hold.closed.then(() => this.#restart(hold.grant.clusterId));
+  }
+
+  #restart(clusterId: string): void {
+    if (this.#released !== undefined) return;
+    this.#attaching = this.#attachAgain(clusterId).catch(({ message }: Error) => {
+      this.#warn(`has stopped, and cannot be started again yet: ${message}`);
+      if (this.#released !== undefined) return;
+      this.#cancelRestart = backgroundClock.setTimer(RESTART_PAUSE_MS, () => this.#restart(clusterId));
+    });
+  }
+
+  async #attachAgain(clusterId: string): Promise<void> {
+    const gone =
+      'has stopped, because its data was removed or replaced; close this client, and open the directory again';
+    if (!holdsStore(this.#directory.path)) return this.#warn(gone);
+    const hold = await this.#attach();
+    if (hold.grant.clusterId !== clusterId) {
+      await hold.release();
+      return this.#warn(gone);
+    }
+    const formerUrl = this.redisUrl;
+    await this.#keep(hold);
+    // The URL has a password, which must not reach a log.
+    if (this.redisUrl !== formerUrl)
+      this.#warn('was restarted, but another program has its Redis port; connect Redis clients to the new redisUrl');
+  }
+
+  #warn(what: string): void {
+    if (what === this.#warning) return;
+    this.#warning = what;
+    process.emitWarning(`the server of ${this.#directory.path} ${what}`, {
+      type: 'KvorumWarning',
+      code: 'KVORUM_EMBEDDED_SERVER',
+    });
+  }
+}

@@ -1,0 +1,27 @@
+/** Opens a directory for an application, for `open` of `kvorum/local`. */
+import { KeepAlive } from '../adapters/keep-alive.ts';
+import { callError } from '../api/calls/call-error.ts';
+import type { Client, ConnectOptions } from '../api/client.ts';
+import type { Directory } from './directory.ts';
+import { embeddedClient } from './embedded-client.ts';
+import { EmbeddedServer } from './embedded-server.ts';
+
+/** A directory is finalized only once, and the timeout of the application's calls may be too short for that. */
+const FINALIZE_TIMEOUT_MS = 30_000;
+
+/** With `redis`, the client has the property `redisUrl`. */
+export async function openDirectory(directory: Directory, redis: boolean, options: ConnectOptions): Promise<Client> {
+  const server = new EmbeddedServer(directory, redis);
+  const { signal } = options;
+  let client: Client | undefined;
+  try {
+    client = await embeddedClient(server, options, new KeepAlive());
+    await client.ready({ signal });
+    // The only node runs this release, so an upgrade is complete.
+    if (!server.isFinalized) await client.cluster.finalize({ signal, timeoutMs: FINALIZE_TIMEOUT_MS });
+  } catch (error) {
+    await client?.close();
+    throw callError(error, 'open');
+  }
+  return redis ? Object.defineProperty(client, 'redisUrl', { get: () => server.redisUrl, enumerable: true }) : client;
+}

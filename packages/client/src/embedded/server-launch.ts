@@ -1,0 +1,123 @@
+/**
+ * One start of an embedded server's process. The process has its own session, so that Ctrl-C does not reach it, and it
+ * may outlive its starter.
+ */
+import type { ChildProcessByStdio } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import type { Readable } from 'node:stream';
+import { KvorumError } from '@kvorum/common';
+import type { Report } from '@kvorum/common/internal';
+import { FIRST_HOLD_DESCRIPTOR } from '@kvorum/common/internal';
+import type { Directory } from './directory.ts';
+import { findServerProgram } from './server-program.ts';
+
+/** The variables that configure the application, its Node.js and its tools. Windows ignores the case of names. */
+const APPLICATION_VARIABLE = /^(?:KVORUM_|NODE_|UV_|WATCH_REPORT_DEPENDENCIES$)/i;
+const LAST_OUTPUT_LENGTH = 1000;
+const SHELL = '/bin/sh';
+const NODE_LAUNCHER = `
+  const [program, ...args] = process.argv.slice(1);
+  const options = { stdio: ['ignore', 1, 2, ${FIRST_HOLD_DESCRIPTOR}], detached: true, windowsHide: true };
+  require('node:child_process').spawn(program, args, options).unref();`;
+
+export class ServerLaunch {
+  readonly #directory: string;
+  readonly #child: ChildProcessByStdio<null, Readable, Readable>;
+  /** Resolves with how the server ended. */
+  readonly #ended: Promise<string>;
+  /** Resolves once the server has sent a report. */
+  readonly #reported: Promise<void>;
+  #reports = '';
+  #lastOutput = '';
+
+  constructor({ path: directory, isTemporary, user }: Directory) {
+    const flags = ['--data-dir', directory, ...(isTemporary ? ['--temporary'] : [])];
+    const [program = '', ...args] = [...launcher(), process.execPath, findServerProgram(), 'embedded', ...flags];
+    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !APPLICATION_VARIABLE.test(name)));
+    // The application's working directory may be removed while the server runs.
+    const cwd = path.parse(process.execPath).root;
+    const options = { cwd, env, detached: true, windowsHide: true, ...user };
+    const child = spawn(program, args, { ...options, stdio: ['ignore', 'pipe', 'pipe', 'pipe'] });
+    this.#directory = directory;
+    this.#child = child as ChildProcessByStdio<null, Readable, Readable>;
+    this.#ended = new Promise((resolve) => {
+      child.on('error', ({ message }) => resolve(`could not be started (${message})`));
+      // The server has inherited the launcher's streams, so they close only when both have exited.
+      child.on('close', () => resolve('has exited'));
+    });
+    // A process that lacks file descriptors gets a child without streams.
+    if (child.pid === undefined) throw this.#error(`could not be started with ${program}`);
+    for (const stream of child.stdio) stream?.on('error', () => undefined);
+    this.#reported = new Promise((resolve) => {
+      this.#child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
+        this.#reports += chunk;
+        if (chunk.includes('\n')) resolve();
+      });
+    });
+    this.#child.stderr.setEncoding('utf8').on('data', (chunk: string) => {
+      this.#lastOutput = (this.#lastOutput + chunk).slice(-LAST_OUTPUT_LENGTH);
+    });
+  }
+
+  /** Resolves with whether the server has locked the directory. */
+  async hasClaimed(): Promise<boolean> {
+    await Promise.race([this.#reported, this.#ended]);
+    return this.#reportOf('claimed') !== undefined;
+  }
+
+  /** Ends the hold that the server has inherited. */
+  release(): void {
+    this.#child.stdio[FIRST_HOLD_DESCRIPTOR]?.destroy();
+  }
+
+  /** Stops listening to a server that serves, so that it does not keep this process alive. */
+  detach(): void {
+    this.#child.stdout.destroy();
+    this.#child.stderr.destroy();
+    this.#child.unref();
+  }
+
+  /** Waits until a server that has granted nothing has ended, and returns why. */
+  async failure(): Promise<KvorumError> {
+    const how = await this.#ended;
+    const report = this.#reportOf('failed');
+    if (report?.type === 'failed') return new KvorumError(report.code, report.message);
+    const output = this.#lastOutput.trim();
+    return this.#error(output === '' ? how : `${how} after it wrote ${JSON.stringify(output)}`);
+  }
+
+  #reportOf(type: Report['type']): Report | undefined {
+    return this.#reports
+      .split('\n')
+      .map(parseReport)
+      .find((report) => report?.type === type);
+  }
+
+  #error(what: string): KvorumError {
+    return new KvorumError(
+      'unavailable',
+      `the server of ${this.#directory} ${what}; check the machine's memory and limits, and that kvorum is installed completely`,
+    );
+  }
+}
+
+/**
+ * The command of a process that starts the server and exits at once. A process manager such as PM2 kills all
+ * descendants of a worker, and other workers may share the server. A shell starts much faster than Node.js.
+ */
+function launcher(): string[] {
+  // The first process of a container would adopt the server, and Node.js reaps only the children that it has started.
+  if (process.pid === 1) return [];
+  const hasShell = process.platform !== 'win32' && existsSync(SHELL);
+  return hasShell ? [SHELL, '-c', '"$@" &', 'sh'] : [process.execPath, '-e', NODE_LAUNCHER];
+}
+
+function parseReport(line: string): Report | undefined {
+  try {
+    return JSON.parse(line) as Report;
+  } catch {
+    return undefined;
+  }
+}
