@@ -46,7 +46,7 @@ export interface SessionOptions {
   /** The first line above the prompt. */
   readonly welcome?: string;
   /** The link that the command `dashboard` prints. */
-  readonly dashboard?: string;
+  readonly dashboard?: string | undefined;
   /** The words that begin a command which repeats a write. @internal */
   readonly program?: readonly string[];
   /** The prefix that confines the commands. @internal */

@@ -3,7 +3,6 @@
  */
 import { CommanderError } from 'commander';
 import type { Client } from '@kvorum/client';
-import { createRootClient } from '@kvorum/client/internal';
 import { inTermsOfFlags } from '@kvorum/common/internal';
 import { hideTokenFromProcessList } from './arguments/connection-flags.ts';
 import { ClaimableOutput } from './output/claimable-output.ts';
@@ -16,6 +15,7 @@ import { parseInvocation } from './program.ts';
 import { Session } from './session/session.ts';
 import { withSpinner } from './output/spinner.ts';
 import { guardStandardOutput } from './process/standard-streams.ts';
+import { targetClient } from './target-client.ts';
 import { isTerminal } from './text/style.ts';
 import { hideRedisPassword } from './arguments/redis-url.ts';
 import { ValueSource } from './input/value-source.ts';
@@ -67,7 +67,8 @@ export async function main(argv: readonly string[]): Promise<number> {
   const name = invocation.name ?? defaultName;
   let client: Client;
   try {
-    client = createRootClient(target, { name, localPort, timeoutMs, giveUpRefusedMs, after, ...security });
+    const { signal } = stop;
+    client = await targetClient(target, { name, localPort, timeoutMs, giveUpRefusedMs, after, signal, ...security });
   } catch (error) {
     process.stderr.write(`error: ${inTermsOfFlags((error as Error).message)}\n`);
     return exitStatus.usage;
@@ -103,8 +104,9 @@ function programWords({ shellWords }: Invocation): string[] {
   return [...launcher, 'kvorum', 'client', ...shellWords];
 }
 
-/** Every node serves the dashboard on its own port, with TLS if the client uses TLS. */
-function dashboardLink({ servers, isTls }: Invocation): string {
+/** Every node serves the dashboard on its own port, with TLS if the client uses TLS. A directory has none. */
+function dashboardLink({ target, servers, isTls }: Invocation): string | undefined {
+  if (target.directory !== undefined) return undefined;
   return `${isTls ? 'https' : 'http'}://${servers[0]}/ui/`;
 }
 

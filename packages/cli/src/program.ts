@@ -78,13 +78,17 @@ URLs: kvorum://HOST[:PORT][,HOST...][/NAMESPACE] is plaintext, and kvorums://TOK
 ca=FILE and timeout=DURATION. A flag overrides the same setting of the URL. With a namespace, keys and lock names are
 relative to it, and commands that act on the whole cluster, such as backup and restore, are refused.
 
-Environment: KVORUM_URL is the URL to use without -s; unlike an argument, it keeps a token out of process lists.
+Directories: a path that begins with "." or "/" names a directory that open() has made, whether or not a program has it
+open. No command creates a store.
+
+Environment: KVORUM_URL is the URL or directory to use without -s; unlike an argument, it keeps a token out of process lists.
 KVORUM_CA_FILE and KVORUM_TOKEN_FILE name the CA and the token if no flag or URL does. KVORUM_HISTFILE names the file of
 the prompt's history (default ~/.kvorum_history, empty for none); NO_COLOR turns colours off.
 
 Examples (in a checkout: npx kvorum client ...):
   kvorum client put city Stockholm
   kvorum client -s 10.0.0.1:45678,10.0.0.2:45678 get city
+  kvorum client -s ./data backup data.kvorum
   KVORUM_URL=kvorum://db1,db2/shop kvorum client get city
   kvorum client --ca-file certs/ca.crt --token-file app.token get city
   kvorum client -e "put a 1; cas a 1 2; get a"
@@ -106,7 +110,7 @@ export function parseInvocation(argv: readonly string[]): Invocation {
     .option(
       '-s, --server <HOST:PORT>',
       help(
-        'address of any node of the cluster, or a URL; repeat the flag or use commas to give several addresses; ' +
+        'address of any node of the cluster, a URL, or a directory such as ./data; repeat the flag or use commas to give several addresses; ' +
           'the port defaults to 45678; wss://HOST:PORT requires TLS',
         `$KVORUM_URL or ${DEFAULT_SERVER}`,
         '-s 10.0.0.1:45678',

@@ -1,5 +1,6 @@
 /** The command line with a connection URL: its flags, its namespace and its token. */
 import path from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { createClient, KvorumError } from '@kvorum/client';
 import { clientAdvice } from '@kvorum/common/internal';
@@ -28,6 +29,29 @@ describe('the flags', () => {
     vi.stubEnv('KVORUM_TOKEN_FILE', 'overridden.token');
     expect(connectionOf({}).shellWords).toEqual(['-s', '"$KVORUM_URL"']);
     expect(connectionOf({ tokenFile: '/t' }).shellWords.join(' ')).toBe('-s kvorums://db:45678/shop/ --token-file /t');
+  });
+});
+
+describe('a directory', () => {
+  it.each(['./data', '../a,b', '/srv/data', '.data'])('is named by -s %s', (text) => {
+    expect(connectionOf({ server: [text] }).target.directory).toBe(path.resolve(text));
+  });
+
+  it.each(['./data', 'data', 'var/data', pathToFileURL('data').href])('is named by KVORUM_URL=%s', (text) => {
+    vi.stubEnv('KVORUM_URL', text);
+    expect(connectionOf({}).target.directory).toBe(path.resolve(text.startsWith('file:') ? 'data' : text));
+    expect(connectionOf({ server: ['data'] }).servers).toEqual(['data:45678']);
+    expect(() => createClient()).toThrow(
+      'cannot open the directory that KVORUM_URL names; pass the directory to open()',
+    );
+  });
+
+  it('cannot be combined with a server', () => {
+    expect(() => connectionOf({ server: ['a:1', './data'] })).toThrow('cannot be combined');
+  });
+
+  it.skipIf(process.platform === 'win32')('is repeated in a hint with its absolute path', () => {
+    expect(connectionOf({ server: ['/srv/../my data'] }).shellWords).toEqual(['-s', "'/my data'"]);
   });
 });
 

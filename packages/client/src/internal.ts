@@ -50,7 +50,9 @@ export { eventFlagsIn, type SavedSettings, settingsBlocks } from './core/backup-
 export { ageOf, hasExpired, ttlAfter } from './api/backup/restored-ttls.ts';
 export { countUserKeys, keyCounts, ON_SUMMARY, type Summary, type SummaryOptions } from './api/backup/summary.ts';
 export { connectAllowingExit } from './api/connect.ts';
+export { isFileUrl, looksLikeAddress, pathOfFileUrl } from './api/options/directory-path.ts';
 export type { Directory } from './embedded/directory.ts';
 export { openDirectory } from './embedded/open-directory.ts';
+export { visitDirectory } from './embedded/visit-directory.ts';
 export { refuseUnknownOptions } from './api/options/unknown-options.ts';
 export { backgroundClock, delay } from './adapters/system-clock.ts';

@@ -34,7 +34,7 @@ const URL_IN_SHELL = process.platform === 'win32' ? `"%${URL_VARIABLE}%"` : `"$$
 /** Throws `bad-request` for a malformed address or URL. */
 export function connectionOf(flags: ConnectionFlags): Connection {
   const target = resolveTarget(flags.server, process.env);
-  const { source, url, seeds } = target;
+  const { source, url, seeds, directory } = target;
   const servers = seeds.map(({ address }) => formatAddress(address));
   const files = filesOf(flags, target);
   const fileWords = Object.entries({
@@ -43,7 +43,7 @@ export function connectionOf(flags: ConnectionFlags): Connection {
     '--security-dir': files.securityDir,
   }).flatMap(([flag, file]) => (file === undefined ? [] : [flag, quoteForShell(file)]));
   const serverWord =
-    url === undefined ? quoteForShell((flags.server ?? servers).join(',')) : urlWord(flags, url, source);
+    url === undefined ? quoteForShell(directory ?? (flags.server ?? servers).join(',')) : urlWord(flags, url, source);
   return {
     target,
     servers,

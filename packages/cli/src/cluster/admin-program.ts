@@ -5,7 +5,6 @@
 import { Command, CommanderError } from 'commander';
 import type { Client } from '@kvorum/client';
 import { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS } from '@kvorum/client';
-import { createRootClient } from '@kvorum/client/internal';
 import { ownClientNames } from '@kvorum/common/internal';
 import type { ClusterAction } from './run-command.ts';
 import { runClusterCommand } from './run-command.ts';
@@ -19,6 +18,7 @@ import { connectionOf, hideTokenFromProcessList } from '../arguments/connection-
 import { addSecurityFlags } from '../arguments/security-flags.ts';
 import { explainError } from '../explain-error.ts';
 import { namespaceRefusal } from '../namespace-refusal.ts';
+import { targetClient } from '../target-client.ts';
 
 interface Flags extends ConnectionFlags {
   readonly json?: boolean;
@@ -41,7 +41,7 @@ export async function runAdminProgram(definition: AdminProgram, argv: readonly s
     .description(definition.description)
     .option(
       '-s, --server <HOST:PORT>',
-      `any node of the cluster; repeatable; or a URL without a namespace, as in "kvorum client --help" (default: $KVORUM_URL or ${DEFAULT_SERVER})`,
+      `any node of the cluster; repeatable; or a directory or a URL without a namespace, as in "kvorum client --help" (default: $KVORUM_URL or ${DEFAULT_SERVER})`,
       collectServers,
     )
     .option('--json', 'print the result or the error as one JSON object')
@@ -79,7 +79,7 @@ async function inProcess(
   let client: Client;
   try {
     connection = connectionOf(flags);
-    client = clientOf(name, connection);
+    client = await clientOf(name, connection);
   } catch (error) {
     const shown = explainError(error, undefined, []);
     if (shown === undefined) throw error;
@@ -104,8 +104,8 @@ async function inProcess(
   }
 }
 
-function clientOf(program: string, { target, timeoutMs, security }: Connection): Client {
+function clientOf(program: string, { target, timeoutMs, security }: Connection): Promise<Client> {
   const namespace = target.url?.namespace;
   if (namespace !== undefined) throw namespaceRefusal(`"${program}"`, namespace);
-  return createRootClient(target, { name: ownClientNames.admin, timeoutMs, ...security });
+  return targetClient(target, { name: ownClientNames.admin, timeoutMs, ...security });
 }

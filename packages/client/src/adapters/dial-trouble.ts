@@ -1,4 +1,5 @@
 /** Turns a failure to reach a server into a readable explanation. */
+import type { KvorumError } from '@kvorum/common';
 import { CLIENT_SUBPROTOCOL, clientProtocols } from '@kvorum/common';
 import type { Symptom } from '@kvorum/common/internal';
 import { hasPhrase, inTermsOfOptions, readPhrase } from '@kvorum/common/internal';
@@ -15,6 +16,8 @@ export interface DialTrouble {
   readonly isTlsFailure?: true;
   /** True if the server was asked to relay the connection, and cannot reach the target node. */
   readonly targetIsDown?: true;
+  /** The error for the caller, if no attempt can succeed. @internal */
+  readonly failure?: KvorumError;
   /** @internal */
   readonly symptom?: Symptom | undefined;
 }

@@ -22,7 +22,7 @@ import { isDefaultAddress } from './options/risky-options.ts';
 import { parseToken } from './options/session-token.ts';
 import { DEFAULT_SERVER, parseSeed } from './options/seeds.ts';
 import type { Target } from './options/target.ts';
-import { resolveTarget } from './options/target.ts';
+import { resolveTarget, URL_VARIABLE } from './options/target.ts';
 import { variableNotes } from './variable-notes.ts';
 import { dialerTransport, webSocketTransport } from './connections/transport.ts';
 import { refuseRiskyOptions } from './options/unknown-options.ts';
@@ -195,6 +195,13 @@ function serversOf(first: unknown, { servers }: ConnectOptions): unknown {
 
 function newClient(given: Arguments): Client {
   const target = resolveTarget(given.servers, process.env);
+  if (target.directory !== undefined) {
+    const origin = target.source === 'variable' ? URL_VARIABLE : 'its argument';
+    throw badRequest(
+      `${given.method}() cannot open the directory that ${origin} names; pass the directory to open() from kvorum/local, ` +
+        'or name a server as kvorum://HOST:PORT',
+    );
+  }
   const client = rootClientOf(target, given);
   return target.url?.namespace === undefined ? client : client.owningNamespace(target.url.namespace);
 }

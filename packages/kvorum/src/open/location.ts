@@ -3,21 +3,16 @@
  * which the application would seem to work. No message repeats the argument, which may hold a token.
  */
 import { randomUUID } from 'node:crypto';
-import { isIPv4 } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { KvorumError } from '@kvorum/client';
 import type { Directory } from '@kvorum/client/internal';
-import { isConnectionUrl } from '@kvorum/client/internal';
+import { isConnectionUrl, isFileUrl, looksLikeAddress, pathOfFileUrl } from '@kvorum/client/internal';
 
 export type Location = (Directory & { readonly type: 'directory' }) | { readonly type: 'url'; readonly url: string };
 
 /** The other schemes that `connect` takes. */
 const SERVER_URL = /^(?:wss?|https?):\/\//i;
-const WINDOWS_DRIVE = /^[a-z]:(?:[\\/]|$)/i;
-/** A connection URL that has lost its colon, or that was joined to a path. */
-const MANGLED_URL = /^kvorums?\/\/|[\\/]kvorums?:[\\/]/i;
 /** What a template string makes of an unset variable. */
 const UNSET_IN_TEMPLATE = /^(?:undefined|null)(?:[\\/]|$)/;
 const SET_VARIABLE = 'set the variable that it comes from, or pass a directory such as "./data"';
@@ -33,22 +28,14 @@ export function parseLocation(given: unknown): Location {
   if (typeof text !== 'string')
     throw refusal('neither a string nor a URL', 'pass a directory or a kvorum:// URL, and then the options');
   if (isConnectionUrl(text) || SERVER_URL.test(text)) return { type: 'url', url: text };
-  return directoryAt(checkPath(/^file:/i.test(text) ? pathOfFileUrl(text) : text), false);
+  const directory = isFileUrl(text) ? pathOfFileUrl(text) : text;
+  if (directory === undefined)
+    throw refusal('a file: URL that names no absolute path', 'write file:///PATH, or pass the path itself');
+  return directoryAt(checkPath(directory), false);
 }
 
 function directoryAt(directory: string, isTemporary: boolean): Location {
   return { type: 'directory', path: path.resolve(directory), isTemporary };
-}
-
-function pathOfFileUrl(url: string): string {
-  const invalid = refusal('a file: URL that names no absolute path', 'write file:///PATH, or pass the path itself');
-  // `URL` would read "file:data" as "/data".
-  if (!/^file:\//i.test(url)) throw invalid;
-  try {
-    return fileURLToPath(url);
-  } catch {
-    throw invalid;
-  }
 }
 
 function checkPath(text: string): string {
@@ -63,13 +50,6 @@ function checkPath(text: string): string {
     );
   }
   return text;
-}
-
-function looksLikeAddress(text: string): boolean {
-  if (MANGLED_URL.test(text)) return true;
-  const [first = ''] = text.split(/[\\/]/);
-  if (process.platform === 'win32' && WINDOWS_DRIVE.test(text)) return false;
-  return /[:@]/.test(first) || first.split(',').some((host) => host === 'localhost' || isIPv4(host));
 }
 
 function refusal(what: string, remedy: string): KvorumError {

@@ -1,6 +1,16 @@
 /** The life of an embedded server: who shares it, and what it survives. */
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import type { Socket } from 'node:net';
 import { createConnection, createServer } from 'node:net';
 import path from 'node:path';
@@ -191,7 +201,7 @@ describe.runIf(isLinux)('sharing', () => {
     expect(serversIn(directory)).toEqual([]);
   });
 
-  test("the server is no child of its starter, whose descendants a process manager kills", async () => {
+  test('the server is no child of its starter, whose descendants a process manager kills', async () => {
     const { bench, directory } = setUp();
     await openIn(bench, directory);
     const parentOf = (pid: number) => Number(/PPid:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);

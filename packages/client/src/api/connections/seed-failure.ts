@@ -16,6 +16,8 @@ export function lastingFailure(
 ): KvorumError | undefined {
   const troubles = seeds.flatMap((seed) => troubleAt(seed) ?? []);
   if (troubles.length < seeds.length) return undefined;
+  const failure = troubles.find((trouble) => trouble.failure)?.failure;
+  if (failure !== undefined) return failure;
   const each = seeds.map((seed, at) => `${formatAddress(seed)}: ${troubles[at]?.reason}`).join('; ');
   if (troubles.every(({ otherVersion }) => otherVersion))
     return new KvorumError('unsupported-version', `${each}; use a client from the same release as the servers`);

@@ -1,0 +1,62 @@
+/**
+ * Gives Kvorum's commands a client of a directory. Unlike `open`, this never creates a store, and never finalizes one,
+ * so the application's release can still open it.
+ */
+import { statSync } from 'node:fs';
+import { KvorumError } from '@kvorum/common';
+import { EMBEDDED_ADDRESS, hideTokens } from '@kvorum/common/internal';
+import type { Client, ConnectOptions } from '../api/client.ts';
+import { settingsOf } from '../api/connect.ts';
+import type { OpenTransport } from '../api/connections/transport.ts';
+import { webSocketTransport } from '../api/connections/transport.ts';
+import { ClientContext } from '../api/context.ts';
+import { NetworkClient } from '../api/network-client.ts';
+import { badRequest } from '../api/options/arguments.ts';
+import { wholeView } from '../api/view.ts';
+import type { Directory } from './directory.ts';
+import { holdsStore, recordsOf } from './directory.ts';
+import { embeddedClient } from './embedded-client.ts';
+import { EmbeddedServer } from './embedded-server.ts';
+
+/**
+ * If the directory cannot be served, the client's calls fail with the cause, as they do for a server that is down. So a
+ * command that needs no store still runs.
+ */
+export async function visitDirectory(path: string, options: ConnectOptions): Promise<Client> {
+  const settings = settingsOf(options);
+  try {
+    return await embeddedClient(new EmbeddedServer(existingDirectory(path), false), options);
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    const context = new ClientContext({ servers: [EMBEDDED_ADDRESS], transport: failingWith(error), ...settings });
+    return new NetworkClient(wholeView(context));
+  }
+}
+
+function existingDirectory(path: string): Directory {
+  const shown = hideTokens(path);
+  try {
+    if (holdsStore(path)) return { path, isTemporary: false, user: userOfServer(path) };
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    throw badRequest(`${shown} cannot be read (${code}); run the command as the user who owns that directory`);
+  }
+  throw badRequest(
+    `${shown} holds no store, and no command creates one; name the directory that your program passes to open(), ` +
+      'or a server as kvorum://HOST:PORT',
+  );
+}
+
+/** A server that runs as root would lock the application out, and leave files that the application cannot read. */
+function userOfServer(path: string): Directory['user'] {
+  const { uid, gid } = statSync(recordsOf(path));
+  return process.getuid?.() === 0 && uid !== 0 ? { uid, gid } : undefined;
+}
+
+function failingWith(failure: KvorumError): OpenTransport {
+  const openTransport = webSocketTransport({ openSocket: () => Promise.resolve(undefined) });
+  return (onTrouble, dialMsMax) => ({
+    ...openTransport(onTrouble, dialMsMax),
+    trouble: () => ({ reason: failure.detail, refused: true, failure }),
+  });
+}
