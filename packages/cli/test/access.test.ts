@@ -43,6 +43,12 @@ describe('kvorum token', () => {
     expect(streams.err).toContain('for keys that start with "a');
   });
 
+  it('passes --allow-overlap on', async () => {
+    const { create, run } = await setUp();
+    await run((each) => createToken(each, 'app', { role: 'reader', allowOverlap: true }));
+    expect(create.mock.calls[0][0]).toMatchObject({ allowOverlap: true });
+  });
+
   it('writes the secret to a private file, and creates no token if the file exists', async () => {
     const { streams, create, createInto } = await setUp();
     const file = path.join(temporaryDirectory(), 'app.token');

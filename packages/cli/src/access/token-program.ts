@@ -62,6 +62,7 @@ function addCommands(program: Command, run: RunAction): void {
       'limit a reader or writer to keys with this prefix; repeatable; \\xHH is a byte (default: all keys)',
       (text, before: Uint8Array[] = []) => [...before, shellWord(text).bytes],
     )
+    .option('--allow-overlap', 'allow a prefix that ends in a letter or a digit; user1 then also grants user12')
     .option(
       '--expires <WHEN>',
       'a duration such as 12h or 90d, or a date such as 2030-01-31 (default: never)',
@@ -98,6 +99,7 @@ function addCommands(program: Command, run: RunAction): void {
 interface CreateFlags {
   readonly role: Role;
   readonly prefix?: readonly Uint8Array[];
+  readonly allowOverlap?: boolean;
   readonly expires?: number;
   readonly url?: boolean;
   readonly output?: string;
@@ -105,10 +107,13 @@ interface CreateFlags {
 
 export async function createToken(context: ClusterCommandContext, name: string, flags: CreateFlags): Promise<Report> {
   const { client, output, isJson, signal } = context;
-  const { role, prefix: prefixes, expires: expiresAtMs } = flags;
+  const { role, prefix: prefixes, allowOverlap, expires: expiresAtMs } = flags;
   const file = flags.output === '-' ? undefined : flags.output;
   if (file !== undefined && exists(file)) throw new UsageError(`${file} exists already; name a new file`);
-  const { token, ...info } = await client.tokens.create({ name, role, prefixes, expiresAtMs }, { signal });
+  const { token, ...info } = await client.tokens.create(
+    { name, role, prefixes, allowOverlap, expiresAtMs },
+    { signal },
+  );
   const withdraw = async (fault: string): Promise<never> => {
     await client.tokens.revoke(name).catch((cause: unknown) => {
       throw new KvorumError('outcome-unknown', `${fault}; run "kvorum token revoke ${name}"`, { cause });

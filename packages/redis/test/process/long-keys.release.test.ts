@@ -126,7 +126,12 @@ it("a token's prefix and a quota apply to a long key and its pages", async () =>
   const { cluster, ports } = await formRedisCluster(testBench(), 1, { mode: 'secured', partitions: 2 });
   const admin = await cluster.connectWith(cluster.security.adminToken);
   await admin.cluster.setQuota('...', { bytes: 30_000 });
-  const { token } = await admin.tokens.create({ name: 'app', role: 'writer', prefixes: [long('@a1').slice(0, -1)] });
+  const { token } = await admin.tokens.create({
+    name: 'app',
+    role: 'writer',
+    prefixes: [long('@a1').slice(0, -1)],
+    allowOverlap: true,
+  });
   const socket = connect({ host: '127.0.0.1', port: ports[0], ca: cluster.security.read('ca.crt') });
   await once(socket, 'secureConnect');
   using redis = new RespClient(socket);

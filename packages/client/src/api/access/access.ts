@@ -15,6 +15,11 @@ export interface TokenRequest {
    * Limits a reader or writer to the keys that start with one of these. An empty list is an error. Default: all keys.
    */
   readonly prefixes?: readonly (string | Uint8Array)[] | undefined;
+  /**
+   * If true, a prefix may end in a letter or a digit. A token for `user1` then also allows the keys of `user12`.
+   * Default: false.
+   */
+  readonly allowOverlap?: boolean | undefined;
   /** When the token expires, in milliseconds since the Unix epoch. Default: never. */
   readonly expiresAtMs?: number | undefined;
 }

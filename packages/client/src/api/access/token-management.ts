@@ -3,18 +3,26 @@
  *
  * Invariant: a token's secret never leaves the process; only its hash is sent.
  */
+import { isUtf8 } from 'node:buffer';
 import type { TokenInfo } from '@kvorum/common';
-import { isTokenName, limits, tokenProblem } from '@kvorum/common';
-import { badArgument, badRequest, describe, valueBytes } from '../options/arguments.ts';
+import { decodeUtf8, isTokenName, limits, tokenProblem } from '@kvorum/common';
+import { badArgument, badRequest, checkFlag, describe, valueBytes } from '../options/arguments.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 import { submitAccess } from '../cluster/submit.ts';
 import type { ClusterContext } from '../cluster/survey.ts';
+import { lacksSeparator } from '../options/key-scope.ts';
 import { generateToken, hideTokens } from '../options/secret.ts';
 import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../options/unknown-options.ts';
 import type { EnforceResult, TokenRequest, Tokens } from './access.ts';
 import { awaitEnforced, awaitSpread } from './await-spread.ts';
 
-const FIELDS: readonly string[] = ['name', 'role', 'prefixes', 'expiresAtMs'] satisfies (keyof TokenRequest)[];
+const FIELDS: readonly string[] = [
+  'name',
+  'role',
+  'prefixes',
+  'allowOverlap',
+  'expiresAtMs',
+] satisfies (keyof TokenRequest)[];
 
 export function tokenManagement(contextOf: (options: ClusterOptions) => Promise<ClusterContext>): Tokens {
   return {
@@ -62,7 +70,7 @@ function checkGrant(request: unknown): Omit<TokenInfo, 'createdAtMs'> {
   // Ignoring a misspelled restriction would grant more than the caller intends.
   const unknown = Object.keys(request).find((field) => !FIELDS.includes(field));
   if (unknown !== undefined) throw badRequest(`a token has no field "${unknown}"; its fields are ${FIELDS.join(', ')}`);
-  const { name, role, prefixes, expiresAtMs } = request as TokenRequest;
+  const { name, role, prefixes, allowOverlap, expiresAtMs } = request as TokenRequest;
   checkName(name);
   const isList: boolean = prefixes === undefined || Array.isArray(prefixes);
   if (!isList) throw badArgument('prefixes must be an array', prefixes);
@@ -77,9 +85,21 @@ function checkGrant(request: unknown): Omit<TokenInfo, 'createdAtMs'> {
   };
   const problem = tokenProblem(grant, limits.keyBytesMax);
   if (problem !== undefined) throw badRequest(problem);
+  if (checkFlag('allowOverlap', allowOverlap) !== true) grant.prefixes.forEach(checkSeparator);
   if (expiresAtMs !== undefined && expiresAtMs <= Date.now())
     throw badRequest(`the expiry ${new Date(expiresAtMs).toISOString()} is in the past`);
   return grant;
+}
+
+/** Refuses a prefix that would also grant the keys of a tenant with a longer name. A binary prefix has no words. */
+function checkSeparator(prefix: Uint8Array): void {
+  const text = isUtf8(prefix) ? decodeUtf8(prefix) : '';
+  if (lacksSeparator(text))
+    throw badArgument(
+      'a prefix that ends in a letter or a digit grants longer names too, as "user1" grants "user12"; ' +
+        'end it with a separator such as "/", or pass --allow-overlap (allowOverlap: true)',
+      text,
+    );
 }
 
 /** Validates a token's name. Names are logged, so a secret must never be accepted as one. */
