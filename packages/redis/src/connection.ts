@@ -23,6 +23,7 @@ import {
   STALL_MS_MAX,
 } from './limits.ts';
 import { Outbox } from './outbox.ts';
+import type { Recipient } from './reply-room.ts';
 import { ReplyError } from './resp/reply.ts';
 import type { Received } from './resp/request-parser.ts';
 import { bytesOf, RequestParser } from './resp/request-parser.ts';
@@ -37,7 +38,7 @@ const STEPS_MAX = 512;
 /** The input below which a connection is never paused for the sake of others. */
 const SMALL_INPUT_BYTES = 16 * 1024;
 
-export class Connection implements Holder, Outlet {
+export class Connection implements Holder, Outlet, Recipient {
   readonly #socket: Socket;
   readonly #session: Session;
   readonly #outbox: Outbox;
@@ -106,6 +107,10 @@ export class Connection implements Holder, Outlet {
     return this.#outbox.bytes;
   }
 
+  get progressMs(): number {
+    return this.#outbox.progressMs;
+  }
+
   /** Sends text that answers no command. Returns false if the client must read before it gets more. */
   push(text: string): boolean {
     const socket = this.#socket;
@@ -159,6 +164,7 @@ export class Connection implements Holder, Outlet {
     if (!this.#isWorking || !this.#slot.has('large')) this.#slot.end();
     this.#dropCommands();
     this.#outbox.clear();
+    this.#session.shared.replyRoom.record(this, 0);
     this.#session.shared.remove(this);
     // A job that is running needs the caller's client.
     if (!this.#isWorking) this.#session.close();
@@ -234,7 +240,9 @@ export class Connection implements Holder, Outlet {
   #account(): void {
     const session = this.#session;
     const largeBytes = this.#slot.has('large') ? this.#inputBytes() + session.multi.heldBytes : 0;
-    const heldBytes = this.#inputBytes() + session.heldBytes + this.#outbox.bytes - largeBytes;
+    const replyBytes = this.#outbox.heldBytes;
+    const heldBytes = this.#inputBytes() + session.heldBytes + replyBytes - largeBytes;
+    session.shared.replyRoom.record(this, replyBytes);
     if (session.account !== undefined) session.account.heldBytes = heldBytes;
     session.shared.hold(this, heldBytes);
   }

@@ -22,6 +22,7 @@ import type { CommandAnswerer } from './execution/transaction/store.ts';
 import { Store } from './execution/transaction/store.ts';
 import { largeLimits, ordinaryLimits, PLAIN_BYTES_MIN, REQUEST_BYTES_MAX } from './limits.ts';
 import { RedisMetrics } from './redis-metrics.ts';
+import { ReplyRoom } from './reply-room.ts';
 import type { RunningJob } from './services/orphaned-jobs.ts';
 import type { GatewayNode } from './services/cluster/own-cluster.ts';
 import { Services } from './services/services.ts';
@@ -91,6 +92,7 @@ export class Shared {
   readonly longInputGate: Gate;
   readonly hasLongSlots: boolean;
   readonly large: LargeRequests;
+  readonly replyRoom: ReplyRoom;
   readonly #pool: ClientPool;
   readonly #runners: Runners;
   readonly #executors = new WeakMap<Client, Executor>();
@@ -113,7 +115,8 @@ export class Shared {
     this.waitMs = settings.timings.redisWaitMs;
     const { redisResultBytesMax } = settings.limits;
     this.services = new Services(node, settings, onError, sentinelName);
-    this.#budget = new ReadBudget(redisResultBytesMax);
+    this.replyRoom = new ReplyRoom(settings);
+    this.#budget = new ReadBudget(redisResultBytesMax, this.replyRoom);
     this.#residents = new Residents(redisResultBytesMax);
     this.inputGate = new Gate(Math.max(1, Math.floor(this.crowdedBytes / REQUEST_BYTES_MAX)), 'large commands');
     const longSlots = Math.floor((LONG_SHARE * this.limits.redisBufferedBytesMax) / PLAIN_BYTES_MIN);

@@ -46,7 +46,11 @@ export class Gate {
   }
 
   /** Runs `work` in a slot. Rejects with `busy` if it gets none within `waitMs`. */
-  async run<Result>(account: ClientAccount, waitMs: number, work: () => Result | Promise<Result>): Promise<Result> {
+  async run<Result>(
+    account: Pick<ClientAccount, 'holder' | 'onRefused'>,
+    waitMs: number,
+    work: () => Result | Promise<Result>,
+  ): Promise<Result> {
     let slot: Slot | undefined;
     let timer: NodeJS.Timeout | undefined;
     try {

@@ -145,7 +145,8 @@ export class Executor {
       // The pop must be queued before the batch releases its keys.
       await nextTurn();
     } catch (cause) {
-      await this.#retryOrFail(jobs, steps, cause);
+      // An `await` would retain the error while the jobs wait again, and through its stack all that the attempt has read.
+      return this.#retryOrFail(jobs, steps, cause);
     }
   }
 

@@ -68,7 +68,8 @@ export class LargeRequests {
       if (sharesThread) await this.#closing;
       else await this.#endThreads();
       if (this.#isClosed) throw new KvorumError('busy', 'the node is shutting down');
-      const store = new Store(client, account, new ReadBudget(limits.resultBytesMax), services, answerCommand);
+      const budget = new ReadBudget(limits.resultBytesMax, host.store.budget.room);
+      const store = new Store(client, account, budget, services, answerCommand);
       this.#runners ??= new Runners(this.#startThread, limits);
       const runners = this.#runners;
       services.cluster.announceLargeRequest();

@@ -18,24 +18,25 @@ import type { Reply } from '../../resp/reply.ts';
 import { error, fromBytes, OK, toBytes } from '../../resp/reply.ts';
 import { failAfterDeleting, isOverQuota } from '../failures.ts';
 import type { TransactionHost } from '../transaction/attempt.ts';
+import type { Store } from '../transaction/store.ts';
 import type { LargeRequests } from './large-requests.ts';
 
 /**
  * A command as one call of the client. Its arguments have stored keys instead of names. Resolves with undefined if it
  * has changed nothing, and a transaction must give the reply. May throw a `ReplyError`.
  */
-type NativeCall = (client: Client, args: Arguments) => Promise<Reply | undefined>;
+type NativeCall = (store: Store, args: Arguments) => Promise<Reply | undefined>;
 
 type Host = TransactionHost & { readonly large: LargeRequests };
 
 const nativeCalls = new Map<string, NativeCall>([
   ['get', get],
   ['set', set],
-  ['del', remove],
-  ['unlink', remove],
+  ['del', removeKeys],
+  ['unlink', removeKeys],
   ...Object.entries(deltas).map(([name, deltaOf]): [string, NativeCall] => [
     name,
-    async (client, args) => add(client, args[0], deltaOf(args)),
+    async ({ client }, args) => add(client, args[0], deltaOf(args)),
   ]),
 ]);
 
@@ -52,16 +53,16 @@ export function callNatively(host: Host, request: Request): Promise<Reply | unde
   if (request.writes) {
     for (const key of request.keys) host.residents.drop(key);
   }
-  if (call === remove) {
+  if (call === removeKeys) {
     // An invalid name has no key.
     if (request.keys.length !== words.length - 1) return undefined;
-    return request.keys.length > 1 ? removeMany(host, request) : remove(store.client, request.keys);
+    return request.keys.length > 1 ? removeMany(host, request) : removeKeys(store, request.keys);
   }
   const wordsWithStoredKey = words.with(1, request.keys[0] as string);
-  return call(store.client, argumentsOf(wordsWithStoredKey));
+  return call(store, argumentsOf(wordsWithStoredKey));
 }
 
-function set(client: Client, [key, value]: Arguments): Promise<Reply | undefined> {
+function set({ client }: Store, [key, value]: Arguments): Promise<Reply | undefined> {
   return client.put(toBytes(key), toBytes(encodeValue(value))).then(
     () => OK,
     (cause: unknown) => {
@@ -72,9 +73,14 @@ function set(client: Client, [key, value]: Arguments): Promise<Reply | undefined
   );
 }
 
-async function get(client: Client, [key]: Arguments): Promise<Reply | undefined> {
-  const found = await client.get(toBytes(key));
+function removeKeys({ client }: Store, keys: readonly string[]): Promise<number> {
+  return remove(client, keys);
+}
+
+async function get({ parts, budget }: Store, [key]: Arguments): Promise<Reply | undefined> {
+  const { found } = await parts.read(toBytes(key), false);
   if (found === undefined) return null;
+  if (!budget.takeReply(found.value.length)) return undefined;
   const stored = fromBytes(found.value);
   if (decodeLink(stored) !== undefined) return undefined;
   const value = decodeValue(stored);

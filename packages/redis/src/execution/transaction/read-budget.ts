@@ -1,7 +1,8 @@
 /**
- * Bounds the values that the running transactions of a gateway hold. A value's size is unknown until it arrives, so a
- * large transaction that exceeds the budget drops what it has read, and starts again alone. The slot for running alone
- * is shared fairly among access tokens.
+ * Bounds the values and replies that the running transactions of a gateway hold. A value's size is unknown until it
+ * arrives. So a large transaction that exceeds the budget, or finds no room for its reply, drops what it has read. It
+ * starts again alone, once there is room. The slot for running alone is shared fairly among access tokens, and within a
+ * token among the bursts in which its transactions have arrived.
  *
  * State: the bytes that are held, and the transactions that wait.
  */
@@ -9,23 +10,33 @@ import { Gate } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { RESULT_BYTES_MAX } from '../../limits.ts';
+import type { ReplyRoom } from '../../reply-room.ts';
 import { checkResultBytes } from '../../resp/encode-reply.ts';
 
-/** Reports the size of the reads so far. If it throws, the work must end with that error, and must not have written. */
+/**
+ * Reports the size of the reads so far, or of the replies. If it throws, the work must end with that error, and must not
+ * have written.
+ */
 export type Hold = (bytes: number) => void;
+
+type Work<Result> = (hold: Hold) => Promise<Result>;
 
 /** `readsAtOnce` at the default budget. */
 const READS_AT_ONCE = 512;
 const SMALL_BYTES_MAX = 64 * 1024;
+/** The transactions that begin to wait within this time form a burst. A later one does not wait for all of them. */
+const BURST_MS = 1000;
 const EXCEEDED = new KvorumError('busy', 'large requests of other connections keep this node busy');
 
 export class ReadBudget {
   readonly bytesMax: number;
+  readonly room: ReplyRoom | undefined;
   readonly #gate = new Gate(1, 'large requests');
   #heldBytes = 0;
 
   /** `bytesMax` bounds all transactions together, and also the one that starts again alone. */
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, room?: ReplyRoom) {
+    this.room = room;
     this.bytesMax = bytesMax;
   }
 
@@ -37,24 +48,61 @@ export class ReadBudget {
     return Math.ceil(READS_AT_ONCE * Math.min(1, this.bytesMax / RESULT_BYTES_MAX));
   }
 
+  /** Counts a reply that needs no transaction. Returns false if it must be dropped instead. */
+  takeReply(bytes: number): boolean {
+    if (bytes <= SMALL_BYTES_MAX) return true;
+    if (this.room?.admits(this.#heldBytes + bytes) === false) return false;
+    this.room?.expect(bytes);
+    return true;
+  }
+
   /** Runs the work within the budget. Rejects with `busy` if the work has to wait beyond `deadlineMs`. */
-  run<Result>(account: ClientAccount, deadlineMs: number, work: (hold: Hold) => Promise<Result>): Promise<Result> {
-    return this.#runWithin(this.bytesMax, work).catch((cause: unknown) => {
+  run<Result>(account: ClientAccount, deadlineMs: number, work: Work<Result>): Promise<Result> {
+    let neededBytes = 0;
+    const fits = (bytes: number): boolean => {
+      neededBytes = bytes;
+      return this.#heldBytes <= this.bytesMax && this.room?.admits(this.#heldBytes) !== false;
+    };
+    return this.#runWithin(fits, work).catch((cause: unknown) => {
       if (cause !== EXCEEDED) throw cause;
-      return this.#gate.run(account, deadlineMs - performance.now(), () => this.#runWithin(Infinity, work));
+      const nowMs = performance.now();
+      const holder = [...account.holder, String(Math.floor(nowMs / BURST_MS))];
+      const waiter = { holder, onRefused: account.onRefused.bind(account) };
+      return this.#gate.run(waiter, deadlineMs - nowMs, () => this.#runAlone(neededBytes, deadlineMs, work));
     });
   }
 
-  async #runWithin<Result>(bytesMax: number, work: (hold: Hold) => Promise<Result>): Promise<Result> {
+  /** The work may need more than is known so far. Each wait is for at least twice as much, so it restarts seldom. */
+  async #runAlone<Result>(knownBytes: number, deadlineMs: number, work: Work<Result>): Promise<Result> {
+    let neededBytes = knownBytes;
+    const fits = (bytes: number): boolean => {
+      if (this.room?.fits(this.#heldBytes) !== false) return true;
+      neededBytes = Math.min(Math.max(bytes, 2 * neededBytes), this.bytesMax);
+      return false;
+    };
+    for (;;) {
+      await this.room?.wait(this.#heldBytes + neededBytes, deadlineMs);
+      try {
+        return await this.#runWithin(fits, work);
+      } catch (cause) {
+        if (cause !== EXCEEDED) throw cause;
+      }
+    }
+  }
+
+  /** `fits` is asked whenever large work grows. */
+  async #runWithin<Result>(fits: (bytes: number) => boolean, work: Work<Result>): Promise<Result> {
     let ownBytes = 0;
     try {
-      return await work((bytes) => {
+      const result = await work((bytes) => {
         if (bytes <= ownBytes) return;
         checkResultBytes(bytes, this.bytesMax);
         this.#heldBytes += bytes - ownBytes;
         ownBytes = bytes;
-        if (ownBytes > SMALL_BYTES_MAX && this.#heldBytes > bytesMax) throw EXCEEDED;
+        if (ownBytes > SMALL_BYTES_MAX && !fits(ownBytes)) throw EXCEEDED;
       });
+      if (ownBytes > SMALL_BYTES_MAX) this.room?.expect(ownBytes);
+      return result;
     } finally {
       this.#heldBytes -= ownBytes;
       // Reads that are still in flight no longer count against the budget.

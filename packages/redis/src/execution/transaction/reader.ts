@@ -11,7 +11,7 @@ import type { Stored } from '../../data/draft-host.ts';
 import { FOREIGN_HEAD } from '../../data/draft-host.ts';
 import { parseItems } from '../../data/items.ts';
 import { isPageOrMessage, isReadAhead, KEPT_PREFIXES, parseQuery, queryOf } from '../../data/names.ts';
-import { headKeyOf, smallPagesOf, STAMP_BYTES } from '../../data/pages.ts';
+import { headKeyOf, PAGE_BYTES, smallPagesOf, STAMP_BYTES } from '../../data/pages.ts';
 import { decodeLink } from '../../data/value.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
 import type { Tables } from '../../services/pubsub/subscriber-counts.ts';
@@ -33,6 +33,7 @@ const GUESS_WAIT_MS = 20;
 const GUESS_SHARE = 1 / 2;
 const MANY_KEYS = 4096;
 const HEAD_PREFIX = headKeyOf('');
+const PAGE_QUERY = queryOf('page', '');
 const CHUNK_QUERY = queryOf('chunk', '');
 
 /** The result of a failed validation. */
@@ -108,7 +109,7 @@ export class Reader {
    * effect.
    */
   async load(needs: readonly string[], guesses: readonly string[] = []): Promise<void> {
-    this.#holdChunks(needs);
+    this.#holdInAdvance(needs);
     const needed = this.#readInRounds(needs, (need) => this.#require(need));
     // A script that asks for one TTL is likely to ask for more.
     if (needs.some((need) => parseQuery(need)?.[0] === 'ttl')) {
@@ -187,15 +188,26 @@ export class Reader {
     return !reads.every(({ group }) => confirmed.has(group));
   }
 
-  /** Charges chunks to the budget before they are read, because their size is known. */
-  #holdChunks(needs: readonly string[]): void {
+  /** Charges the replies of a run to the budget. They can exceed the reads, as with a cached page or a script. */
+  holdReplies(replies: readonly string[]): void {
     let bytes = 0;
+    for (const reply of replies) bytes += reply.length;
+    this.#hold(Math.min(bytes, this.#store.budget.bytesMax));
+  }
+
+  /** Charges chunks and pages to the budget before they are read. The estimate for pages refuses no request. */
+  #holdInAdvance(needs: readonly string[]): void {
+    let chunkBytes = 0;
+    let pageBytes = 0;
     for (const need of needs) {
-      if (need.startsWith(CHUNK_QUERY) && !this.values.has(need)) bytes += CHUNK_BYTES;
+      if (need.startsWith(CHUNK_QUERY) && !this.values.has(need)) chunkBytes += CHUNK_BYTES;
+      else if (need.startsWith(PAGE_QUERY) && !this.values.has(need)) pageBytes += PAGE_BYTES;
     }
-    if (bytes === 0) return;
-    this.needsChunks = true;
-    this.#hold(this.#bytes + bytes);
+    if (chunkBytes > 0) {
+      this.needsChunks = true;
+      this.#hold(this.#bytes + chunkBytes);
+    }
+    if (pageBytes > 0) this.#hold(Math.min(this.#bytes + pageBytes, this.#store.budget.bytesMax));
   }
 
   async #readInRounds(needs: readonly string[], read: (need: string) => Promise<void> | undefined): Promise<void> {
