@@ -142,6 +142,7 @@ export { viewGroups } from './api/cluster/group-views.ts';
 export type { NodeAnswer } from './api/cluster/survey.ts';
 export { askNode } from './api/cluster/survey.ts';
 export type { CallTrace } from './api/calls/tracing.ts';
+export { IncompleteRestoreError, type RestoreOmission } from './api/backup/omissions.ts';
 export { type BackupSource, type BackupSummary, verifyBackup } from './api/backup/verify-backup.ts';
 export type { Difference, Verification } from './api/backup/verify.ts';
 export type { FinalizeResult } from './api/cluster/cluster.ts';

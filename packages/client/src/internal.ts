@@ -33,7 +33,7 @@ export { momentOf } from './api/history/moment.ts';
 export { type ConnectionUrl, formatConnectionUrl, isConnectionUrl } from './api/options/connection-url.ts';
 export { resolveTarget, type Target, URL_VARIABLE } from './api/options/target.ts';
 export { type Risk, riskOf } from './api/options/risky-options.ts';
-export { IncompleteRestore, missingPagesText } from './api/backup/missing-pages.ts';
+export { missingPagesText } from './api/backup/missing-pages.ts';
 export { openBackup, savedEntriesOf } from './api/backup/open-backup.ts';
 export type { BackupFacts } from './api/backup/check-backup.ts';
 export type { BackupEntry } from './api/backup/backup-file.ts';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { verifyBackup } from '@kvorum/client';
+import { IncompleteRestoreError, verifyBackup } from '@kvorum/client';
 import { isHidden, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { objectsOf, start } from '@kvorum/test-support/cli/cluster-session';
@@ -91,6 +91,32 @@ it('a refused restore sets nothing, and the history stays off in a restored clus
   const [{ settings }] = objectsOf((await start(['restore', file], { client: target.client, json: true }).done).out);
   expect(settings).toEqual(['history off']);
   expect(await changesOf(target.client)).toEqual([]);
+});
+
+it('a restore that omits tokens ends with status 3 or an error, unless it was asked to', async () => {
+  const { client, restore } = await startRig();
+  const file = fixturePath('backup-3.kvorum');
+  const read = () => Readable.from([readFileSync(file)]);
+  const empty = async () => expect(await client.deletePrefix('', { all: true })).toMatchObject({ deleted: 2 });
+  expect(await run(client, 'restore', file)).toEqual({
+    status: 3,
+    out: expect.stringMatching(/^2 keys, .*, but the restore is incomplete \(tokens\)\n$/),
+    err: expect.stringMatching(/^.*not secured.*--no-tokens.*\n$/),
+  });
+  await empty();
+  expect(await restore(file, '--no-tokens')).toMatchObject({ status: 0 });
+  await empty();
+  const error = await client.restore(read).catch((thrown) => thrown);
+  expect(error).toBeInstanceOf(IncompleteRestoreError);
+  expect(error.omissions).toMatchObject([{ part: 'tokens', code: 'unsupported' }]);
+  await empty();
+  expect(await client.restore(read, { onTokens: vi.fn() })).toBe(3);
+});
+
+it('--no-settings leaves the settings alone', async () => {
+  const { client, restore } = await startRig();
+  expect(await restore(FIXTURE, '--no-settings')).toMatchObject({ status: 0, err: '' });
+  expect(await client.cluster.setHistory({})).toMatchObject({ exclude: [] });
 });
 
 it('a backup of a cluster with the default settings has no section for them', async () => {

@@ -49,8 +49,8 @@ export async function addBackup(
   const { pruned, hasFailed } = await pruneExpired(series, settings, context, (error) =>
     warn('some old backups were not pruned', error),
   );
-  const status = hasFailed ? exitStatus.unknown : exitStatus.done;
-  return { name, report: { ...run.report(series.place.locate(name), pruned), status, hasWritten: true } };
+  const report = { ...run.report(series.place.locate(name), pruned), hasWritten: true };
+  return { name, report: hasFailed ? { ...report, status: exitStatus.unknown } : report };
 }
 
 /** A run without --keep deletes nothing. */

@@ -6,10 +6,10 @@ import type { KvorumError } from '@kvorum/common';
 import { tokenCounts, tokenNotices } from '../access/token-report.ts';
 import type { CommandContext } from '../command.ts';
 import type { Report } from '../output/report.ts';
-import { ok } from '../output/report.ts';
 import { counted } from '../text/counted.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import { encrypted } from './age/streams.ts';
+import { outcomeOf } from './outcome.ts';
 import type { Schedule } from './retention.ts';
 
 export interface BackupSettings extends Schedule {
@@ -92,19 +92,21 @@ export class BackupRun {
     const pruning = pruned ? `; pruned ${counted(pruned, 'backup')}` : '';
     // The JSON of a snapshot on standard output must stay alone on standard error, where programs parse it.
     const isJsonOnly = this.#context.isJson && this.#kind === 'snapshot';
+    const json = {
+      command: 'backup',
+      file,
+      ...keyCounts(this.#keys, userKeys),
+      bytes: this.#bytes,
+      kind: this.#kind,
+      tokens: this.#tokens,
+      pruned,
+      warning: isJsonOnly ? warning : undefined,
+    };
+    const isIncomplete = this.#summary?.isDuringRestore === true || this.#summary?.warning !== undefined;
+    const other = isIncomplete ? 'the backup is incomplete' : undefined;
     return {
-      json: {
-        command: 'backup',
-        file,
-        ...keyCounts(this.#keys, userKeys),
-        bytes: this.#bytes,
-        kind: this.#kind,
-        tokens: this.#tokens,
-        pruned,
-        warning: isJsonOnly ? warning : undefined,
-      },
+      ...outcomeOf(this.#context, json, `${contents} ${place}${pruning}`, { other }),
       warning: isJsonOnly ? undefined : warning,
-      lines: [ok(this.#context.output, `${contents} ${place}${pruning}`)],
       notices: tokenNotices(this.#tokens),
     };
   }

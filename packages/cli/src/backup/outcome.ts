@@ -1,4 +1,4 @@
-/** What `restore` and `verify` report about a backup. */
+/** What `backup`, `restore` and `verify` report about a backup. */
 import type { BackupKind } from '@kvorum/client';
 import { missingPagesText } from '@kvorum/client/internal';
 import type { CommandContext } from '../command.ts';
@@ -13,17 +13,21 @@ export const KINDS: Readonly<Record<BackupKind, string>> = {
   'per-partition': 'a per-partition backup',
 };
 
-/** Builds the report about a backup file. `missing` has the keys whose links have no pages in the file. */
-export function outcomeOf(
-  { output }: CommandContext,
-  json: object,
-  line: string,
-  missing?: readonly Uint8Array[],
-): Report {
-  if (missing === undefined) return { json, lines: [ok(output, line)] };
+/** What a backup or a restore lacks. */
+export interface Gaps {
+  /** The keys whose links have no pages in the file. */
+  readonly missing?: readonly Uint8Array[] | undefined;
+  /** Says in a few words that something else is missing. */
+  readonly other?: string | undefined;
+}
+
+/** Builds the report about a backup file. */
+export function outcomeOf({ output }: CommandContext, json: object, line: string, { missing, other }: Gaps): Report {
+  const gap = missing === undefined ? other : escapeControls(missingPagesText(missing));
+  if (gap === undefined) return { json, lines: [ok(output, line)] };
   return {
-    json: { ...json, missing: missing.map((key) => bytesToJson('key', key)) },
-    lines: [`${line}, but ${escapeControls(missingPagesText(missing))}`],
+    json: { ...json, isIncomplete: true, missing: missing?.map((key) => bytesToJson('key', key)) },
+    lines: [`${line}, but ${gap}`],
     status: exitStatus.mismatch,
   };
 }

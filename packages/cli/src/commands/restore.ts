@@ -1,7 +1,8 @@
 /** The command `restore`. */
 import type { BackupKind, TokenReport } from '@kvorum/client';
+import { IncompleteRestoreError } from '@kvorum/client';
 import type { Summary } from '@kvorum/client/internal';
-import { IncompleteRestore, keyCounts, ON_SUMMARY } from '@kvorum/client/internal';
+import { keyCounts, ON_SUMMARY } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { SavedTextDecoder, UnsupportedEncoding } from '@kvorum/common/internal';
 import { tokenCounts, tokenNotices } from '../access/token-report.ts';
@@ -12,6 +13,7 @@ import type { CommandContext } from '../command.ts';
 import { defineCommand } from '../command.ts';
 import { ownDetail } from '../explain-error.ts';
 import type { Report } from '../output/report.ts';
+import { escapeControls } from '../text/terminal-text.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
 import { asPartialWrite } from '../process/partial-write.ts';
@@ -31,6 +33,8 @@ export const restore = defineCommand({
   arguments: [{ name: 'FILE', kind: 'text' }],
   flags: [
     { name: '--no-tokens', summary: "ignore the backup's tokens and revocations" },
+    { name: '--no-quotas', summary: "ignore the backup's quotas" },
+    { name: '--no-settings', summary: "ignore the backup's settings" },
     { name: '--restart-ttls', summary: 'count TTLs from now, which revives the expired keys' },
     { name: '--ttls-from-backup', summary: 'count TTLs from the backup and omit the expired keys; the default' },
     ...sourceFlags,
@@ -40,8 +44,8 @@ export const restore = defineCommand({
   details: [
     'A whole restore needs an empty cluster, of any size and number of partitions. Nothing is written unless the',
     'whole file is intact. Key versions continue above the old ones.',
-    'An admin’s restore sets the saved history and keyspace events, where the cluster has the defaults. It merges the',
-    'backup’s tokens into a secured cluster: a token that either side has revoked is revoked, even its own.',
+    'An admin’s restore sets the quotas, and the saved history and keyspace events unless you have changed them. It merges',
+    'the tokens into a secured cluster: one that either side has revoked is revoked. Exit status 3 if it omits any of these.',
     'With --prefix or --database, it previews the differences and restores those keys into a live cluster. It skips',
     'keys that change after the preview, and then exits with status 3.',
     'FILE may also be a folder or s3://BUCKET/PATH, of which it takes the latest backup.',
@@ -62,6 +66,10 @@ export const restore = defineCommand({
 interface RestoreCommand extends Source {
   /** Present for --no-tokens. */
   readonly tokens?: false;
+  /** Present for --no-quotas. */
+  readonly quotas?: false;
+  /** Present for --no-settings. */
+  readonly settings?: false;
   /** Present for --restart-ttls. */
   readonly restartTtls?: true;
   /** Present for a partial restore, which prints as it goes. */
@@ -77,12 +85,14 @@ function parseRestore(given: Given, file: Word): RestoreCommand {
     ...parseSource(given, file),
     ...(part && { part, mode: 'foreground' }),
     ...(given.flags.has('--no-tokens') && { tokens: false }),
+    ...(given.flags.has('--no-quotas') && { quotas: false }),
+    ...(given.flags.has('--no-settings') && { settings: false }),
     ...(given.flags.has('--restart-ttls') && { restartTtls: true }),
   };
 }
 
 async function restoreBackup(command: RestoreCommand, context: CommandContext): Promise<Report> {
-  const { tokens, restartTtls } = command;
+  const { tokens, quotas, settings, restartTtls } = command;
   let { file } = command;
   const { client, timeoutMs, signal } = context;
   const name = file === '-' ? 'standard input' : file;
@@ -100,6 +110,9 @@ async function restoreBackup(command: RestoreCommand, context: CommandContext): 
   const onSummary = (reported: Summary): void => {
     summary = reported;
     context.print({ warning: summary.warning });
+    for (const { part, message } of summary.omissions ?? [])
+      // The report itself names the missing keys.
+      if (part !== 'keys' && part !== 'collections') context.print({ warning: escapeControls(message) });
   };
   let start: Uint8Array = new Uint8Array();
   async function* sampled(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
@@ -113,32 +126,51 @@ async function restoreBackup(command: RestoreCommand, context: CommandContext): 
       throw isSecondPass ? asPartialWrite(error, `cannot read ${name}`) : error;
     }
   }
-  const reportOf = (keys: number, missing?: readonly Uint8Array[]): Report => {
-    const { userKeys, expired, settings } = summary ?? { userKeys: keys };
+  const reportOf = (): Report => {
+    const { keys = 0, userKeys = 0, expired, missing, omissions = [], settings: restored } = summary ?? {};
+    const parts = omissions.map(({ part }) => part);
     const origin = kind ? `, from ${KINDS[kind]}` : '';
     const omitted = expired ? `; ${counted(expired, 'key')} had expired` : '';
-    const settingsNotices = settings?.length ? [`restored the settings: ${settings.join(', ')}`] : [];
+    const settingsNotices = restored?.length ? [`restored the settings: ${restored.join(', ')}`] : [];
+    const hasWarnedOfTokens = report?.status === 'omitted' && parts.includes('tokens');
     return {
       ...(warning !== undefined && { warning }),
-      notices: [...settingsNotices, ...tokenNotices(report)],
+      notices: [...settingsNotices, ...(hasWarnedOfTokens ? [] : tokenNotices(report))],
       hasWritten: true,
       ...outcomeOf(
         context,
-        { command: 'restore', file, ...keyCounts(keys, userKeys), expired, kind, tokens: report, settings },
+        {
+          command: 'restore',
+          file,
+          ...keyCounts(keys, userKeys),
+          expired,
+          kind,
+          tokens: report,
+          settings: restored,
+          omitted: parts.length > 0 ? parts : undefined,
+        },
         `${counted(userKeys, 'key')}${tokenCounts(report)}${origin}${omitted}`,
-        missing,
+        { missing, other: parts.length > 0 ? `the restore is incomplete (${parts.join(', ')})` : undefined },
       ),
     };
   };
   try {
-    const keys = await withBackup(command, context, (read, chosen) => {
+    await withBackup(command, context, (read, chosen) => {
       file = chosen;
       const reports = { onProgress, onTokens, onKind, [ON_SUMMARY]: onSummary };
-      return client.restore(() => sampled(read()), { timeoutMs, signal, tokens, restartTtls, ...reports });
+      return client.restore(() => sampled(read()), {
+        timeoutMs,
+        signal,
+        tokens,
+        quotas,
+        settings,
+        restartTtls,
+        ...reports,
+      });
     });
-    return reportOf(keys);
+    return reportOf();
   } catch (error) {
-    if (error instanceof IncompleteRestore) return reportOf(error.restored, error.missing);
+    if (error instanceof IncompleteRestoreError) return reportOf();
     if (!(error instanceof KvorumError)) throw explainFileError(error, `cannot read ${name}`);
     const { code, outcome } = error;
     const isForImport = code === 'bad-request' && isText(start);

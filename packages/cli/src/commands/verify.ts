@@ -51,7 +51,7 @@ async function verifyFile(source: Source, context: CommandContext): Promise<Repo
   const facts = await checkBackup(chunks).catch((error: unknown) => {
     throw explainFileError(error, `cannot read ${file}`);
   });
-  const { kind, keys, userKeys, clusterId, madeMs, missing } = facts;
+  const { kind, keys, userKeys, clusterId, madeMs, missing, isDuringRestore } = facts;
   const taken = new Date(madeMs).toJSON();
   const warning = warningOf(facts);
   return {
@@ -60,7 +60,7 @@ async function verifyFile(source: Source, context: CommandContext): Promise<Repo
       context,
       { command: 'verify', file, ...keyCounts(keys, userKeys), kind, clusterId, madeMs },
       `${counted(userKeys, 'key')} in ${KINDS[kind]} of cluster ${clusterId}, taken ${taken}`,
-      missing,
+      { missing, other: isDuringRestore && 'the backup is incomplete' },
     ),
   };
 }

@@ -57,7 +57,7 @@ export async function restorePart(source: Source, options: PartOptions, context:
 
     const done = await apply(job, plan, planned, context);
     const outcome = `${counted(done.created, 'key')} created, ${done.overwritten} overwritten, ${done.deleted} deleted`;
-    const isComplete = done.skipped === 0;
+    const isComplete = done.skipped === 0 && job.backup.isDuringRestore !== true;
     return {
       json: summaryJson(job, file, done, false),
       lines: [isComplete ? ok(output, outcome) : `${outcome}, ${done.skipped} skipped; the restore is incomplete`],

@@ -371,25 +371,33 @@ describe('a backup during an unfinished restore', () => {
     return { client, interrupt, complete: () => client.restore(() => Readable.from([bytes])) };
   }
 
-  test('succeeds, verifies and restores with a warning, but is refused with --delete', async () => {
+  test('is written, verified and restored with status 3, but is refused with --delete', async () => {
     const { client, interrupt, complete } = await setUp();
     const file = join(temporaryDirectory(), 'backup');
     await interrupt();
-    expect(await run(['backup', file], { client })).toMatchObject({ status: 0, err: warned });
+    expect(await run(['backup', file], { client })).toMatchObject({ status: 3, err: warned });
+    await expect(buffer(client.backup())).rejects.toMatchObject({ code: 'conflict', message: warned });
     const piped = await run(['backup', '-', '--json'], { client });
-    expect(JSON.parse(piped.err)).toMatchObject({ kind: 'snapshot', warning: warned });
+    expect(JSON.parse(piped.err)).toMatchObject({ kind: 'snapshot', warning: warned, isIncomplete: true });
     await complete();
     expect(await run(['restore', file, '--prefix', 'a', '--delete'], { client })).toMatchObject({
       status: 1,
       err: warned,
     });
     expect(await client.get('a')).toBeDefined();
-    expect(await run(['verify', file])).toMatchObject({ status: 0, err: warned });
-    expect(await run(['restore', file], { client: await newClient() })).toMatchObject({ status: 0, err: warned });
+    expect(await run(['verify', file])).toMatchObject({ status: 3, err: warned });
+    expect(await run(['restore', file], { client: await newClient() })).toMatchObject({ status: 3, err: warned });
+    await client.delete('a');
+    const read = () => fs.createReadStream(file);
+    await expect(client.restore(read)).rejects.toMatchObject({ omissions: [{ part: 'keys', message: warned }] });
+    expect(await client.restore(read, { onKind: vi.fn() })).toBe(0);
   });
 
   test('is recognized in the stored fixture', async () => {
-    expect(await verifyBackup(fixturePath('during-restore.backup'))).toMatchObject({ warning: warned });
+    expect(await verifyBackup(fixturePath('during-restore.backup'))).toMatchObject({
+      warning: warned,
+      isDuringRestore: true,
+    });
   });
 
   test('is marked even if the restore begins and ends within it, and the next backup is not', async () => {

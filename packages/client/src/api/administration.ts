@@ -12,7 +12,7 @@ import { enforceSecurity } from './access/token-management.ts';
 import { badRequest, checkFlag, checkSignal } from './options/arguments.ts';
 import type { BackupKind } from './backup/check-backup.ts';
 import type { BackupOptions, BackupTokenOptions, RestoreOptions, TakeBackupOptions } from './backup/backup.ts';
-import { backupOf, warningOf } from './backup/backup.ts';
+import { backupOf, TAKEN_DURING_RESTORE, warningOf } from './backup/backup.ts';
 import type { SettingsOutcome } from './saved-settings.ts';
 import { readClusterSettings, restoreClusterSettings } from './saved-settings.ts';
 import { retryAsync, toPromise } from './calls/bridge.ts';
@@ -28,7 +28,8 @@ import type { CallOptions } from './key-value.ts';
 import { requireFeature } from './current-layout.ts';
 import { freeDeletedIfEmpty } from './pages/free-deleted.ts';
 import { historyAdministration } from './history/administer-history.ts';
-import { IncompleteRestore } from './backup/missing-pages.ts';
+import type { RestoreOmission } from './backup/omissions.ts';
+import { IncompleteRestoreError, omittedKeys, omittedTokens } from './backup/omissions.ts';
 import type { NodeStatus } from './cluster/node-status.ts';
 import { parseNodeStatus } from './cluster/node-status.ts';
 import { countKeys } from './reads/range-reads.ts';
@@ -47,7 +48,8 @@ import { known, refuseRiskyOptions, warnOfUnknownOptions } from './options/unkno
 import type { Verification } from './backup/verify.ts';
 import { verifyGroups } from './backup/verify.ts';
 import { WaitNotices } from './backup/wait-notices.ts';
-import { layoutWithQuotas, prepareQuotaRestore, quotaAdministration } from './usage/quotas.ts';
+import { layoutWithQuotas, quotaAdministration } from './usage/quotas.ts';
+import { NO_QUOTAS, prepareQuotaRestore } from './usage/restore-quotas.ts';
 import { wholeView } from './view.ts';
 
 const TOKEN_OPTIONS = { ...known.progress, tokens: true, onTokens: true, onKind: true } as const;
@@ -112,6 +114,11 @@ export async function* backUp(
     return set;
   });
   reportSummary(summary, options);
+  if (summary.isDuringRestore === true && options.onKind === undefined)
+    throw new KvorumError(
+      'conflict',
+      `${TAKEN_DURING_RESTORE}; finish the restore, or accept such a backup with onKind`,
+    );
 }
 
 export async function restore(
@@ -122,11 +129,13 @@ export async function restore(
   refuseRiskyOptions<RestoreOptions>(
     'restore',
     options,
-    { ...TOKEN_OPTIONS, restartTtls: true, ttlsFromBackup: true },
+    { ...TOKEN_OPTIONS, restartTtls: true, ttlsFromBackup: true, quotas: true, settings: true },
     { risks: ['dryRun', 'scope'] },
   );
   const { core } = context;
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
+  const wantsQuotas = checkFlag('quotas', options.quotas) ?? true;
+  const wantsSettings = checkFlag('settings', options.settings) ?? true;
   const restartsTtls = wantsRestartedTtls(options);
   const settings = backupSettings(context, options);
   const { timeoutMs, signal, onProgress } = settings;
@@ -141,8 +150,9 @@ export async function restore(
     await requireFeature(context, 'hiddenKeys', 'a backup with hidden keys', { timeoutMs, signal });
   if (backup.needsRedisFormat3 === true)
     await requireFeature(context, 'redisFormat3', `a backup of ${REDIS_FORMAT_3}`, { timeoutMs, signal });
-  const installQuotas =
-    backup.quotas && (await prepareQuotaRestore(context, await clusterContext(context, options), backup.quotas));
+  const quotas = wantsQuotas
+    ? await prepareQuotaRestore(context, await clusterContext(context, options), backup.quotas)
+    : NO_QUOTAS;
   const ttls = restartsTtls ? ttlsFromNow(context.clock) : ttlsFromBackup(backup, collections, context.clock);
   let outcome: SettingsOutcome | undefined;
   const expired = await withCommands(core, { timeoutMs, signal }, (execute) => {
@@ -155,20 +165,35 @@ export async function restore(
       freeDeleted: () => freeDeletedIfEmpty(context, { timeoutMs, signal }),
       fence: (groups) => fenceForRestore(execute, groups, backup, context.clock.wallMs()),
       prepareSettings: async () => {
-        outcome = backup.settings && (await restoreClusterSettings(context, backup.settings, { timeoutMs, signal }));
+        if (wantsSettings && backup.settings)
+          outcome = await restoreClusterSettings(context, backup.settings, { timeoutMs, signal });
       },
       mergeSettings: async () => {
-        await installQuotas?.();
+        await quotas.install?.();
         await tokens.merge();
       },
     };
     return restoreInto(target, backup, onProgress, ttls);
   });
-  reportTokens(await tokens.finish(), options);
-  const userKeys = backup.userKeys - expired - (backup.missing?.length ?? 0);
-  reportSummary({ userKeys, expired, settings: outcome?.restored, warning: outcome?.warning }, options);
-  if (backup.missing !== undefined) throw new IncompleteRestore(backup.keys - backup.missing.length, backup.missing);
+  const tokenReport = await tokens.finish();
+  const tokenOmissions = omittedTokens(tokenReport);
+  if (options.onTokens !== undefined || tokenOmissions.length === 0) reportTokens(tokenReport, options);
+  const omissions = [...omittedKeys(backup), ...tokenOmissions, ...quotas.omissions, ...(outcome?.omissions ?? [])];
+  const { missing } = backup;
+  const keys = backup.keys - (missing?.length ?? 0);
+  const userKeys = backup.userKeys - expired - (missing?.length ?? 0);
+  reportSummary(
+    { keys, userKeys, expired, missing, omissions, settings: outcome?.restored, warning: outcome?.warning },
+    options,
+  );
+  const [first, ...others] = omissions.filter((omission) => !isHandled(omission, options));
+  if (first !== undefined) throw new IncompleteRestoreError(first, others);
   return backup.keys;
+}
+
+/** Whether one of the caller's own callbacks has been told of the omission. */
+function isHandled({ part }: RestoreOmission, { onTokens, onKind }: RestoreOptions): boolean {
+  return (part === 'tokens' && onTokens !== undefined) || (part === 'keys' && onKind !== undefined);
 }
 
 function wantsRestartedTtls(options: RestoreOptions): boolean {
@@ -179,8 +204,8 @@ function wantsRestartedTtls(options: RestoreOptions): boolean {
 }
 
 function warnOfKind(kind: BackupKind, warning?: string): void {
-  const code = kind === 'snapshot' ? 'KVORUM_BACKUP_DURING_RESTORE' : 'KVORUM_BACKUP_NO_SNAPSHOT';
-  if (warning !== undefined) process.emitWarning(warning, { type: 'KvorumWarning', code });
+  if (kind !== 'snapshot' && warning !== undefined)
+    process.emitWarning(warning, { type: 'KvorumWarning', code: 'KVORUM_BACKUP_NO_SNAPSHOT' });
 }
 
 function warnOfWait(message: string): void {

@@ -287,23 +287,26 @@ export interface Client
    *
    * @returns The chunks of a backup file, for {@link Client.restore}.
    * @throws `unavailable` if a group stays unreachable after retries. `unsupported-version`, `unsupported`, `conflict`
-   *   or `snapshot-expired` if no cluster snapshot can be taken and the backup does not fall back.
+   *   or `snapshot-expired` if no cluster snapshot can be taken and the backup does not fall back. `conflict` after the
+   *   last chunk if the cluster has an unfinished restore, unless `onKind` is given.
    */
   backup(options?: TakeBackupOptions): AsyncIterableIterator<Uint8Array>;
   /**
    * Restores a backup into an empty cluster of any size. Every key gets a higher version than it had in the backup.
    * Calling it again with the same backup resumes an interrupted restore and preserves keys written or deleted in
    * between. A cluster without keys is always restored from the start. A new restore ends the cluster's leases and
-   * locks, and resets its watches. An admin's restore begins with the saved settings, where the cluster has the
-   * defaults. It ends by merging the backup's tokens and revocations into a secured cluster, which may revoke this
-   * client's own token.
+   * locks, and resets its watches. Keys keep their deadlines, so those that have expired since the backup are left out.
+   * An admin's restore begins with the saved settings, except those that the operator has changed. It ends by setting
+   * the quotas and merging the backup's tokens and revocations into a secured cluster, which may revoke this client's
+   * own token.
    *
    * @param read - Opens the backup. It is called twice, because the whole backup is verified before anything is
-   *   written. `ttlsFromBackup` may need a third call.
+   *   written.
    * @returns The number of keys in the backup.
    * @throws `bad-request` if the backup is corrupt, or the cluster has keys and no resumable restore of this backup;
    *   `unsupported-version` for an unknown backup format, for TTLs below cluster version 2, or for tokens below 3;
    *   `too-large` if the tokens do not fit. The outcome `unknown` means that some keys may have been written.
+   *   {@link IncompleteRestoreError} at the end, if keys, tokens, quotas or settings are missing from the result.
    */
   restore(read: () => AsyncIterable<Uint8Array>, options?: RestoreOptions): Promise<number>;
   /**

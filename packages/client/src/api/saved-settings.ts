@@ -1,9 +1,9 @@
 /**
  * Reads the cluster's settings for a backup, and sets them in a restore. Both need the role admin. Stateless.
  *
- * Invariant: a restore changes only a setting that has its default, and warns of every other one that it does not set.
+ * Invariant: a restore changes only a setting that has its default, and reports every other one that it does not set.
  */
-import type { GroupId, Layout } from '@kvorum/common';
+import type { ErrorCode, GroupId, Layout } from '@kvorum/common';
 import { hasLeader, KvorumError, mapKeyToBytes } from '@kvorum/common';
 import type { HistoryPolicy, HistorySetCommand } from '@kvorum/common/internal';
 import {
@@ -20,6 +20,7 @@ import type { ClientContext } from './context.ts';
 import { currentLayout } from './current-layout.ts';
 import { PageStore } from './pages/page-store.ts';
 import type { CallOptions } from './key-value.ts';
+import type { RestoreOmission } from './backup/omissions.ts';
 import { FIRST_GROUP } from './backup/restore-markers.ts';
 
 type Setting = keyof HistoryPolicy | 'keyspaceEvents';
@@ -28,8 +29,12 @@ type Setting = keyof HistoryPolicy | 'keyspaceEvents';
 export interface SettingsOutcome {
   /** The names of the settings that are now as in the backup. */
   readonly restored: readonly string[];
+  /** Names the settings for which the cluster keeps its own values. */
   readonly warning?: string | undefined;
+  readonly omissions: readonly RestoreOmission[];
 }
+
+const OPT_OUT = 'to restore without settings, use --no-settings (settings: false)';
 
 const NAMES: Readonly<Record<Setting, string>> = {
   isEnabled: 'history off',
@@ -70,16 +75,17 @@ export async function restoreClusterSettings(
   const possible = wanted.filter((setting) => canHave(layout, setting));
   const kept =
     possible.length === 0 ? [] : await setDefaulted(context, layout, saved, possible, options).catch(unlessAdmin);
+  const omitted = (settings: readonly Setting[], code: ErrorCode, cause: string): RestoreOmission[] => {
+    const text = notRestored(saved, settings, cause);
+    return text === undefined ? [] : [{ part: 'settings', code, message: `${text}; ${OPT_OUT}` }];
+  };
   if (kept === undefined)
-    return { restored: [], warning: omission(saved, wanted, 'only an admin can restore settings') };
+    return { restored: [], omissions: omitted(wanted, 'forbidden', 'only an admin can restore settings') };
   const impossible = wanted.filter((setting) => !possible.includes(setting));
-  const warnings = [
-    omission(saved, kept, 'this cluster has other values, which stay'),
-    omission(saved, impossible, "this cluster's version or protocol lacks those settings"),
-  ].filter((warning) => warning !== undefined);
   return {
     restored: possible.filter((setting) => !kept.includes(setting)).map((setting) => NAMES[setting]),
-    warning: warnings.length === 0 ? undefined : warnings.join('; '),
+    warning: notRestored(saved, kept, 'this cluster has other values, which stay'),
+    omissions: omitted(impossible, 'unsupported', "this cluster's version or protocol lacks those settings"),
   };
 }
 
@@ -155,7 +161,7 @@ function unlessAdmin(error: unknown): undefined {
 }
 
 /** Gives the saved values too, because the cluster that had them may be gone. */
-function omission(saved: SavedSettings, settings: readonly Setting[], cause: string): string | undefined {
+function notRestored(saved: SavedSettings, settings: readonly Setting[], cause: string): string | undefined {
   if (settings.length === 0) return undefined;
   const words = settings.flatMap((setting) => (setting === 'keyspaceEvents' ? [] : wordsOf(saved.history, setting)));
   const remedies = words.length === 0 ? [] : [`"kvorum cluster set history" (${words.join(' ')})`];

@@ -6,8 +6,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
-import type { BackupTokenOptions, Client, TokenReport } from '@kvorum/client';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import type { BackupTokenOptions, Client, RestoreOptions, TokenReport } from '@kvorum/client';
+import { expect, it } from 'vitest';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import type { Mode } from '@kvorum/test-support/servers/cluster-node';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
@@ -28,7 +28,7 @@ async function save(client: Client, options: BackupTokenOptions = {}) {
   return { bytes, reports, hasTokens: bytes.includes('kvorum backup\x03') };
 }
 
-async function restore(client: Client, bytes: Buffer, options: BackupTokenOptions = {}): Promise<TokenReport[]> {
+async function restore(client: Client, bytes: Buffer, options: RestoreOptions = {}): Promise<TokenReport[]> {
   const reports: TokenReport[] = [];
   await client.restore(() => Readable.from([bytes]), { ...options, onTokens: (report) => reports.push(report) });
   return reports;
@@ -52,9 +52,9 @@ it('a token can restore a format 3 backup that revokes it, also after an interru
   await cluster.healthy();
 
   const stop = new AbortController();
-  const interrupted = { signal: stop.signal, onProgress: () => stop.abort() };
+  const interrupted = { restartTtls: true, signal: stop.signal, onProgress: () => stop.abort() };
   await expect(restore(await cluster.connectWith(LEAKED), readFileSync(FIXTURE), interrupted)).rejects.toThrow('again');
-  const output = await runClient(cluster, 'restore', FIXTURE);
+  const output = await runClient(cluster, 'restore', FIXTURE, '--restart-ttls');
   expect(output).toContain('OK 3 keys, 2 tokens, 2 revocations');
   expect(output).toContain('the token that ran this restore is revoked now');
   expect(output).toContain('delete admin.token.sha256 from every host folder');
@@ -106,30 +106,46 @@ it(
     expect(await restore(to, bytes)).toEqual([
       { status: 'restored', tokens: 1, revocations: 0, revoked: [], skipped: [clash], ownTokenRevoked: false },
     ]);
+    expect(await runClient(target, 'restore', file)).toContain('OK 0 keys');
     expect(await (await target.connectWith(app)).count()).toBe(0);
     await to.tokens.revoke('app');
     expect(await restore(to, bytes)).toMatchObject([
       { tokens: 0, skipped: [clash, { name: 'app', reason: 'revoked' }] },
     ]);
+    await from.tokens.create({ name: 'writer', role: 'writer' });
+    const clashing = (await save(from)).bytes;
+    await expect(to.restore(() => Readable.from([clashing]))).rejects.toThrow('tokens writer were not restored');
     expect(await outputOf(target.node(0).kvorum('token', 'revoke', 'admin'))).toContain('delete admin.token.sha256');
   },
 );
 
-it('backs up and restores the settings only for an admin', { tags: 'release' }, async () => {
+it('backs up and restores the settings, and restores the quotas, only for an admin', { tags: 'release' }, async () => {
   const [source, target] = await Promise.all([form('secured'), form('secured')]);
   const [from, to] = await Promise.all([source, target].map((each) => each.connectWith(each.security.adminToken)));
   await from.cluster.setHistory({ exclude: ['secrets/'] });
   const reader = await source.connectWith((await from.tokens.create({ name: 'reader', role: 'reader' })).token);
-  const writer = await target.connectWith((await to.tokens.create({ name: 'writer', role: 'writer' })).token);
-  const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-  onTestFinished(() => emitWarning.mockRestore());
+  const writerToken = (await to.tokens.create({ name: 'writer', role: 'writer' })).token;
+  const writer = await target.connectWith(writerToken);
+  await from.cluster.setQuota('shop/', { keys: 5 });
   const { bytes } = await save(from, { tokens: false });
 
   // Without keys, the target stays empty and takes one restore after another.
-  await restore(to, (await save(reader)).bytes);
-  await restore(writer, bytes);
-  const warning = expect.stringContaining('history --exclude were not restored: only an admin');
-  expect(emitWarning.mock.calls.map(([message]) => message)).toEqual([warning]);
+  await restore(to, (await save(reader)).bytes, { quotas: false });
+  const message = expect.stringContaining('history --exclude were not restored: only an admin');
+  await expect(restore(writer, bytes)).rejects.toMatchObject({
+    code: 'forbidden',
+    omissions: [{ part: 'quotas' }, { part: 'settings', message }],
+  });
+  const [file, tokenFile] = ['backup', 'writer.token'].map((name) => target.security.file(name));
+  writeFileSync(file, bytes);
+  writeFileSync(tokenFile, writerToken);
+  const flags = ['-s', target.node(0).endpoint, '--ca-file', target.security.file('ca.crt'), '--token-file', tokenFile];
+  const asWriter = (...words: string[]) => Release.current.kvorum('client', ...flags, 'restore', file, ...words);
+  expect(await asWriter()).toMatchObject({
+    status: 3,
+    output: expect.stringContaining('incomplete (quotas, settings)'),
+  });
+  expect(await asWriter('--no-quotas', '--no-settings')).toMatchObject({ status: 0 });
   expect(await to.cluster.setHistory({})).toMatchObject({ exclude: [] });
   await restore(to, bytes);
   expect(await to.cluster.setHistory({})).toMatchObject({ exclude: ['secrets/'] });
@@ -137,7 +153,7 @@ it('backs up and restores the settings only for an admin', { tags: 'release' }, 
 
 it('restores only the keys into an open cluster, whose own backups keep their format', async () => {
   const client = await (await form('open')).connect({ timeoutMs: WAIT_MS_MAX / 2 });
-  expect(await restore(client, readFileSync(FIXTURE))).toMatchObject(omitted('not-secured'));
+  expect(await restore(client, readFileSync(FIXTURE), { restartTtls: true })).toMatchObject(omitted('not-secured'));
   expect(await client.count()).toBe(3);
   expect(await save(client)).toMatchObject({ hasTokens: false, reports: [] });
 });

@@ -48,12 +48,14 @@ export interface BackupTokenOptions extends BackupOptions {
   readonly tokens?: boolean | undefined;
   /**
    * Called once, near the end, with what was done about tokens, unless neither the cluster nor the backup has any.
-   * Default: emits a process warning if tokens were left out although `tokens` was not `false`.
+   * Default: if tokens were left out although `tokens` was not `false`, `backup` emits a process warning, and `restore`
+   * rejects at its end.
    */
   readonly onTokens?: ((report: TokenReport) => void) | undefined;
   /**
    * Called once with the kind of the backup, and with a warning if it is no snapshot or may lack keys, as during an
-   * unfinished restore. Default: `backup` emits the warning as a process warning.
+   * unfinished restore. Default: a backup of an unfinished restore makes `backup` and `restore` reject at their end, and
+   * `backup` emits any other warning as a process warning.
    */
   readonly onKind?: ((kind: BackupKind, warning?: string) => void) | undefined;
 }
@@ -68,6 +70,10 @@ export interface RestoreOptions extends BackupTokenOptions {
   readonly restartTtls?: boolean | undefined;
   /** The opposite of `restartTtls`. Default: true. */
   readonly ttlsFromBackup?: boolean | undefined;
+  /** Whether to restore the quotas, which needs the role `admin`. Default: true. */
+  readonly quotas?: boolean | undefined;
+  /** Whether to restore the settings of the history and of keyspace events, which needs the role `admin`. Default: true. */
+  readonly settings?: boolean | undefined;
 }
 
 /** Options of `backup`. */
@@ -161,7 +167,7 @@ export async function* backupOf(
   const warning = withRestoreWarning(obstacle && fallbackWarning(obstacle, core.layout ?? layout), hasSeenRestore);
   if (warning === undefined) settings.onKind('snapshot');
   else settings.onKind(obstacle === undefined ? 'snapshot' : 'per-partition', warning);
-  return { userKeys: totals.userKeys, warning: settingsWarning };
+  return { userKeys: totals.userKeys, isDuringRestore: hasSeenRestore, warning: settingsWarning };
 }
 
 /** The export of a single data group is consistent too, whatever the server's release, but it cannot be resumed. */

@@ -4,7 +4,7 @@
  * State: the links and the heads seen so far, packed into buffers because a backup can have millions.
  * The pages of a collection lie in one partition, so a backup has all of them or none.
  */
-import { bytesToMapKey, KvorumError, Reader, Writer } from '@kvorum/common';
+import { bytesToMapKey, Reader, Writer } from '@kvorum/common';
 import { ATTACHMENT_ID_BYTES, hiddenKinds, isOfKind, keyOfId, linkOf } from '@kvorum/common/internal';
 
 const ID_START = hiddenKinds.attachment.length;
@@ -72,16 +72,4 @@ export function missingPagesText(keys: readonly Uint8Array[]): string {
 export function isAmong(keys: readonly Uint8Array[]): (key: Uint8Array) => boolean {
   const names = new Set(keys.map((key) => bytesToMapKey(key)));
   return (key) => names.size > 0 && names.has(bytesToMapKey(key));
-}
-
-/** The end of a restore that has written every key but the `missing` ones. */
-export class IncompleteRestore extends KvorumError {
-  readonly restored: number;
-  readonly missing: readonly Uint8Array[];
-
-  constructor(restored: number, missing: readonly Uint8Array[]) {
-    super('invalid-value', `${missingPagesText(missing)}; all other keys were restored`, { outcome: 'unknown' });
-    this.restored = restored;
-    this.missing = missing;
-  }
 }

@@ -1,15 +1,24 @@
 /** What the command line learns about a backup or a restore, beyond the library's results. */
 import { nameStartOf } from '@kvorum/common/internal';
 import type { BackupEntry } from './backup-file.ts';
+import type { RestoreOmission } from './omissions.ts';
 
 export interface Summary {
+  /** The keys that were restored, with the pages of large values. */
+  readonly keys?: number;
   /** The keys that were saved or restored, counted as `du` does. */
   readonly userKeys: number;
   /** The keys that a restore has left out as expired, counted in the same way. */
   readonly expired?: number | undefined;
   /** The names of the restored settings. */
   readonly settings?: readonly string[] | undefined;
-  /** Says which settings were not saved or not restored. */
+  /** All that a restore has left out without being asked to. */
+  readonly omissions?: readonly RestoreOmission[];
+  /** Whether a backup was taken during an unfinished restore. */
+  readonly isDuringRestore?: boolean;
+  /** The keys whose links have no pages in the backup. */
+  readonly missing?: readonly Uint8Array[] | undefined;
+  /** Says that a backup lacks the settings, or which of its own settings a restored cluster keeps. */
   readonly warning?: string | undefined;
 }
 

@@ -31,6 +31,8 @@ export interface BackupSummary {
   readonly userKeys?: number;
   /** Present if the backup is no snapshot, is a salvage, or was taken during an unfinished restore. */
   readonly warning?: string;
+  /** Present if the backup was taken during an unfinished restore, and so may lack keys. */
+  readonly isDuringRestore?: true;
 }
 
 /**
@@ -47,7 +49,7 @@ export async function verifyBackup(
 ): Promise<BackupSummary> {
   refuseUnknownOptions('verifyBackup', options, { signal: true });
   const facts = await checkBackup(chunksOf(backup, checkSignal(options)));
-  const { clusterId, madeMs, kind, keys, userKeys, missing } = facts;
+  const { clusterId, madeMs, kind, keys, userKeys, missing, isDuringRestore } = facts;
   if (missing !== undefined) throw new KvorumError('invalid-value', missingPagesText(missing));
   const warning = warningOf(facts);
   return {
@@ -56,6 +58,7 @@ export async function verifyBackup(
     kind,
     ...keyCounts(keys, userKeys),
     ...(warning !== undefined && { warning }),
+    ...(isDuringRestore && { isDuringRestore }),
   };
 }
 

@@ -57,33 +57,6 @@ export function quotaAdministration(
 }
 
 /**
- * Changes nothing, and rejects if the cluster cannot take a backup's quotas. Returns the step that installs them, or
- * warns unless the sender is an admin.
- */
-export async function prepareQuotaRestore(
-  context: ClientContext,
-  cluster: ClusterContext,
-  quotas: readonly Quota[],
-): Promise<() => Promise<void>> {
-  const options = { timeoutMs: cluster.timeoutMs, signal: cluster.signal };
-  await requireFeature(context, 'quotas', 'a backup with quotas', options);
-  const submit = async (dryRun: boolean) =>
-    submitChange(cluster, await survey(cluster), { type: 'quotas', quotas }, dryRun);
-  try {
-    await submit(true);
-    return async () => {
-      await awaitCounts(context, await submit(false), quotas, options);
-    };
-  } catch (error) {
-    if (!(error instanceof KvorumError) || error.code !== 'forbidden') throw error;
-    const warning =
-      'the quotas of the backup were not restored: only an admin can do that, with "kvorum cluster set quota"';
-    return () =>
-      Promise.resolve(process.emitWarning(warning, { type: 'KvorumWarning', code: 'KVORUM_QUOTAS_OMITTED' }));
-  }
-}
-
-/**
  * Returns the layout with the current quotas. The cached one may lack the latest change, so this asks a majority of the
  * nodes.
  */
@@ -107,7 +80,7 @@ type Answer = readonly GroupUse[] | undefined;
  * Waits until every leader has the layout and has counted these quotas, or a group does not answer. Returns the stored
  * use.
  */
-async function awaitCounts(
+export async function awaitCounts(
   context: ClientContext,
   layout: Layout,
   changed: readonly Quota[],
