@@ -53,6 +53,15 @@ export const ENTRY_TEXT_MAX = 7 * defaultLimits.valueBytesMax;
 /** The optional fields of a JSON record, which a table may have as columns. */
 export const optionalFields = ['keyEncoding', 'encoding', 'ttlMs', 'ttlSeconds', 'ttl', 'expiresAtMs'] as const;
 
+const NAMES_A_LIFETIME = /^(?:ttl|expir|lease)/i;
+
+/** Returns an omission for each ignored column or member that would have limited the life of its keys. */
+export function lostLifetimes(ignored: readonly string[]): string[] {
+  return ignored
+    .filter((name) => NAMES_A_LIFETIME.test(name))
+    .map((name) => `ignored ${quote(name)}, so its keys may never expire; give ttlMs or expiresAtMs instead`);
+}
+
 export type Fields = Record<'key' | 'value', string> & {
   [Name in (typeof optionalFields)[number]]?: string | undefined;
 };

@@ -10,7 +10,7 @@ import { counted } from '../text/counted.ts';
 import type { Format } from './options.ts';
 import { Base64Evidence, isEncodedText, isLikelyWord, isPaddedBase64 } from './base64-evidence.ts';
 import type { Fields, Findings, Members, OnEntry } from './entry.ts';
-import { BadInput, entryOf, optionalFields, quote, quoteAll } from './entry.ts';
+import { BadInput, entryOf, lostLifetimes, optionalFields, quote, quoteAll } from './entry.ts';
 import type { Tool } from './record-kinds.ts';
 import {
   BOOKKEEPING,
@@ -147,7 +147,7 @@ export class RecordDecoder {
         `left out ${counted(leased, 'key')} with a lease or session, whose holder belongs to the source: ${leasedNames}; --leased-as-permanent imports such keys without it`,
       flagged > 0 && `the Consul flags of ${counted(flagged, 'key')} are dropped, because keys have no flags here`,
     ].filter((omission) => typeof omission === 'string');
-    return { warnings, omissions };
+    return { warnings, omissions: [...omissions, ...lostLifetimes(ignored)] };
   }
 
   #decodingOf(tool: Tool | undefined, key: string, value: string, line: number): Tool | undefined {

@@ -5,10 +5,10 @@
 import Papa from 'papaparse';
 import type { InputOptions } from './options.ts';
 import { counted } from '../text/counted.ts';
-import type { Fields } from './entry.ts';
-import { BadInput, optionalFields, quote, quoteAll } from './entry.ts';
+import type { Fields, Findings } from './entry.ts';
+import { BadInput, lostLifetimes, optionalFields, quote, quoteAll } from './entry.ts';
 
-export interface TableLayout {
+export interface TableLayout extends Findings {
   readonly delimiter: string;
   /** The header is written like "key, value", which announces a space after each delimiter. */
   readonly isSpaced?: boolean;
@@ -18,7 +18,6 @@ export interface TableLayout {
   readonly width: number;
   /** The index of each field's column. */
   readonly columns: readonly (readonly [keyof Fields, number])[];
-  readonly warnings: readonly string[];
 }
 
 /** One line, split at one delimiter. */
@@ -167,6 +166,7 @@ function withHeader(head: string, row: Row, lines: readonly Line[], options: Inp
     width: header.length,
     columns,
     warnings,
+    omissions: lostLifetimes(ignored),
   };
 }
 
@@ -193,6 +193,7 @@ function withoutHeader(row: Row, lines: readonly Line[], options: InputOptions, 
     width: cells.length,
     columns,
     warnings,
+    omissions: [],
   };
 }
 

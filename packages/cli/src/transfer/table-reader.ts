@@ -113,7 +113,7 @@ export function tableReader(layout: TableLayout, head: string, onRecord: OnRecor
         warnings.push(`line ${noteLine} may be a note, but is taken as a key with an empty value`);
       const numbers = unnamed.filter((index) => ignored.has(index)).map((index) => String(index + 1));
       if (numbers.length > 0) warnings.push(`ignored the column${numbers.length > 1 ? 's' : ''} ${quoteAll(numbers)}`);
-      return { warnings: [...warnings, ...totals.warnings()], omissions: [] };
+      return { warnings: [...warnings, ...totals.warnings()], omissions: layout.omissions };
     },
   };
 }

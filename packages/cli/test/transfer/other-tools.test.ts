@@ -159,6 +159,14 @@ test.each<[string, string]>([
   expect((await parse(text)).warnings).toEqual([expect.stringContaining(warning)]);
 });
 
+test.each([
+  [lines({ key: 'a', value: '1', expiresAt: 5, note: 'n' }), 'expiresAt'],
+  ['key,value,Expiry date,note\na,1,2030-01-01,n\n', 'Expiry date'],
+  ['key,value,lease,released\na,1,7587,yes\n', 'lease'],
+])('counts the ignored lifetime in %j as an omission', async (text, name) => {
+  expect((await parse(text)).omissions).toEqual([expect.stringContaining(`ignored "${name}", so its keys may never`)]);
+});
+
 const ETCD = 'etcdctl get "" --prefix -w json';
 const CONSUL = 'consul kv export';
 const EXPORT = 'kvorum client export';
