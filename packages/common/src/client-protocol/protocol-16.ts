@@ -1,6 +1,6 @@
 /**
- * The dialect of client protocol 16, spoken by release 0.7. It knows no deadlines in the history or in a record. A node that joins
- * with it supports cluster version 7.
+ * The dialect of client protocol 16, spoken by release 0.7. It knows no deadline in a record. A node that joins with
+ * it supports cluster version 7.
  */
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 
@@ -12,8 +12,5 @@ export const protocol16 = {
   upgradeRequest: (request: RequestBody): RequestBody =>
     request.type === 'check-in' ? { ...request, clusterVersionMax: 7 } : request,
 
-  downgradeReply: (reply: ReplyBody): ReplyBody => {
-    if (reply.type === 'record') return { ...reply, unixMs: undefined };
-    return reply.type === 'history' ? { ...reply, logMs: undefined } : reply;
-  },
+  downgradeReply: (reply: ReplyBody): ReplyBody => (reply.type === 'record' ? { ...reply, unixMs: undefined } : reply),
 };

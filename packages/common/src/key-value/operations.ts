@@ -20,8 +20,8 @@
  * - Cluster version 6 (protocol 15): `scan` gains the detail `ttl-count`. Its page has its own encoding, which adds the
  *   number of expiring keys and their mean remaining time to a count.
  * - Cluster version 8 (protocol 17): a step can have the expiry `past-deadline` or `unix-deadline`, and a `record`
- *   answer can have a Unix time. A detailed `history` page adds 4 to the
- *   boolean of its next position, and ends with the group's log time and the two deadlines of each change.
+ *   answer can have a Unix time. Adding 4 in place of 2 to the boolean of a `history` query's position also asks for
+ *   deadlines. The page then ends with the group's log time and the two deadlines of each change.
  */
 import { basicCommands } from './basic-commands.ts';
 import type { Command } from './commands.ts';
