@@ -7,8 +7,7 @@ import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { RespClient } from '@kvorum/test-support/redis/resp-client';
 import { freePort, sharedBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
-import type { Release } from '@kvorum/test-support/servers/release';
-import { outputOf } from '@kvorum/test-support/servers/release';
+import { outputOf, Release } from '@kvorum/test-support/servers/release';
 
 const json = JSON.stringify;
 const lines = (...records: object[]): string => records.map((record) => `${json(record)}\n`).join('');
@@ -177,7 +176,9 @@ export function describePrograms(releaseOf: () => Promise<Release> | Release): v
     it('purges the history during a snapshot scan', async () => {
       const scan = client.scan({ snapshot: true });
       await scan.next();
-      await outputOf(release.kvorum('cluster', 'purge', 'history', '--yes', '-s', servers));
+      const { status } = await release.kvorum('cluster', 'purge', 'history', '--yes', '-s', servers);
+      // Release 0.3 erases nothing, so it cannot report that the snapshot keeps the values.
+      expect(status).toBe(release === Release.current ? 3 : 0);
       await scan.return();
     });
   });
