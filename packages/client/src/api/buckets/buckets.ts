@@ -310,11 +310,11 @@ export interface Bucket<Output = unknown, Input = Output> {
   history(options?: BucketHistoryOptions): AsyncIterableIterator<BucketHistoryEntry<Output>>;
   /**
    * Writes the value of an earlier version again, like {@link Client.revert}, unless that value is invalid now. An
-   * absent key gets the bucket's TTL, unless `restoreTtl` is set.
+   * absent key gets the bucket's TTL only if the history cannot restore the value's own.
    *
    * @returns The kind and the version of the new change.
    * @throws An {@link InvalidValueError} if the earlier value fails the codec or schema; `not-in-history` if the
-   *   version is not retained; `conflict` if the key changes meanwhile.
+   *   version is not retained or has expired; `conflict` if the key changes meanwhile.
    */
   revert(key: string, version: Version, options?: RevertOptions): Promise<RevertResult>;
   /**
