@@ -113,6 +113,43 @@ it('a restore that omits tokens ends with status 3 or an error, unless it was as
   expect(await client.restore(read, { onTokens: vi.fn() })).toBe(3);
 });
 
+it('a restore replaces the settings and quotas of an earlier restore, but not later changes', async () => {
+  const [source, target] = await Promise.all([startRig(), startRig(3)]);
+  const { cluster } = target.client;
+  const plain = await source.backUp();
+  await source.client.cluster.setHistory({ ageMs: 3 * HOUR_MS });
+  const longer = await source.backUp();
+  await source.client.cluster.setHistory({ ...SAVED, enabled: false });
+  await source.redis.call('config', 'set', 'notify-keyspace-events', 'Ex');
+  for (const prefix of ['a/', 'b/']) await source.client.cluster.setQuota(prefix, { keys: 1 });
+  const defaults = await cluster.setHistory({});
+
+  // Without keys, the target stays empty and takes one restore after another.
+  await run(target.client, 'restore', await source.backUp());
+  await cluster.setHistory({ bytes: 2 ** 20, exclude: SAVED.exclude });
+  await cluster.setQuota('b/', { keys: 2 });
+  const { status, err } = await run(target.client, 'restore', longer);
+  expect([status, err]).toEqual([0, expect.stringMatching(/earlier restore: history off, .*quota "a\/"\n$/)]);
+  const own = { enabled: true, keepPrevious: [], bytes: 2 ** 20, exclude: SAVED.exclude, isUniform: true };
+  expect(await cluster.setHistory({})).toMatchObject({ ...own, ageMs: 3 * HOUR_MS });
+  expect(await cluster.quotas()).toMatchObject([{ prefix: 'b/', keysMax: 2 }]);
+  expect(await eventsOf(target.redis)).toBe('');
+
+  await run(target.client, 'restore', plain);
+  expect(await cluster.setHistory({})).toMatchObject({ ...own, ageMs: defaults.ageMs });
+  expect(await run(target.client, 'restore', plain)).toMatchObject({ status: 0, err: '' });
+});
+
+it('a restore ends the exclusions of an earlier restore, also after FLUSHALL', async () => {
+  const { client, redis, backUp } = await startRig();
+  const plain = await backUp();
+  await run(client, 'restore', FIXTURE);
+  await redis.call('flushall');
+  await run(client, 'restore', plain);
+  expect(await client.cluster.setHistory({})).toMatchObject({ exclude: [], keepPrevious: [] });
+  expect(await client.du()).toMatchObject({ keys: 0, bytes: 0 });
+});
+
 it('--no-settings leaves the settings alone', async () => {
   const { client, restore } = await startRig();
   expect(await restore(FIXTURE, '--no-settings')).toMatchObject({ status: 0, err: '' });

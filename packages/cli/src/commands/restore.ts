@@ -127,12 +127,14 @@ async function restoreBackup(command: RestoreCommand, context: CommandContext): 
     }
   }
   const reportOf = (): Report => {
-    const { keys = 0, userKeys = 0, expired, missing, omissions = [], settings: restored } = summary ?? {};
+    const { keys = 0, userKeys = 0, expired, missing, omissions = [], settings: restored, reset = [] } = summary ?? {};
     const parts = omissions.map(({ part }) => part);
     const origin = kind ? `, from ${KINDS[kind]}` : '';
     const omitted = expired ? `; ${counted(expired, 'key')} had expired` : '';
     const settingsNotices = restored?.length ? [`restored the settings: ${restored.join(', ')}`] : [];
     const hasWarnedOfTokens = report?.status === 'omitted' && parts.includes('tokens');
+    if (reset.length > 0)
+      settingsNotices.push(escapeControls(`undid the settings of an earlier restore: ${reset.join(', ')}`));
     return {
       ...(warning !== undefined && { warning }),
       notices: [...settingsNotices, ...(hasWarnedOfTokens ? [] : tokenNotices(report))],
@@ -147,6 +149,7 @@ async function restoreBackup(command: RestoreCommand, context: CommandContext): 
           kind,
           tokens: report,
           settings: restored,
+          reset: reset.length > 0 ? reset : undefined,
           omitted: parts.length > 0 ? parts : undefined,
         },
         `${counted(userKeys, 'key')}${tokenCounts(report)}${origin}${omitted}`,

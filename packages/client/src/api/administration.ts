@@ -4,14 +4,14 @@
 import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
 import { REDIS_FORMAT_3, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import { DEFAULT_SETTINGS } from '../core/backup-settings.ts';
 import { defaultClientTimings } from '../core/index.ts';
 import { asking } from '../core/procedures/requests.ts';
-import type { TokenReport } from './access/access.ts';
 import { prepareTokenRestore, saveTokens } from './access/token-backup.ts';
 import { enforceSecurity } from './access/token-management.ts';
 import { badRequest, checkFlag, checkSignal } from './options/arguments.ts';
 import type { BackupKind } from './backup/check-backup.ts';
-import type { BackupOptions, BackupTokenOptions, RestoreOptions, TakeBackupOptions } from './backup/backup.ts';
+import type { BackupOptions, RestoreOptions, TakeBackupOptions } from './backup/backup.ts';
 import { backupOf, TAKEN_DURING_RESTORE, warningOf } from './backup/backup.ts';
 import type { SettingsOutcome } from './saved-settings.ts';
 import { readClusterSettings, restoreClusterSettings } from './saved-settings.ts';
@@ -28,19 +28,19 @@ import type { CallOptions } from './key-value.ts';
 import { requireFeature } from './current-layout.ts';
 import { freeDeletedIfEmpty } from './pages/free-deleted.ts';
 import { historyAdministration } from './history/administer-history.ts';
-import type { RestoreOmission } from './backup/omissions.ts';
-import { IncompleteRestoreError, omittedKeys, omittedTokens } from './backup/omissions.ts';
+import { reportRestore } from './backup/report-restore.ts';
 import type { NodeStatus } from './cluster/node-status.ts';
 import { parseNodeStatus } from './cluster/node-status.ts';
 import { countKeys } from './reads/range-reads.ts';
 import { fenceForRestore } from './backup/restore-fence.ts';
 import type { RestoreTarget } from './backup/restore.ts';
 import { openBackup } from './backup/open-backup.ts';
+import { RestoreNotes } from './backup/restore-notes.ts';
 import { RestoreProbe } from './backup/restore-probe.ts';
 import { restoreInto } from './backup/restore.ts';
 import { CollectionTtls, ttlsFromBackup, ttlsFromNow } from './backup/restored-ttls.ts';
 import type { SummaryOptions } from './backup/summary.ts';
-import { reportSummary } from './backup/summary.ts';
+import { reportSummary, reportTokens } from './backup/summary.ts';
 import type { BackupSource } from './backup/verify-backup.ts';
 import { isMeantAsBackup, refuseNamedBackup } from './backup/backup-argument.ts';
 import { verifyBackup } from './backup/verify-backup.ts';
@@ -150,8 +150,9 @@ export async function restore(
     await requireFeature(context, 'hiddenKeys', 'a backup with hidden keys', { timeoutMs, signal });
   if (backup.needsRedisFormat3 === true)
     await requireFeature(context, 'redisFormat3', `a backup of ${REDIS_FORMAT_3}`, { timeoutMs, signal });
+  const notes = await RestoreNotes.read(context, options);
   const quotas = wantsQuotas
-    ? await prepareQuotaRestore(context, await clusterContext(context, options), backup.quotas)
+    ? await prepareQuotaRestore(context, await clusterContext(context, options), backup.quotas ?? [], notes)
     : NO_QUOTAS;
   const ttls = restartsTtls ? ttlsFromNow(context.clock) : ttlsFromBackup(backup, collections, context.clock);
   let outcome: SettingsOutcome | undefined;
@@ -165,8 +166,8 @@ export async function restore(
       freeDeleted: () => freeDeletedIfEmpty(context, { timeoutMs, signal }),
       fence: (groups) => fenceForRestore(execute, groups, backup, context.clock.wallMs()),
       prepareSettings: async () => {
-        if (wantsSettings && backup.settings)
-          outcome = await restoreClusterSettings(context, backup.settings, { timeoutMs, signal });
+        const saved = backup.settings ?? DEFAULT_SETTINGS;
+        if (wantsSettings) outcome = await restoreClusterSettings(context, saved, notes, { timeoutMs, signal });
       },
       mergeSettings: async () => {
         await quotas.install?.();
@@ -175,25 +176,8 @@ export async function restore(
     };
     return restoreInto(target, backup, onProgress, ttls);
   });
-  const tokenReport = await tokens.finish();
-  const tokenOmissions = omittedTokens(tokenReport);
-  if (options.onTokens !== undefined || tokenOmissions.length === 0) reportTokens(tokenReport, options);
-  const omissions = [...omittedKeys(backup), ...tokenOmissions, ...quotas.omissions, ...(outcome?.omissions ?? [])];
-  const { missing } = backup;
-  const keys = backup.keys - (missing?.length ?? 0);
-  const userKeys = backup.userKeys - expired - (missing?.length ?? 0);
-  reportSummary(
-    { keys, userKeys, expired, missing, omissions, settings: outcome?.restored, warning: outcome?.warning },
-    options,
-  );
-  const [first, ...others] = omissions.filter((omission) => !isHandled(omission, options));
-  if (first !== undefined) throw new IncompleteRestoreError(first, others);
+  reportRestore(backup, { expired, tokens: await tokens.finish(), quotas, settings: outcome }, options);
   return backup.keys;
-}
-
-/** Whether one of the caller's own callbacks has been told of the omission. */
-function isHandled({ part }: RestoreOmission, { onTokens, onKind }: RestoreOptions): boolean {
-  return (part === 'tokens' && onTokens !== undefined) || (part === 'keys' && onKind !== undefined);
 }
 
 function wantsRestartedTtls(options: RestoreOptions): boolean {
@@ -210,13 +194,6 @@ function warnOfKind(kind: BackupKind, warning?: string): void {
 
 function warnOfWait(message: string): void {
   process.emitWarning(message, { type: 'KvorumWarning', code: 'KVORUM_BACKUP_WAITING' });
-}
-
-function reportTokens(report: TokenReport | undefined, { onTokens }: BackupTokenOptions): void {
-  if (report === undefined) return;
-  if (onTokens !== undefined) onTokens(report);
-  else if (report.status === 'omitted' && report.reason !== 'not-requested')
-    process.emitWarning(report.message, { type: 'KvorumWarning', code: 'KVORUM_TOKENS_OMITTED' });
 }
 
 /** A caller in JavaScript may pass a backup in place of `options`. Its options are then `afterBackup`. */

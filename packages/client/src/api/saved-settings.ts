@@ -1,10 +1,11 @@
 /**
  * Reads the cluster's settings for a backup, and sets them in a restore. Both need the role admin. Stateless.
  *
- * Invariant: a restore changes only a setting that has its default, and reports every other one that it does not set.
+ * Invariant: a restore changes only a setting that has its default or the value that an earlier restore gave it. It
+ * reports every other saved setting that it does not set.
  */
-import type { ErrorCode, GroupId, Layout } from '@kvorum/common';
-import { hasLeader, KvorumError, mapKeyToBytes } from '@kvorum/common';
+import type { ErrorCode, GroupId, Layout, Version } from '@kvorum/common';
+import { bytesToMapKey, hasLeader, KvorumError, mapKeyToBytes } from '@kvorum/common';
 import type { HistoryPolicy, HistorySetCommand } from '@kvorum/common/internal';
 import {
   dataGroups,
@@ -14,7 +15,7 @@ import {
   supports,
 } from '@kvorum/common/internal';
 import type { SavedSettings } from '../core/backup-settings.ts';
-import { DEFAULT_SETTINGS, differingFields, eventFlagsIn } from '../core/backup-settings.ts';
+import { DEFAULT_SETTINGS, differingFields, eventFlagsIn, fieldText, HISTORY_FIELDS } from '../core/backup-settings.ts';
 import { resultIn, unexpected } from './calls/results.ts';
 import type { ClientContext } from './context.ts';
 import { currentLayout } from './current-layout.ts';
@@ -22,6 +23,7 @@ import { PageStore } from './pages/page-store.ts';
 import type { CallOptions } from './key-value.ts';
 import type { RestoreOmission } from './backup/omissions.ts';
 import { FIRST_GROUP } from './backup/restore-markers.ts';
+import { RestoreNotes } from './backup/restore-notes.ts';
 
 type Setting = keyof HistoryPolicy | 'keyspaceEvents';
 
@@ -29,12 +31,26 @@ type Setting = keyof HistoryPolicy | 'keyspaceEvents';
 export interface SettingsOutcome {
   /** The names of the settings that are now as in the backup. */
   readonly restored: readonly string[];
+  /** The names of the settings that an earlier restore had set, and that have their defaults again. */
+  readonly reset: readonly string[];
   /** Names the settings for which the cluster keeps its own values. */
   readonly warning?: string | undefined;
   readonly omissions: readonly RestoreOmission[];
 }
 
+const SETTINGS: readonly Setting[] = [...HISTORY_FIELDS, 'keyspaceEvents'];
+/** A command that omits `excluded` would leave it unchanged. */
+const RESET_POLICY: HistoryPolicy = { ...DEFAULT_HISTORY_POLICY, excluded: [] };
+
 const OPT_OUT = 'to restore without settings, use --no-settings (settings: false)';
+
+/** What the steps of one restore share. */
+interface Target {
+  readonly context: ClientContext;
+  readonly layout: Layout;
+  readonly notes: RestoreNotes;
+  readonly options: CallOptions;
+}
 
 const NAMES: Readonly<Record<Setting, string>> = {
   isEnabled: 'history off',
@@ -62,68 +78,117 @@ export async function readClusterSettings(
 export async function restoreClusterSettings(
   context: ClientContext,
   saved: SavedSettings,
+  notes: RestoreNotes,
   options: CallOptions,
 ): Promise<SettingsOutcome> {
-  const layout = await currentLayout(
-    context,
-    context.core.layout ?? (await context.ready(options)),
-    options,
-    'expiryFeed',
-  );
-  const wanted: Setting[] = differingFields(saved.history, DEFAULT_HISTORY_POLICY);
-  if (saved.keyspaceEvents !== '') wanted.push('keyspaceEvents');
+  const wanted = SETTINGS.filter((setting) => textOf(saved, setting) !== textOf(DEFAULT_SETTINGS, setting));
+  const stale = SETTINGS.filter((setting) => ![undefined, textOf(saved, setting)].includes(notes.get(setting)));
+  if (wanted.length === 0 && stale.length === 0) return { restored: [], reset: [], omissions: [] };
+  const known = context.core.layout ?? (await context.ready(options));
+  const layout = await currentLayout(context, known, options, 'expiryFeed');
+  const target = { context, layout, notes, options };
   const possible = wanted.filter((setting) => canHave(layout, setting));
-  const kept =
-    possible.length === 0 ? [] : await setDefaulted(context, layout, saved, possible, options).catch(unlessAdmin);
-  const omitted = (settings: readonly Setting[], code: ErrorCode, cause: string): RestoreOmission[] => {
-    const text = notRestored(saved, settings, cause);
-    return text === undefined ? [] : [{ part: 'settings', code, message: `${text}; ${OPT_OUT}` }];
-  };
-  if (kept === undefined)
-    return { restored: [], omissions: omitted(wanted, 'forbidden', 'only an admin can restore settings') };
   const impossible = wanted.filter((setting) => !possible.includes(setting));
-  return {
-    restored: possible.filter((setting) => !kept.includes(setting)).map((setting) => NAMES[setting]),
-    warning: notRestored(saved, kept, 'this cluster has other values, which stay'),
-    omissions: omitted(impossible, 'unsupported', "this cluster's version or protocol lacks those settings"),
-  };
+  try {
+    const reset = await resetToDefaults(target, stale);
+    const kept = await setDefaulted(target, saved, possible);
+    const lacking = notRestored(saved, impossible, "this cluster's version or protocol lacks those settings");
+    return {
+      restored: namesOf(possible.filter((setting) => !kept.includes(setting))),
+      reset: namesOf(reset.filter((setting) => !wanted.includes(setting))),
+      warning: notRestored(saved, kept, 'this cluster has other values, which stay'),
+      omissions: omissionOf('unsupported', lacking),
+    };
+  } catch (error) {
+    unlessAdmin(error);
+    const cause = 'only an admin can restore settings';
+    const text =
+      notRestored(saved, wanted, cause) ?? `an earlier restore's ${namesOf(stale).join(', ')} stays: ${cause}`;
+    return { restored: [], reset: [], omissions: omissionOf('forbidden', text) };
+  }
+}
+
+/** Marks the fields that the operator has just set as the operator's own, even if their values have not changed. */
+export async function forgetRestoredFields(
+  context: ClientContext,
+  command: HistorySetCommand,
+  options: CallOptions,
+): Promise<void> {
+  const fields = HISTORY_FIELDS.filter((field) => command[field] !== undefined);
+  if (fields.length > 0) await (await RestoreNotes.read(context, options)).delete(fields);
+}
+
+/** Resets those of `settings` that still have their noted values, and returns them. */
+async function resetToDefaults(target: Target, settings: readonly Setting[]): Promise<Setting[]> {
+  if (settings.length === 0) return [];
+  const { context, notes, options } = target;
+  const policies = await readPolicies(target);
+  const isNoted = (present: HistoryPolicy, field: keyof HistoryPolicy): boolean =>
+    settings.includes(field) && fieldText(present, field) === notes.get(field);
+  const reset = new Set<Setting>();
+  for (const [group, present] of policies) {
+    const fields = HISTORY_FIELDS.filter((field) => isNoted(present, field));
+    await copyFields(target, group, RESET_POLICY, fields);
+    for (const field of fields) reset.add(field);
+  }
+  const events = settings.includes('keyspaceEvents') ? await readEvents(context, options) : undefined;
+  // CONFIG SET stores a cursor after flags that enable events, so the operator's value differs from the note.
+  const hasNotedEvents = events !== undefined && bytesToMapKey(events.value) === notes.get('keyspaceEvents');
+  if (hasNotedEvents && (await swapEvents(target, events.version, ''))) reset.add('keyspaceEvents');
+  await notes.delete(settings);
+  return [...reset];
 }
 
 /** Sets those of `settings` that have their defaults. Returns those that keep another value than the saved one. */
-async function setDefaulted(
-  context: ClientContext,
-  layout: Layout,
-  saved: SavedSettings,
-  settings: readonly Setting[],
-  options: CallOptions,
-): Promise<Setting[]> {
-  const setIn = async (group: GroupId): Promise<Setting[]> => {
-    const present = await changePolicy(context, layout, group, {}, options);
+async function setDefaulted(target: Target, saved: SavedSettings, settings: readonly Setting[]): Promise<Setting[]> {
+  if (settings.length === 0) return [];
+  const { notes } = target;
+  const kept = new Set<Setting>();
+  for (const [group, present] of await readPolicies(target)) {
     const own = differingFields(present, DEFAULT_HISTORY_POLICY);
     const missing = differingFields(present, saved.history).filter((field) => settings.includes(field));
-    const change = missing
-      .filter((field) => !own.includes(field))
-      .map((field) => [field, saved.history[field]] as const);
-    if (change.length > 0) await changePolicy(context, layout, group, Object.fromEntries(change), options);
-    return missing.filter((field) => own.includes(field));
-  };
-  const kept = new Set((await Promise.all(dataGroups(layout).map(setIn))).flat());
-  if (settings.includes('keyspaceEvents') && !(await setEvents(context, saved.keyspaceEvents, options)))
+    const fields = missing.filter((field) => !own.includes(field));
+    for (const field of fields) if (notes.get(field) === undefined) await notes.set(field, textOf(saved, field));
+    await copyFields(target, group, saved.history, fields);
+    for (const field of missing) if (own.includes(field)) kept.add(field);
+  }
+  if (settings.includes('keyspaceEvents') && !(await setEvents(target, saved.keyspaceEvents)))
     kept.add('keyspaceEvents');
   return [...kept];
 }
 
 /** Returns false if the cluster keeps other flags. */
-async function setEvents(context: ClientContext, flags: string, options: CallOptions): Promise<boolean> {
-  const present = await readEvents(context, options);
+async function setEvents(target: Target, flags: string): Promise<boolean> {
+  const present = await readEvents(target.context, target.options);
   if (eventFlagsIn(present?.value) !== '') return eventFlagsIn(present?.value) === flags;
-  const expectedVersion = present?.version ?? 0;
+  await target.notes.set('keyspaceEvents', flags);
+  return swapEvents(target, present?.version ?? 0, flags);
+}
+
+/** Returns false if the flags have changed meanwhile. */
+async function swapEvents({ context, options }: Target, expectedVersion: Version, flags: string): Promise<boolean> {
   const next = mapKeyToBytes(flags);
   const { reply } = await context.submit(
     { type: 'cas-version', key: KEYSPACE_EVENTS_KEY, expectedVersion, next },
     options,
   );
   return resultIn(reply).type === 'written';
+}
+
+/** Rejects unless the sender is an admin. */
+function readPolicies({ context, layout, options }: Target): Promise<(readonly [GroupId, HistoryPolicy])[]> {
+  const read = async (group: GroupId) => [group, await changePolicy(context, layout, group, {}, options)] as const;
+  return Promise.all(dataGroups(layout).map(read));
+}
+
+async function copyFields(
+  { context, layout, options }: Target,
+  group: GroupId,
+  policy: HistoryPolicy,
+  fields: readonly (keyof HistoryPolicy)[],
+): Promise<void> {
+  const change = Object.fromEntries(fields.map((field) => [field, policy[field]]));
+  if (fields.length > 0) await changePolicy(context, layout, group, change, options);
 }
 
 function readEvents(context: ClientContext, options: CallOptions) {
@@ -160,13 +225,25 @@ function unlessAdmin(error: unknown): undefined {
   throw error;
 }
 
+function textOf({ history, keyspaceEvents }: SavedSettings, setting: Setting): string {
+  return setting === 'keyspaceEvents' ? keyspaceEvents : fieldText(history, setting);
+}
+
+function namesOf(settings: readonly Setting[]): string[] {
+  return settings.map((setting) => NAMES[setting]);
+}
+
+function omissionOf(code: ErrorCode, text: string | undefined): RestoreOmission[] {
+  return text === undefined ? [] : [{ part: 'settings', code, message: `${text}; ${OPT_OUT}` }];
+}
+
 /** Gives the saved values too, because the cluster that had them may be gone. */
 function notRestored(saved: SavedSettings, settings: readonly Setting[], cause: string): string | undefined {
   if (settings.length === 0) return undefined;
   const words = settings.flatMap((setting) => (setting === 'keyspaceEvents' ? [] : wordsOf(saved.history, setting)));
   const remedies = words.length === 0 ? [] : [`"kvorum cluster set history" (${words.join(' ')})`];
   if (settings.includes('keyspaceEvents')) remedies.push(`CONFIG SET (${saved.keyspaceEvents})`);
-  const names = settings.map((setting) => NAMES[setting]).join(', ');
+  const names = namesOf(settings).join(', ');
   return `the backup's settings for ${names} were not restored: ${cause}; set them with ${remedies.join(' and ')}`;
 }
 

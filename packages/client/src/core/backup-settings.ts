@@ -35,13 +35,17 @@ export const DEFAULT_SETTINGS: SavedSettings = { history: DEFAULT_HISTORY_POLICY
 
 const HISTORY = 'history';
 const KEYSPACE_EVENTS = 'keyspace-events';
-const HISTORY_FIELDS = ['isEnabled', 'ageMs', 'bytes', 'prefixes', 'excluded'] as const;
+export const HISTORY_FIELDS = ['isEnabled', 'ageMs', 'bytes', 'prefixes', 'excluded'] as const;
 
-/** The fields in which two policies differ. The order of prefixes has no meaning. */
+/** The fields in which two policies differ. */
 export function differingFields(a: HistoryPolicy, b: HistoryPolicy): (keyof HistoryPolicy)[] {
-  const textOf = (value: HistoryPolicy[keyof HistoryPolicy] = []): string =>
-    JSON.stringify(typeof value === 'object' ? value.map((prefix) => bytesToMapKey(prefix)).sort() : value);
-  return HISTORY_FIELDS.filter((field) => textOf(a[field]) !== textOf(b[field]));
+  return HISTORY_FIELDS.filter((field) => fieldText(a, field) !== fieldText(b, field));
+}
+
+/** A text that is equal for equal values. The order of prefixes has no meaning. */
+export function fieldText(policy: HistoryPolicy, field: keyof HistoryPolicy): string {
+  const value = policy[field] ?? [];
+  return JSON.stringify(typeof value === 'object' ? value.map((prefix) => bytesToMapKey(prefix)).sort() : value);
 }
 
 /** The flags in the value of `KEYSPACE_EVENTS_KEY`. The cursor after them means nothing in another cluster. */

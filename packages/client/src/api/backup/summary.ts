@@ -1,5 +1,7 @@
 /** What the command line learns about a backup or a restore, beyond the library's results. */
 import { nameStartOf } from '@kvorum/common/internal';
+import type { TokenReport } from '../access/access.ts';
+import type { BackupTokenOptions } from './backup.ts';
 import type { BackupEntry } from './backup-file.ts';
 import type { RestoreOmission } from './omissions.ts';
 
@@ -12,6 +14,8 @@ export interface Summary {
   readonly expired?: number | undefined;
   /** The names of the restored settings. */
   readonly settings?: readonly string[] | undefined;
+  /** The names of the settings and quotas of an earlier restore that a restore has undone. */
+  readonly reset?: readonly string[];
   /** All that a restore has left out without being asked to. */
   readonly omissions?: readonly RestoreOmission[];
   /** Whether a backup was taken during an unfinished restore. */
@@ -34,6 +38,13 @@ export function reportSummary(summary: Summary, options: SummaryOptions): void {
   if (onSummary !== undefined) onSummary(summary);
   else if (summary.warning !== undefined)
     process.emitWarning(summary.warning, { type: 'KvorumWarning', code: 'KVORUM_SETTINGS_OMITTED' });
+}
+
+export function reportTokens(report: TokenReport | undefined, { onTokens }: BackupTokenOptions): void {
+  if (report === undefined) return;
+  if (onTokens !== undefined) onTokens(report);
+  else if (report.status === 'omitted' && report.reason !== 'not-requested')
+    process.emitWarning(report.message, { type: 'KvorumWarning', code: 'KVORUM_TOKENS_OMITTED' });
 }
 
 /** The fields of a result. `keys` counts each page of a large value; `userKeys` is present if it differs from that. */

@@ -26,6 +26,7 @@ import { resultIn, textDecoder, unexpected } from '../calls/results.ts';
 import { checkSize } from '../options/size.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import { freeDeleted } from '../pages/free-deleted.ts';
+import { forgetRestoredFields } from '../saved-settings.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
 
 const PURGED = 'the values are purged, and the nodes go on erasing them';
@@ -45,7 +46,9 @@ export function historyAdministration(
         exclude: true,
       });
       refuseUnknownOptions('cluster.setHistory', options, known.wait);
-      const settings = settingsOf(await sendToAll(context, commandOf(change), options));
+      const command = commandOf(change);
+      const settings = settingsOf(await sendToAll(context, command, options));
+      await afterWrite('the settings are changed', () => forgetRestoredFields(context, command, options));
       if (change.keepPrevious !== undefined)
         await new Promise<void>((resolve) => context.clock.setTimer(KEPT_PREFIXES_MS, resolve));
       return settings;
