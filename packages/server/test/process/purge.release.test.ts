@@ -83,4 +83,8 @@ it('a purge resumes after a crash, and reports an open snapshot and a set-aside 
   ]);
   expect(filesWithSecret(node)).toEqual([]);
   await scan.return?.();
+  expect(await node.kvorum('cluster', 'purge', 'history', '--yes')).toMatchObject({
+    status: 3,
+    output: expect.stringContaining('damaged-1'),
+  });
 });

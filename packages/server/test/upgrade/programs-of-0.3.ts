@@ -176,9 +176,9 @@ export function describePrograms(releaseOf: () => Promise<Release> | Release): v
     it('purges the history during a snapshot scan', async () => {
       const scan = client.scan({ snapshot: true });
       await scan.next();
-      const { status } = await release.kvorum('cluster', 'purge', 'history', '--yes', '-s', servers);
-      // Release 0.3 erases nothing, so it cannot report that the snapshot keeps the values.
-      expect(status).toBe(release === Release.current ? 3 : 0);
+      // Release 0.3 never waits for an erasure, which the snapshot would hold up.
+      const flags = release === Release.current ? ['--no-wait'] : [];
+      await outputOf(release.kvorum('cluster', 'purge', 'history', '--yes', ...flags, '-s', servers));
       await scan.return();
     });
   });
