@@ -25,12 +25,23 @@ import { EmbeddedServer } from './embedded-server.ts';
 export async function visitDirectory(path: string, options: ConnectOptions): Promise<Client> {
   const settings = settingsOf(options);
   try {
-    return await embeddedClient(new EmbeddedServer(existingDirectory(path), false), options);
+    const client = await embeddedClient(new EmbeddedServer(existingDirectory(path), false), options);
+    await awaitLeaders(client, options.signal);
+    return client;
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     const context = new ClientContext({ servers: [EMBEDDED_ADDRESS], transport: failingWith(error), ...settings });
     return new NetworkClient(wholeView(context));
   }
+}
+
+/** A server that has just started is still electing leaders, which a status would report as a fault. */
+async function awaitLeaders(client: Client, signal: AbortSignal | undefined): Promise<void> {
+  // A scan asks every partition. If it fails, the command finds the cause too.
+  await client
+    .keys({ limit: 1, signal })
+    .next()
+    .catch(() => undefined);
 }
 
 function existingDirectory(path: string): Directory {

@@ -33,6 +33,8 @@ test('commands share the server of an open directory, and start one for a closed
   expect(ownerOf(directory)).toBe(server);
   await db.close();
 
+  const { out } = await kvorum(bench, ['cluster', 'status', '-s', directory]);
+  expect(out).toContain('13 of 13 with a leader');
   const backup = await kvorum(bench, ['client', '--json', 'backup', 'saved.kvorum'], { KVORUM_URL: 'data' });
   expect(backup).toMatchObject({ status: 0 });
   expect(JSON.parse(backup.out)).toMatchObject({ keys: 1 });
