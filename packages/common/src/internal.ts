@@ -218,7 +218,7 @@ export {
   EMBEDDED_ADDRESS,
   FIRST_HOLD_DESCRIPTOR,
   LOOPBACK,
-  NETWORK_NAMESPACE_FILE,
+  networkId,
   provenText,
   SERVER_SOCKET,
 } from './embedded/embedded-protocol.ts';

@@ -10,7 +10,7 @@ import { statSync } from 'node:fs';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { createServer } from 'node:net';
 import type { Grant, RedisLogin, Request } from '@kvorum/common/internal';
-import { LOOPBACK, NETWORK_NAMESPACE_FILE } from '@kvorum/common/internal';
+import { LOOPBACK, networkId } from '@kvorum/common/internal';
 
 /** Every user of this container can connect to the relay, and each connection takes two descriptors. */
 const RELAYED_MAX = 4096;
@@ -33,7 +33,7 @@ export class RedisAccess {
   /** Takes note of a server's Redis port. */
   async follow({ network, ...granted }: NonNullable<Grant['redis']>): Promise<void> {
     if (this.#relay !== undefined) return;
-    const isReachable = network === statSync(NETWORK_NAMESPACE_FILE, { throwIfNoEntry: false })?.ino;
+    const isReachable = network === networkId(statSync);
     this.#login = isReachable ? granted : await this.#startRelay(this.#login ?? granted);
   }
 

@@ -26,8 +26,6 @@ export const ACCESS_FILE = 'access';
 export const SERVER_SOCKET = 'server';
 /** The server's descriptor of its starter's hold. Node.js would close the standard input when a launcher exits. */
 export const FIRST_HOLD_DESCRIPTOR = 3;
-/** Processes for which this file has the same inode share a loopback interface. Only Linux has the file. */
-export const NETWORK_NAMESPACE_FILE = '/proc/self/ns/net';
 
 export interface Access {
   readonly secret: string;
@@ -64,7 +62,7 @@ export interface RedisLogin {
 export interface Grant {
   readonly clusterId: string;
   readonly isFinalized: boolean;
-  /** Present if the opener has asked for it. `network` is the inode of {@link NETWORK_NAMESPACE_FILE}. */
+  /** Present if the opener has asked for it. `network` is the server's {@link networkId}. */
   readonly redis?: RedisLogin & { readonly network: number | undefined };
 }
 
@@ -75,6 +73,15 @@ export interface Ending {
 /** Is the same in every container and through every link, but differs for a copy. */
 export function directoryIdOf({ dev, ino }: { readonly dev: bigint; readonly ino: bigint }): string {
   return `${dev}:${ino}`;
+}
+
+/** Processes with the same id share a loopback interface. Only Linux has several, and reports an id. */
+export function networkId(stat: (file: string) => { readonly ino: number }): number | undefined {
+  try {
+    return stat('/proc/self/ns/net').ino;
+  } catch {
+    return undefined;
+  }
 }
 
 /** A copy of an open directory has the original's secret, so a proof also covers the directory's id. */

@@ -10,7 +10,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Layout } from '@kvorum/common';
 import { clusterVersionOf, isSameAddress, KvorumError } from '@kvorum/common';
 import type { Grant, RedisLogin, Request } from '@kvorum/common/internal';
-import { EMBEDDED_ADDRESS, NETWORK_NAMESPACE_FILE, sendLine } from '@kvorum/common/internal';
+import { EMBEDDED_ADDRESS, networkId, sendLine } from '@kvorum/common/internal';
 import { NEWEST_VERSION } from '../core/layout/cluster-version.ts';
 import type { EmbeddedServer } from '../embedding.ts';
 import type { RedisPort } from '../redis-port.ts';
@@ -75,8 +75,7 @@ export class Service {
     const grant = { clusterId, isFinalized: clusterVersionOf(layout as Layout) === NEWEST_VERSION.number };
     if (!hasRedis) return grant;
     const { login } = await this.#servedRedis();
-    const network = statSync(NETWORK_NAMESPACE_FILE, { throwIfNoEntry: false })?.ino;
-    return { ...grant, redis: { ...login, network } };
+    return { ...grant, redis: { ...login, network: networkId(statSync) } };
   }
 
   #servedRedis(): Promise<ServedRedis> {
