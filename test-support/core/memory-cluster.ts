@@ -61,6 +61,10 @@ export class Server {
   memory: { isFull: boolean; leaseBytesMax: number } | undefined;
   /** Whether dials get no answer at all while the server is down. */
   isBlackHole = false;
+  /** How far its wall clock is ahead of the cluster's. */
+  wallAheadMs = 0;
+  /** The time for which its machine was suspended. Only its wall clock has counted that. */
+  suspendedMs = 0;
 
   /** Each group reports 100 bytes of live data, which fit only if a test says so. */
   readonly rebuildStorage = {
@@ -145,7 +149,8 @@ export class MemoryCluster {
     };
     const clock: Clock = {
       monotonicMs: () => this.clock.monotonicMs(),
-      wallMs: () => this.clock.wallMs(),
+      wallMs: () => this.clock.wallMs() + server.wallAheadMs + server.suspendedMs,
+      suspendedMs: () => server.suspendedMs,
       setTimer: (delayMs, callback) => this.clock.setTimer(delayMs, whileUp(callback)),
       defer: (callback) => this.clock.defer(whileUp(callback)),
     };

@@ -13,8 +13,14 @@ export type CancelTimer = () => void;
 export interface Clock {
   /** Milliseconds since an arbitrary start; never goes back. For timeouts and durations. */
   monotonicMs(): number;
-  /** Milliseconds since the Unix epoch; may jump. For log time. */
+  /** Milliseconds since the Unix epoch; may jump. For times that outlast the process. */
   wallMs(): number;
+  /**
+   * The total time that `monotonicMs` has not counted because the machine was suspended; never goes back. Default: 0.
+   *
+   * @internal
+   */
+  suspendedMs?(): number;
   setTimer(delayMs: number, callback: () => void): CancelTimer;
   /** Calls back at the end of the current turn of the event loop, after the turn's other events. */
   defer(callback: () => void): void;

@@ -14,6 +14,8 @@ export interface Countdown {
   readonly ended: LogMoment | undefined;
   /** False if it was renewed, overwritten, deleted or revoked. */
   readonly hasExpired: boolean;
+  /** How much earlier it may expire, because wrong clocks may have decided a credit for downtime. Default: 0. */
+  readonly excusedMs?: number;
 }
 
 /** A span of true time without faults, in which every group served. */
@@ -35,8 +37,8 @@ export interface Tenure {
 }
 
 /** The rates of the fastest and the slowest clock. */
-const RATE_MAX = 1.05;
-const RATE_MIN = 0.95;
+export const RATE_MAX = 1.05;
+export const RATE_MIN = 0.95;
 /** Log time is counted in whole milliseconds. */
 const ROUNDING_MS = 1;
 /** The leader proposes an expiry within 200 ms. The rest is for deciding it, and for a leadership transfer. */
@@ -59,8 +61,8 @@ export function expiryComplaints(countdowns: readonly Countdown[], calm: readonl
 }
 
 /** Whether the TTL cannot have run out by `atMs`, even on the fastest clock. */
-export function isEarly({ ttlMs, started }: Countdown, atMs: number): boolean {
-  return atMs - started.proposedMs < (ttlMs - ROUNDING_MS) / RATE_MAX;
+export function isEarly({ ttlMs, started, excusedMs = 0 }: Countdown, atMs: number): boolean {
+  return atMs - started.proposedMs < (ttlMs - excusedMs - ROUNDING_MS) / RATE_MAX;
 }
 
 /** By how much the calm time within a countdown exceeds its TTL on the slowest clock. Negative if it ended in time. */

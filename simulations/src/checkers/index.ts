@@ -20,6 +20,8 @@ export { sumComplaints } from './sums.ts';
 export type { SumCall } from './sums.ts';
 export { differingGroups, stateComplaints } from './state-hashes.ts';
 export type { ReplicaState } from './state-hashes.ts';
+export type { Credit, Outage, TtlSighting } from './downtime.ts';
+export { creditComplaints, downtimeComplaints, withExcusedCredits } from './downtime.ts';
 export { expiryComplaints, latenessMs, tenureComplaints } from './expiry.ts';
 export type { CalmPeriod, Countdown, Tenure } from './expiry.ts';
 export { sightingComplaints } from './sightings.ts';

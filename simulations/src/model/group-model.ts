@@ -8,7 +8,7 @@
 import type { GroupId, LeaseId, Version } from '@kvorum/common';
 import { formatLeaseId } from '@kvorum/common';
 import type { Batch } from '@kvorum/server/core';
-import type { Claim, Countdown, DecidedChange, LogMoment, RecordedChange } from '../checkers/index.ts';
+import type { Claim, Countdown, Credit, DecidedChange, LogMoment, RecordedChange } from '../checkers/index.ts';
 import type { Locks, Resource } from './intents.ts';
 import { Intents } from './intents.ts';
 import type { Origin } from './retention.ts';
@@ -69,6 +69,7 @@ export class GroupModel {
   readonly claims: ModelClaim[] = [];
   readonly leaseEnds: LeaseEnd[] = [];
   readonly #changes: ModelChange[] = [];
+  readonly credits: Credit[] = [];
   readonly #keyTimers = new Map<string, Timer>();
   /** The timers that a plain put has left behind. They expire nothing, but count against an entry's limit. */
   readonly #staleTimers = new Map<string, Timer>();
@@ -114,6 +115,7 @@ export class GroupModel {
     this.#at = at;
     this.#logMs += elapsedMs;
     this.#leaseMs += elapsedMs - outageMs;
+    if (batch.header?.creditMs) this.credits.push({ creditMs: batch.header.creditMs, logMs: this.#logMs, at });
     this.#expiriesLeft = expiredKeysMax;
     this.#hidesOverdue ||= batch.header?.clusterVersion !== undefined;
     this.retention.beginEntry(batch, this.#logMs, at);

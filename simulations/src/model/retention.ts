@@ -56,7 +56,9 @@ export class Retention {
   #ownBytes = 0;
   /** The number of groups that share the policy's size. 0 until an entry has had a header. */
   #shares = 0;
+  /** The log time without the credits for downtime, which do not age the history. */
   #logMs = 0;
+  #creditedMs = 0;
   #at: LogMoment = { proposedMs: 0, decidedMs: 0 };
 
   get #budget(): number {
@@ -73,7 +75,8 @@ export class Retention {
     const wallMs = isVersion4 && lastMs - headerMs <= HISTORY_SKEW_MS_MAX ? Math.max(lastMs, headerMs) : headerMs;
     this.origin = { wallMs, decidedMs: at.decidedMs, prefixes, keeps };
     this.#shares = header?.shares ?? this.#shares;
-    this.#logMs = logMs;
+    this.#creditedMs += header?.creditMs ?? 0;
+    this.#logMs = logMs - this.#creditedMs;
     this.#at = at;
     this.#trim();
   }

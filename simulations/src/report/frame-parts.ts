@@ -107,6 +107,8 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
       return part('forward', NO_GROUP, `one sync for groups ${message.groups.join(', ')}`);
     case 'large-request':
       return part('heartbeat', NO_GROUP, 'a large request is running');
+    case 'time':
+      return part('heartbeat', message.group, `log time: ${message.body.step}`);
     case 'decision-request':
       return part('heartbeat', NO_GROUP, 'decisions are awaited');
     case 'complaint':

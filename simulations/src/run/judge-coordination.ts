@@ -4,6 +4,7 @@ import { defaultTimings, formatLeaseId, homeOfLease } from '@kvorum/common';
 import { FORGET_ROUNDS, STALE_ROUNDS } from '@kvorum/server/core/internal';
 import type { CalmPeriod, LogMoment, Purge, Transaction } from '../checkers/index.ts';
 import {
+  creditComplaints,
   erasureComplaints,
   expiryComplaints,
   fencingComplaints,
@@ -15,6 +16,7 @@ import {
   tenureComplaints,
   hasMoreComplaints,
   watchComplaints,
+  withExcusedCredits,
 } from '../checkers/index.ts';
 import type { GroupModel } from '../model/group-model.ts';
 import { replay } from '../model/replay.ts';
@@ -43,7 +45,7 @@ export function judgeCoordination(
   calm: readonly CalmPeriod[],
 ): void {
   const models = modelsOf(run, logs);
-  const countdowns = [...models.values()].flatMap((model) => model.countdowns);
+  const countdowns = [...models.values()].flatMap((model) => withExcusedCredits(model.countdowns, model.credits));
   const claims = [...models.values()].flatMap((model) => model.claims);
   const tenures = [...load.leases.holdings, ...load.lock.holdings].map(({ app, lease }) => ({
     lease: formatLeaseId(lease.id),
@@ -57,6 +59,7 @@ export function judgeCoordination(
     ...fencingComplaints(load.lock, claims),
     ...tenureComplaints(tenures),
     ...expiryComplaints(countdowns, calm),
+    ...(wrongClocksOf(run) > 1 ? [] : [...models.values()].flatMap(({ credits }) => creditComplaints(credits))),
     ...load.watchers.flatMap((watcher) => complaintsOf(watcher, models)),
     ...[...models].flatMap(([group, model]) => retentionComplaints(load, group, model)),
   ];
@@ -72,6 +75,12 @@ export function judgeCoordination(
     for (const fate of intents.fates.values()) run.count(`intents ${fate}`);
     if (intents.deferredExpiries > 0) run.count('expiries deferred', intents.deferredExpiries);
   }
+}
+
+/** The number of nodes whose wall clock has jumped. */
+function wrongClocksOf({ nemesis }: Run): number {
+  const jumps = nemesis.deeds.filter(({ kind, spared }) => kind === 'clock-jump' && !spared);
+  return new Set(jumps.flatMap(({ processes }) => processes)).size;
 }
 
 /** Checks that no replica stores a purged secret. The replicas must have flushed their states. */

@@ -26,6 +26,8 @@ export type HistoryLimits = {
   readonly ageMs: number;
   /** The time up to which changes were trimmed or purged. */
   readonly sinceMs: number;
+  /** When the reporting replica last started, or woke from a suspension. Downtime does not age retained pages. */
+  readonly resumedMs?: number;
 };
 
 /** A condition for freeing or retaining pages. @internal */

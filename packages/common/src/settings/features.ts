@@ -103,6 +103,8 @@ export const SINCE = {
 
   /** The history records the deadlines of values, and a put can name the deadline that a revert restores. */
   pastDeadlines: 8,
+  /** TTLs count downtime: entries carry credits and their leader's term, and stored logs have a time stamp. */
+  downtimeCredits: 8,
   /** A lease records the namespace that granted it, and a namespace lists only its own leases. */
   leaseNamespaces: 8,
   /** A command carries its token's prefixes, which must cover the owners of the attachments that it names. */

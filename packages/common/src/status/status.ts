@@ -250,6 +250,8 @@ export type ReplicaFigures = {
    * are none.
    */
   readonly commitRecords?: number;
+  /** The downtime that TTLs have not counted, because it exceeded 30 days. Only the leader that found it reports it. */
+  readonly uncreditedMs?: number;
   /** True if the replica may have lost durable state and does not vote until it has caught up; absent otherwise. */
   readonly learner?: boolean;
 };

@@ -436,6 +436,15 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
       },
     }),
     complaint: () => ({}),
+    time: () => ({
+      group,
+      body: mutator.pick([
+        { step: 'poll', id: 1 },
+        { step: 'inquiry', id: 1 },
+        { step: 'estimate', id: incarnation * 2 ** 28 + 1, logMs: 1 },
+        { step: 'credited', id: incarnation * 2 ** 28 + 1, logMs: 1, logLength: 1 },
+      ] as const),
+    }),
     'sync-time-request': () => ({ isSlow: true, wantsProbe: true }),
     'sync-time-reply': () => ({ syncMs: 600 }),
     'sync-wave': () => ({ origin: from, number: 1, groups: [group] }),

@@ -1,7 +1,7 @@
 /** How long an entry lives, so that it expires after its record. Stateless. */
 import { KEY_TTL_MS_MAX } from '@kvorum/common';
 
-/** Covers the time that one partition loses against another in a restart or a move. */
+/** Covers the time that one partition loses against another in an election, a move or its credit for downtime. */
 const GRACE_MS = 60_000;
 /** Covers such losses as they add up over a long TTL, and clocks that drift. */
 const GRACE_SHARE = 0.1;

@@ -1,6 +1,7 @@
 /**
  * The source that ends the retention of deleted collections. A partition retains the newest ones that fit the size of
- * its history, for an hour at most, and only while that history reaches back to them.
+ * its history, for an hour at most, and only while that history reaches back to them. Downtime must not end an
+ * undo, so that hour begins anew when the node starts or wakes from a suspension.
  *
  * State: the totals that the last visit of each partition has left. They show without a request when the next is due.
  */
@@ -93,8 +94,9 @@ export class RetainedPages implements CandidateSource {
   }
 
   #fits({ count, bytes, oldestMs }: Totals, limits: HistoryLimits | undefined): boolean {
-    const ageMs = Date.now() - oldestMs;
-    if (ageMs >= RETENTION_MS || count > retainedCountMax(this.#cluster)) return false;
-    return limits === undefined || (bytes <= limits.bytes && ageMs < limits.ageMs && oldestMs > limits.sinceMs);
+    if (count > retainedCountMax(this.#cluster)) return false;
+    if (limits === undefined) return true;
+    const ageMs = Date.now() - Math.max(oldestMs, limits.resumedMs ?? 0);
+    return bytes <= limits.bytes && ageMs < Math.min(limits.ageMs, RETENTION_MS) && oldestMs > limits.sinceMs;
   }
 }

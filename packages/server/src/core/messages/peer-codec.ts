@@ -25,6 +25,7 @@ import type { CommitCount, PeerMessage, PeerMessageOf } from './peer-protocol.ts
 import { INCARNATION_MAX } from './peer-protocol.ts';
 import { readPinMessage, writePinMessage } from './pin-protocol.ts';
 import { readRedisReport, writeRedisReport } from './redis-report.ts';
+import { readTimeMessage, writeTimeMessage } from './time-protocol.ts';
 import { readPrefixes, writePrefixes } from './token-prefixes.ts';
 
 const kinds = [
@@ -72,6 +73,7 @@ const kinds = [
   'decision-request',
   // A `forward-by` whose request also has prefixes. It needs cluster version 8.
   'forward-within',
+  'time',
 ] as const;
 
 /** The longest key that a storage accepts. */
@@ -149,6 +151,9 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       return;
     case 'sync-time-reply':
       writer.uint(message.syncMs);
+      return;
+    case 'time':
+      writeTimeMessage(writer.uint(message.group), message.body);
       return;
     case 'pin':
       writePinMessage(writer, message.body);
@@ -249,6 +254,8 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       return { type, isSlow: reader.bool(), wantsProbe: reader.bool() };
     case 'sync-time-reply':
       return { type, syncMs: reader.uint() };
+    case 'time':
+      return { type, group: reader.uint(PARTITIONS_MAX), body: readTimeMessage(reader) };
     case 'pin':
       return { type, body: readPinMessage(reader) };
     case 'forward-as': {

@@ -6,7 +6,8 @@
  * Every message tolerates loss, duplication and reordering. These rules complete the types below:
  * - `forward-as` is a `forward` of an authorized `open-session` or `execute`, preceded by the client's principal.
  *   `forward-by` also names the client's access token, and `forward-within` adds that token's prefixes.
- *   `forward-for` is a `forward` of a read, preceded by 32-bit hashes of its client's access token, address, name and connection.
+ *   `forward-for` is a `forward` of a read, preceded by 32-bit hashes of its client's access token, address, name and
+ *   connection.
  * - A `snapshot-part` that covers only deleted keys holds a placeholder record, because an empty part ends the
  *   transfer. In `snapshot-changes`, an empty value deletes a record. `snapshot-request-sized` is a `snapshot-request`,
  *   preceded by the size that the part may have. The sender may choose a smaller size.
@@ -21,6 +22,7 @@ import type { GroupHeartbeat } from './heartbeat-protocol.ts';
 import type { PinMessage } from './pin-protocol.ts';
 import type { ReaderId } from './reader-id.ts';
 import type { RedisReport } from './redis-report.ts';
+import type { TimeMessage } from './time-protocol.ts';
 
 export type { GroupHeartbeat };
 
@@ -110,6 +112,8 @@ export type PeerMessage =
   | { readonly type: 'complaint' }
   /** The sender awaits the receiver's decisions. It needs cluster version 7. See decision-requests.ts. */
   | { readonly type: 'decision-request' }
+  /** A step of the agreement on a group's downtime. It needs cluster version 8. */
+  | { readonly type: 'time'; readonly group: GroupId; readonly body: TimeMessage }
   /** Asks for a heartbeat reply. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**

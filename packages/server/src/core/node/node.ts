@@ -39,6 +39,7 @@ import { ClientEndpoint } from '../requests/client-endpoint.ts';
 import { KeyValueMachine } from '../state/key-value-machine.ts';
 import { RecordCache } from '../state/key-value/record-cache.ts';
 import { nodeStatus } from './status.ts';
+import { describeUncredited } from './uncredited-warning.ts';
 import { versionOf } from '../layout/cluster-version.ts';
 
 /** A read-only view of a replica. */
@@ -306,7 +307,7 @@ export class NodeCore {
 
   /** The limits of a group's history; undefined without a replica. @internal */
   historyLimitsOf(group: GroupId): HistoryLimits | undefined {
-    return this.#local.groups?.replicas.get(group)?.logState?.coordination?.history.view.limits;
+    return this.#local.groups?.replicas.get(group)?.logState?.historyLimits;
   }
 
   /** This node's replica of the group; undefined if it has none. */
@@ -337,6 +338,8 @@ export class NodeCore {
     };
     const status = nodeStatus(this.#local, this.#options, this.#endpoint, transport, resources);
     const warnings = [...(this.#options.warnings?.() ?? []), ...this.#access.warnings];
+    const uncredited = describeUncredited(status.groups);
+    if (uncredited !== undefined) warnings.push(uncredited);
     const obstacle = this.#local.groups?.parts.rebuildGuard.obstacle;
     const scrub = this.#ports.scrub && { ...this.#ports.scrub.status, obstacle };
     const damage = scrub && describeDamage(scrub);

@@ -85,7 +85,7 @@ export function nodeStatus(
       voting: replica.isVoter,
       caughtUp: replica.members.includes(node) ? parts?.fitness.isCaughtUp(replica) : undefined,
       keysRevision: replica.logState?.coordination?.keysRevision(replica.logState.revision, 'all'),
-      historyLimits: replica.logState?.coordination?.history.view.limits,
+      historyLimits: replica.logState?.historyLimits,
       hiddenKeysRevision: replica.logState?.coordination?.keysRevision(replica.logState.revision, 'hidden'),
       acceptedBallot: ballotFields(replica.log?.acceptedBallot),
       copiedBytes: groups?.copiedBytesOf(replica.group),

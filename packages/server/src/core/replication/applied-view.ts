@@ -4,6 +4,7 @@
  */
 import type { Answer, ExecuteRequest, LogFields, PageEntry, Query, Version } from '@kvorum/common';
 import { decodeAll } from '@kvorum/common';
+import type { HistoryLimits } from '@kvorum/common/internal';
 import { encodeAll, tryDecode } from '@kvorum/common/internal';
 import type { LogCodec, LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import type { CoordinationView } from '../state/key-value-machine.ts';
@@ -27,6 +28,8 @@ export interface LogState extends AppliedState {
   readonly durableIndex: number;
   /** The replica's estimate of the present log time, in which the deadlines of keys count. */
   readonly logMs: number;
+  /** The limits by which gateways retain deleted collections; undefined with a custom state machine. @internal */
+  readonly historyLimits: HistoryLimits | undefined;
   /** Whether the last applied entry left keys, leases or results behind that were due. */
   readonly hasOverdue: boolean;
   /** The size of the replies that the sessions keep for retries. */
@@ -92,6 +95,11 @@ export class AppliedView<T extends LogTypes> implements LogState {
 
   get isBehind(): boolean {
     return this.#dependencies.applier.isBehind;
+  }
+
+  get historyLimits(): HistoryLimits | undefined {
+    const limits = this.coordination?.history.view.limits;
+    return limits && { ...limits, resumedMs: Math.floor(this.#dependencies.time.credit.resumedWallMs) };
   }
 
   get hasOverdue(): boolean {

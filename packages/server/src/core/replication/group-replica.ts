@@ -13,6 +13,7 @@ import { passIntentWaits, passReservations } from './admission/admit-request.ts'
 import { IntentWaits } from './admission/intent-waits.ts';
 import { Reservations } from './admission/reservations.ts';
 import { noAnswer } from '../messages/replies.ts';
+import type { TimeMessage } from '../messages/time-protocol.ts';
 import type { LogState } from './applied-view.ts';
 import { AppliedView } from './applied-view.ts';
 import { DeprecatedGroupView } from './deprecated-group-view.ts';
@@ -270,6 +271,12 @@ export class GroupReplica extends DeprecatedGroupView {
     if (urgency === 'next-step' && inputs <= DEFERRED_INPUTS_MAX) return;
     if (urgency !== 'now') return this.#host.wakeToWrite(this.group);
     this.#isAwake = true;
+    this.#host.wake(this.group);
+  }
+
+  /** See downtime-credit.ts. @internal */
+  onTimeMessage(from: NodeId, message: TimeMessage): void {
+    this.#logReplica?.credit.onMessage(from, message);
     this.#host.wake(this.group);
   }
 

@@ -5,11 +5,13 @@
 import type { GroupId, GroupReply, NodeId, Reader, Writer as WriterType } from '@kvorum/common';
 import { decodeAll } from '@kvorum/common';
 import { encodeAll } from '@kvorum/common/internal';
-import type { Effects, LogCodec, LogLimits, LogTypes, RecoveredLog, ReplicatedLog } from '@kvorum/consensus';
+import type { LogCodec, LogLimits, LogTypes, Persist, RecoveredLog, ReplicatedLog } from '@kvorum/consensus';
 import { notLeader, refusal } from '../messages/replies.ts';
 import type { GroupState } from '../state/group-state.ts';
 import type { LogWrite, StoredLog } from '../storage/storage-ports.ts';
 import { CorruptRecord, decodeStored, UnknownFormat } from '../storage/storage-ports.ts';
+import type { TimeStamp } from '../storage/time-stamp.ts';
+import { splitStamp, withStamp } from '../storage/time-stamp.ts';
 import { isTombstone } from '../storage/tombstone.ts';
 import type { ReplicaSeat } from './replication-protocol.ts';
 
@@ -39,32 +41,42 @@ export interface LogProtocol<T extends LogTypes> extends HardStateFormat<T['hard
   }): ReplicatedLog<T>;
 }
 
+/** A log that has been started from the disk, with what its next writes need. */
+export interface OpenedLog<T extends LogTypes> {
+  readonly log: ReplicatedLog<T>;
+  /** The stamp of the last write before the start. */
+  readonly stamp: TimeStamp | undefined;
+  /** Encodes a write of the log. A stamp is stored with the hard state, even if that has not changed. */
+  readonly writeOf: (persist: Persist<T>, stamp: TimeStamp | undefined) => LogWrite;
+}
+
 /** Starts the seat's log from what is on disk. Throws CorruptRecord or UnknownFormat. */
 export function openLog<T extends LogTypes>(
   protocol: LogProtocol<T>,
   seat: ReplicaSeat,
   state: GroupState,
-): ReplicatedLog<T> {
-  const { self, members, configuration = 0, settings, isLearner, incarnation } = seat;
+): OpenedLog<T> {
+  const { group, self, members, configuration = 0, settings, isLearner, incarnation } = seat;
   const { messageEntryBytesMax, acceptsInFlightMax } = settings.limits;
   const { stalledAcceptRoundsMax, quorumLostRoundsMax } = settings.timings;
-  return protocol.create({
+  const found = seat.logStorage.readLog(group);
+  const stored = isTombstone(found) ? undefined : found;
+  const log = protocol.create({
     self,
     members,
     established: configuration,
     limits: { messageEntryBytesMax, acceptsInFlightMax, stalledAcceptRoundsMax, quorumLostRoundsMax },
-    recovered: recoverLog(protocol, seat, state),
+    recovered: recoverLog(protocol, stored, state),
     learnerRun: isLearner ? incarnation : undefined,
   });
-}
-
-export function logWriteOf<T extends LogTypes>(
-  protocol: LogProtocol<T>,
-  group: GroupId,
-  { hardState, compactedIndex, append }: NonNullable<Effects<T>['persist']>,
-): LogWrite {
-  const encoded = hardState === undefined ? undefined : writeHardState(protocol, hardState);
-  return { group, hardState: encoded, compactedIndex, append };
+  const before = stored?.hardState && splitStamp(stored.hardState);
+  let latest = before?.hardState;
+  const writeOf: OpenedLog<T>['writeOf'] = ({ hardState, compactedIndex, append }, stamp) => {
+    const changed = hardState === undefined ? undefined : writeHardState(protocol, hardState);
+    latest = changed ?? latest;
+    return { group, hardState: stamp && latest ? withStamp(latest, stamp) : changed, compactedIndex, append };
+  };
+  return { log, stamp: before?.stamp, writeOf };
 }
 
 /** The reply to a proposal or a read that the log has refused. */
@@ -91,15 +103,13 @@ const NAME_BYTES_MAX = 64;
 /** Reads the log from disk. Applied entries count as decided, even if the stored hard state does not say so. */
 function recoverLog<T extends LogTypes>(
   protocol: LogProtocol<T>,
-  seat: ReplicaSeat,
+  stored: StoredLog | undefined,
   state: GroupState,
 ): RecoveredLog<T['hardState']> | undefined {
-  const what = `the log of group ${seat.group}`;
-  const found = seat.logStorage.readLog(seat.group);
-  const stored = isTombstone(found) ? undefined : found;
+  const what = `the log of group ${state.group}`;
   const { index } = state.applied;
   const isInstalled = state.installedProof !== undefined;
-  if (!isInstalled) checkFits(seat.group, index, stored);
+  if (!isInstalled) checkFits(state.group, index, stored);
   if (stored === undefined) return undefined;
   if (stored.hardState === undefined) throw new CorruptRecord(`${what} has entries but no hard state`);
   const hardState = readHardState(protocol, stored.hardState, what);
@@ -118,7 +128,7 @@ export function checkFits(group: GroupId, appliedIndex: number, log: StoredLog |
 
 export function readHardState<H>(protocol: HardStateFormat<H>, record: Uint8Array, what: string): H {
   return decodeStored(`${what} is corrupt`, () =>
-    decodeAll(record, (reader: Reader): H => {
+    decodeAll(splitStamp(record).hardState, (reader: Reader): H => {
       const name = reader.text(NAME_BYTES_MAX);
       const format = reader.u8();
       if (name !== protocol.name || format !== protocol.format) {

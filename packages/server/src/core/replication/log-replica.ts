@@ -25,8 +25,8 @@ import { checkedStep } from './checked-step.ts';
 import { DecisionGate } from './decision-gate.ts';
 import { Deferral } from './inputs/deferral.ts';
 import { HeldMessages } from './inputs/held-messages.ts';
-import type { LogProtocol } from './log-protocol.ts';
-import { logWriteOf, openLog, refusalOfLog } from './log-protocol.ts';
+import type { LogProtocol, OpenedLog } from './log-protocol.ts';
+import { openLog, refusalOfLog } from './log-protocol.ts';
 import { compactionIndex } from './log-retention.ts';
 import { logViewOf } from './log-view.ts';
 import { noServices } from './node-services.ts';
@@ -38,6 +38,7 @@ import { ReadQueue } from './reads/read-queue.ts';
 import { RedundantRounds } from './inputs/redundant-rounds.ts';
 import type { LogPosition, LogSeat, LogView, Outcome, Replica, ReplicaEffects } from './replication-protocol.ts';
 import type { ReplicaEvent, ReplicaInput, ReplicaSeat } from './replication-protocol.ts';
+import type { DowntimeCredit } from './ticks/downtime-credit.ts';
 import type { TickNeed } from './ticks/ticker.ts';
 import { TickSchedule } from './ticks/tick-schedule.ts';
 
@@ -49,6 +50,7 @@ const none: readonly never[] = [];
 export class LogReplica<T extends LogTypes> implements Replica {
   readonly applied: AppliedView<T>;
   readonly log: LogView;
+  readonly credit: DowntimeCredit<T>;
   readonly decisions: DecisionGate<T>;
   readonly directReader: DirectReader;
   /** Whether the next step ticks along with other groups, if this one has use for a tick. */
@@ -57,6 +59,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   readonly #protocol: LogProtocol<T>;
   readonly #codec: LogCodec<T>;
   readonly #log: ReplicatedLog<T>;
+  readonly #writeOf: OpenedLog<T>['writeOf'];
   readonly #state: GroupState;
   readonly #time: TickSchedule<T>;
   readonly deferral: Deferral<T>;
@@ -95,8 +98,11 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const machine = seat.createMachine(group, stateStorage, changes);
     this.#state = new GroupState(group, stateStorage, machine, { settings, metrics, changes });
     this.#isLearner = seat.isLearner;
-    this.#log = openLog(protocol, seat, this.#state);
-    this.#time = new TickSchedule(seat, this.#log, this.#state);
+    const { log, stamp, writeOf } = openLog(protocol, seat, this.#state);
+    this.#log = log;
+    this.#writeOf = writeOf;
+    this.#time = new TickSchedule(seat, this.#log, this.#state, stamp);
+    this.credit = this.#time.credit;
     this.#proposals = new Proposals(settings.limits, metrics, this.#arena, this.#time.expiryPacer);
     this.deferral = new Deferral(this.#log, this.#codec, () => this.#hasWaiters() || this.#time.hasImminentDeadline);
     this.#heartbeats = new PeerHeartbeats(this.#codec);
@@ -109,7 +115,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const sink: ReplySink = { served: () => this.#served(), reply: (ticket, reply) => this.#reply(ticket, reply) };
     this.decisions = new DecisionGate(seat, this.#log, this.#state, this.#time, this.#proposals, sink);
     this.#applier = new Applier(seat, this.#log, this.#state, this.#proposals, sink);
-    this.#reads = new ReadQueue(seat, this.#state, sink, this.#time.estimate);
+    this.#reads = new ReadQueue(seat, this.#state, sink, this.#time.estimate, this.credit);
     this.directReader = new DirectReader(seat, this.#state, this.#time);
     this.#coldWrites = new ColdWrites(seat, this.#state, (ticket, command) => this.#queueWrite(ticket, command));
     const parts = { state: this.#state, log: this.#log, codec: this.#codec, time: this.#time };
@@ -187,6 +193,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
       sessions: this.#state.sessions.size,
       pendingBytes: this.#proposals.pendingBytes,
       ...this.applied.describe(),
+      ...(this.credit.uncreditedMs > 0 && { uncreditedMs: this.credit.uncreditedMs }),
       ...(this.#isLearner && { learner: true }),
     };
   }
@@ -207,7 +214,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
    * The methods of the phases give the orders within them.
    */
   step(inputs: readonly ReplicaInput[], nowMs: number, share = 1): ReplicaEffects {
-    this.#time.clock.onTurn(nowMs);
+    this.#time.onTurn(nowMs);
     this.#takeInputs(inputs, nowMs);
     if (!this.#isParking()) this.#propose(nowMs);
     const effects = this.#stepLog(nowMs);
@@ -246,9 +253,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   /** Reads use the estimate of log time, so its update precedes them. Renewals may come at any point. */
   #answer(nowMs: number): void {
     this.decisions.answerRenewals();
-    const { leader } = this;
-    const isFollowing = leader !== 0 && leader !== this.#seat.self;
-    this.#time.onStepEnd(isFollowing, nowMs);
+    this.#time.onStepEnd(this.leader, nowMs);
     this.#reads.serve();
   }
 
@@ -315,7 +320,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   #isSteady(): boolean {
-    const countsRounds = this.#reads.hasLocalReaders || this.#reads.needsTick;
+    const countsRounds = this.#reads.hasLocalReaders || this.#reads.needsTick || this.credit.countsRounds;
     return !this.#isCandidate() && this.#successor === 0 && !countsRounds && this.#log.isSteady === true;
   }
 
@@ -339,17 +344,33 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return leader !== 0 && leader !== this.#seat.self;
   }
 
-  /** Hands the queued reads and writes to the log. */
+  /** Whether reads are queued, and do not wait for a credit. Without a quorum the log refuses them. */
+  #hasReadsToConfirm(): boolean {
+    return this.#reads.hasQueued && !(this.credit.holdsReads && this.#log.hasQuorum);
+  }
+
+  /** The same for writes. They need not wait until the credit is applied, because their entry carries it. */
+  #hasWritesToPropose(): boolean {
+    return this.#proposals.hasQueued && !(this.credit.isPolling && this.#log.hasQuorum);
+  }
+
+  /**
+   * Hands the queued reads and writes to the log. A log that cannot serve them yet gets them before the other inputs,
+   * and refuses them. Those inputs might otherwise let it serve them without the credit.
+   */
   #propose(nowMs: number): void {
-    if (this.#reads.hasQueued)
-      this.#inputs.push({
-        type: 'read',
-        ticket: this.#reads.closeBatch(this.#time.readHorizon(nowMs)),
-      });
-    const { hasQueued } = this.#proposals;
+    const others = this.#log.hasQuorum || !this.#seat.countsDowntime() ? none : this.#inputs.splice(0);
+    if (this.#hasReadsToConfirm())
+      this.#inputs.push({ type: 'read', ticket: this.#reads.closeBatch(this.#time.readHorizon(nowMs)) });
+    this.#proposeEntries(nowMs);
+    for (const input of others) this.#inputs.push(input);
+  }
+
+  #proposeEntries(nowMs: number): void {
+    const hasQueued = this.#hasWritesToPropose();
     if (!hasQueued && !this.#shouldTick(nowMs)) return;
     const passed = this.#time.passed(nowMs);
-    const header = this.#seat.header();
+    const header = this.#seat.header(this.credit.creditMs);
     const proposals = hasQueued
       ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, header)
       : [this.#proposals.tick(passed, nowMs, header)];
@@ -390,7 +411,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   #tickInMs(nowMs: number): number {
     const { applied, isBeingReplaced } = this.#state;
     const mayTick = this.serves && this.#log.hasQuorum && !this.#isParking() && !isBeingReplaced;
-    if (!mayTick || applied.index < this.#log.logLength) return Infinity;
+    if (!mayTick || this.credit.isPolling || applied.index < this.#log.logLength) return Infinity;
     return this.#reads.needsTick ? 0 : this.#time.tickInMs(nowMs);
   }
 
@@ -461,6 +482,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
         this.#inputs.push({ type: 'heartbeat-round', replies, stalled, delayed, unwanted });
         this.#onRoundEnd();
         this.#reads.onHeartbeatRound();
+        this.credit.onHeartbeatRound();
         return;
       }
       case 'transfer-leader':
@@ -477,7 +499,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
         return;
       case 'snapshot-installed':
         this.#state.reload();
-        this.#time.clock.onReceived(this.#seat.clock.monotonicMs());
+        this.#time.onSnapshot(this.#seat.clock.monotonicMs());
         this.#reportInstalledSnapshot();
         return;
     }
@@ -592,12 +614,12 @@ export class LogReplica<T extends LogTypes> implements Replica {
     // Most steps have neither, and a new list in this long-lived object is work for the garbage collector.
     const outcomes = this.#outcomes.length === 0 ? none : this.#outcomes.splice(0);
     const events = this.#events.length === 0 ? none : this.#events.splice(0);
-    const canPropose = !this.#isParking() && (this.#proposals.hasQueued || this.#reads.hasQueued);
+    const canPropose = !this.#isParking() && (this.#hasWritesToPropose() || this.#hasReadsToConfirm());
     const isAtSeal = this.#log.reconfiguration?.onApplied(this.#state.applied.index) === true;
     const canRelease = this.#canReleaseMessages(nowMs);
     const again = canPropose || canRelease || isAtSeal || this.#applier.isBehind || this.#reads.isBehind;
     const persist = effects.persist && {
-      write: logWriteOf(this.#protocol, this.#seat.group, effects.persist),
+      write: this.#writeOf(effects.persist, this.credit.takeStamp(nowMs)),
       receipt: effects.persist.receipt,
     };
     const { send, sendAfterPersist } = effects;

@@ -2,7 +2,9 @@
  * What a node provides to a log replica beyond the public `ReplicaSeat`: watches, budgets, and the cluster settings
  * that entries carry.
  */
+import type { NodeId } from '@kvorum/common';
 import type { ReadBudget } from '../messages/read-budget.ts';
+import type { TimeMessage } from '../messages/time-protocol.ts';
 import type { EntryHeader } from '../state/batch.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
 import { unwatched } from '../state/change-sink.ts';
@@ -21,7 +23,14 @@ export interface NodeServices {
   /** Shares the node's time among the reads of all groups. A replica outside a node creates its own. @internal */
   readonly readScheduler?: ReadScheduler;
   /** The header of the entries that are proposed now. Without headers, the group keeps no history. */
-  readonly header: () => EntryHeader | undefined;
+  readonly header: (creditMs: number) => EntryHeader | undefined;
+  /** Whether that header can carry a credit, so that the group's TTLs count downtime. */
+  readonly countsDowntime: () => boolean;
+  /** The node's wall clock, which measures the downtime of a restart. */
+  readonly wallMs: () => number;
+  /** The total time for which the machine was suspended, which the monotonic clock does not count. */
+  readonly suspendedMs: () => number;
+  readonly sendTime: (to: NodeId, message: TimeMessage) => void;
   /** The `spareBytes` of that header. */
   readonly spareForHistory: () => number | undefined;
   /** The `shares` of that header; 0 if there is none. */
@@ -53,6 +62,10 @@ export const noServices: NodeServices = {
   wake: () => undefined,
   budgetOf: () => undefined,
   header: () => undefined,
+  countsDowntime: () => false,
+  wallMs: () => 0,
+  suspendedMs: () => 0,
+  sendTime: () => undefined,
   spareForHistory: () => undefined,
   historyShares: () => 0,
   shouldPaceExpiry: () => false,

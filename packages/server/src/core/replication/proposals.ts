@@ -94,11 +94,12 @@ export class Proposals {
   }
 
   /** Encodes the queued commands in as few entries as possible. `revision` is the group's applied revision. */
-  propose(passed: Elapsed, nowMs: number, revision: Version, header?: EntryHeader): readonly Proposal[] {
+  propose(passed: Elapsed, nowMs: number, revision: Version, firstHeader?: EntryHeader): readonly Proposal[] {
     if (this.#queue.length === 0) return none;
     const proposals: Proposal[] = [];
-    // The first entry carries all the elapsed time.
+    // The first entry carries all the elapsed time, and with it the credit.
     let elapsed = passed;
+    let header = firstHeader;
     for (let next = 0; next < this.#queue.length;) {
       const logged: LoggedCommand[] = [];
       let bytes = 0;
@@ -120,6 +121,7 @@ export class Proposals {
       this.#lastProposal += 1;
       this.#proposed.set(this.#lastProposal, { proposedMs: nowMs, payload, commands, tickets, index: undefined });
       elapsed = noTime;
+      if (header?.creditMs) header = { ...header, creditMs: 0 };
       proposals.push({ ticket: this.#lastProposal, payload });
     }
     this.#queue = [];

@@ -3,7 +3,7 @@
  *
  * An entry begins with the elapsed time, the part of it that was an outage (`uint` each), and the list of commands.
  * From cluster version 3, two limits on expiry may follow (`uint` each): the bytes of tombstones (2^34 for none) and
- * the number of keys (2^14 - 1 for none). The entry of a data group has both, and then a header. Each version appends
+ * the number of keys (2^14 - 1 for none). The entry of a data group has both, and then a header. Each version adds
  * fields to that header:
  * - Version 3: the wall-clock time, the number of partitions, and optionally the disk space that is spare for history.
  * - Version 4: the cluster version (`uint`), and optionally the group's limit on kept replies (`uint`, 2^34 for none)
@@ -12,11 +12,13 @@
  *   The group's limit on sessions (`uint`) may follow.
  * - Version 6: a `bool` if the cluster routes by whole keys.
  *
+ * From version 8, the leader's term and the credit for downtime (`uint` each) come right after the cluster version.
+ *
  * Before a later field, 2^53 - 1 stands for an absent span or an absent limit on sessions.
  */
 import type { Arena, CommandBlock, Version } from '@kvorum/common';
 import { decodeAll, OtherFormat, readCommandBlock, Reader, writeCommandBlock, Writer } from '@kvorum/common';
-import { AUTHOR_BYTES_MAX } from '@kvorum/common/internal';
+import { AUTHOR_BYTES_MAX, supports } from '@kvorum/common/internal';
 import { readPrefixes, writePrefixes } from '../messages/token-prefixes.ts';
 
 /**
@@ -44,7 +46,7 @@ export type LoggedCommand =
   /** The last command before an unsafe recovery. It drops the sessions, and raises the revision far above `after`. */
   | { readonly type: 'recover'; readonly after: Version };
 
-/** Log time that passed between two entries, by the proposer's own monotonic clock. Whole milliseconds. */
+/** Log time that passed between two entries, in whole milliseconds. It includes any credit for downtime. */
 export interface Elapsed {
   readonly elapsedMs: number;
   /** The part of `elapsedMs` in which the group could serve no request. */
@@ -61,6 +63,10 @@ export interface EntryHeader {
   readonly spareBytes: number | undefined;
   /** The cluster version, from 4 on. The history stores neither this field nor the later ones. */
   readonly clusterVersion?: number | undefined;
+  /** The number of the proposer's term. It needs cluster version 8, as does `creditMs`. */
+  readonly term?: number | undefined;
+  /** The part of the entry's outage that no leader has measured, because the members were down or suspended. */
+  readonly creditMs?: number | undefined;
   /** The group's share of memory for kept replies, at its smallest host. It needs `clusterVersion`. */
   readonly keptReplyBytesMax?: number | undefined;
   /**
@@ -148,9 +154,12 @@ export function readEntryHeader(reader: Reader): EntryHeader {
   };
 }
 
-function readFullEntryHeader(reader: Reader): EntryHeader {
+function readFullEntryHeader(reader: Reader, outageMs: number): EntryHeader {
   const { wallMs, shares, spareBytes } = readEntryHeader(reader);
   const clusterVersion = reader.remaining === 0 ? undefined : reader.uint();
+  const hasCredit = supports({ clusterVersion }, 'downtimeCredits');
+  const term = (hasCredit && reader.uint()) || undefined;
+  const creditMs = (hasCredit && reader.uint(outageMs)) || undefined;
   const replyBytes = reader.remaining === 0 ? NO_REPLY_LIMIT : reader.uint();
   const keptReplyBytesMax = replyBytes === NO_REPLY_LIMIT ? undefined : replyBytes;
   const isBusy = reader.remaining === 0 ? undefined : reader.bool();
@@ -164,6 +173,8 @@ function readFullEntryHeader(reader: Reader): EntryHeader {
     shares,
     spareBytes,
     clusterVersion,
+    term,
+    creditMs,
     keptReplyBytesMax,
     isBusy,
     deferred,
@@ -235,6 +246,7 @@ function writeOptionalFields(writer: Writer, header: EntryHeader): void {
   const { clusterVersion, keptReplyBytesMax, isBusy, deferred, ignoresTags } = header;
   const sessionBytes = header.sessionBytesMax ?? (ignoresTags === true ? NO_SESSION_LIMIT : undefined);
   if (clusterVersion !== undefined) writer.uint(clusterVersion);
+  if (supports(header, 'downtimeCredits')) writer.uint(header.term ?? 0).uint(header.creditMs ?? 0);
   if (isBusy === true || deferred !== undefined || sessionBytes !== undefined)
     writer.uint(keptReplyBytesMax ?? NO_REPLY_LIMIT).bool(isBusy === true);
   else if (keptReplyBytesMax !== undefined) writer.uint(keptReplyBytesMax);
@@ -304,7 +316,7 @@ export function decodeBatch(payload: Uint8Array): Batch {
     const tombstoneBytesMax = bytes === NO_TOMBSTONE_LIMIT ? undefined : bytes;
     const keys = reader.remaining === 0 ? NO_EXPIRY_LIMIT : reader.uint();
     const expiredKeysMax = keys === NO_EXPIRY_LIMIT ? undefined : keys;
-    const header = reader.remaining === 0 ? undefined : readFullEntryHeader(reader);
+    const header = reader.remaining === 0 ? undefined : readFullEntryHeader(reader, batch.outageMs);
     return { elapsedMs, outageMs: batch.outageMs, commands: batch.commands, tombstoneBytesMax, expiredKeysMax, header };
   });
 }

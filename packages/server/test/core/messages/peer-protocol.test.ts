@@ -76,6 +76,15 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
     }),
   }),
   fc.record({ type: type('complaint') }),
+  fc.record({
+    type: type('time'),
+    group: fc.nat(12),
+    body: fc.oneof(
+      fc.record({ step: fc.constantFrom('poll' as const, 'inquiry' as const), id: uint }),
+      fc.record({ step: fc.constant('estimate' as const), id: uint, logMs: uint }),
+      fc.record({ step: fc.constant('credited' as const), id: uint, logMs: uint, logLength: uint }),
+    ),
+  }),
   fc.record({ type: type('decision-request') }),
   fc.record({ type: type('sync-time-request'), isSlow: fc.boolean(), wantsProbe: fc.boolean() }),
   fc.record({ type: type('sync-time-reply'), syncMs: fc.nat() }),
@@ -142,7 +151,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(32);
+    expect(seen.size).toBe(33);
   });
 
   it('decode the same given earlier group heartbeats, and reuse those that are unchanged', () => {

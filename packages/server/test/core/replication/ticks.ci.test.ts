@@ -186,7 +186,7 @@ it('a lease outlives the loss of the majority, and a TTL does not, even if write
   expect(rig.run(renew(1))).toMatchObject([{ leases: [{ parts: [] }] }]);
 });
 
-it('after a restart of all nodes, TTLs and leases resume from the last tick and still expire', () => {
+it('after a restart of all nodes, a TTL has counted the downtime, and a lease resumes from the last tick', () => {
   const rig = new Rig();
   rig.run(lock('l', 1, { ttlMs: 5000 }), putWith('a', ttl(5000)));
   rig.cluster.run(3900);
@@ -194,7 +194,7 @@ it('after a restart of all nodes, TTLs and leases resume from the last tick and 
   rig.cluster.run(60_000);
   for (const port of PORTS) rig.cluster.start(port);
   const restartedMs = rig.nowMs;
-  expectBetween(rig.whenExpired('key') - restartedMs, 1100, 2000 + LATE_MS);
+  expectBetween(rig.whenExpired('key') - restartedMs, 0, 500);
   expectBetween(rig.whenExpired('lease') - restartedMs, 1100, 3000);
 });
 

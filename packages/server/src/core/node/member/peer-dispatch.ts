@@ -142,6 +142,9 @@ export class PeerDispatcher {
       case 'replica':
         replicas.get(message.group)?.input({ type: 'message', from, body: message.body });
         return;
+      case 'time':
+        replicas.get(message.group)?.onTimeMessage(from, message.body);
+        return;
       case 'forward':
         router.onForward(from, message);
         return;

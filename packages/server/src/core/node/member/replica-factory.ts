@@ -84,7 +84,11 @@ export class ReplicaFactory {
         shouldPaceExpiry: () => diskGuard.shouldPaceDeletes(group),
         spareForHistory: () => diskGuard.spareForHistory(group),
         historyShares: () => historySharesOf(this.#host.layout()),
-        header: () => this.#headerOf(replica),
+        header: (creditMs) => this.#headerOf(replica, creditMs),
+        countsDowntime: () => supports(this.#host.layout(), 'downtimeCredits'),
+        wallMs: () => clock.wallMs(),
+        suspendedMs: () => clock.suspendedMs?.() ?? 0,
+        sendTime: (to, body) => loop.send(to, { type: 'time', group, body }),
       });
     const replica: GroupReplica = group === METADATA_GROUP ? open(budgets) : watches.openGroup(group, openDataGroup);
     balancer.onOpened(replica);
@@ -108,7 +112,7 @@ export class ReplicaFactory {
     };
   }
 
-  #headerOf({ group, logState }: GroupReplica): EntryHeader | undefined {
+  #headerOf({ group, logState, term: { number } }: GroupReplica, creditMs: number): EntryHeader | undefined {
     const layout = this.#host.layout();
     const shares = historySharesOf(layout);
     if (shares === 0) return undefined;
@@ -119,7 +123,19 @@ export class ReplicaFactory {
     const { keptReplyBytesMax, sessionBytesMax } = limits ?? {};
     const deferred = clusterVersion === undefined ? undefined : logState?.coordination?.history.trimmer.uncounted;
     const ignoresTags = layout.routing === 'key' ? supports(layout, 'retainedPages') : undefined;
-    return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, deferred, sessionBytesMax, ignoresTags };
+    const term = supports(layout, 'downtimeCredits') ? number : undefined;
+    return {
+      wallMs,
+      shares,
+      spareBytes,
+      clusterVersion,
+      term,
+      creditMs,
+      keptReplyBytesMax,
+      deferred,
+      sessionBytesMax,
+      ignoresTags,
+    };
   }
 }
 

@@ -3,7 +3,8 @@
  * was deposed, so its caller must validate it. The reader declines whenever a linearizable read would wait, or might
  * give another answer:
  *
- * 1. The leader has not applied the log that it had at its election, which may hold acknowledged writes.
+ * 1. The leader has not applied the log that it had at its election, which may hold acknowledged writes, or its
+ *    credit for downtime.
  * 2. The disk is slow, other reads are parked, or the turn's time or bytes are spent.
  * 3. The key is due to expire, and no tick has removed it yet.
  * 4. An intent writes the key. The exception is an intent that is known to have committed: its write is the answer.
@@ -35,13 +36,15 @@ export interface DirectAnswer {
 /** Returns the revision at which the intent's home has committed it; undefined unless that is known. */
 export type DecisionLookUp = (intent: Intent) => Version | undefined;
 
+type LeaderTime = Pick<TickSchedule<LogTypes>, 'readHorizon' | 'logMs' | 'credit'>;
+
 export class DirectReader {
   readonly #seat: LogSeat;
   readonly #state: GroupState;
-  readonly #time: Pick<TickSchedule<LogTypes>, 'readHorizon' | 'logMs'>;
+  readonly #time: LeaderTime;
   #electedAtIndex = 0;
 
-  constructor(seat: LogSeat, state: GroupState, time: Pick<TickSchedule<LogTypes>, 'readHorizon' | 'logMs'>) {
+  constructor(seat: LogSeat, state: GroupState, time: LeaderTime) {
     this.#seat = seat;
     this.#state = state;
     this.#time = time;
@@ -55,6 +58,7 @@ export class DirectReader {
   read(key: Uint8Array, decisionOf: DecisionLookUp): DirectAnswer | undefined {
     const { coordination, applied, isBeingReplaced } = this.#state;
     if (coordination === undefined || isBeingReplaced || applied.index < this.#electedAtIndex) return undefined;
+    if (!this.#time.credit.isCredited) return undefined;
     return this.#seat.readScheduler?.tryNow((nowMs) => {
       const intent = writerOf(key, coordination);
       if (intent === undefined) return this.#readStored(key, nowMs);

@@ -2,7 +2,8 @@
  * The pending reads of a log replica. Linearizable reads are batched: the log confirms one read index for each batch,
  * and the batch is served once that index is applied. A local read needs no leader and waits only for its minimum
  * revision. A read that is ready goes to the scheduler, which may run it after the step, on the then current state. A
- * linearizable read may return to wait for a tick (rule 4 of ticker.ts).
+ * linearizable read may return to wait for a tick (rule 4 of ticker.ts), and a local read of a key with a TTL to wait
+ * for the credit (rule 5 of downtime-credit.ts).
  *
  * State: the open batch, batches that await their read index, confirmed batches, local reads, and reads that wait for a
  * tick or a snapshot.
@@ -54,6 +55,12 @@ interface LocalRead extends Read {
   readonly minRevision: Version;
   /** Heartbeat rounds until the read times out. */
   roundsLeft: number;
+  /** Whether the read would have shown a key with a TTL while the state lacked a credit. */
+  awaitsCredit?: boolean;
+}
+
+interface CreditState {
+  readonly mayLackCredit: boolean;
 }
 
 interface EarlyRead {
@@ -66,12 +73,17 @@ const TICK_ROUNDS_MAX = 6;
 /** What a reply counts besides its keys and values. */
 const REPLY_BYTES = 32;
 
+function isLocal(read: Read): read is LocalRead {
+  return 'minRevision' in read;
+}
+
 export class ReadQueue {
   readonly #seat: LogSeat;
   readonly #limits: Limits;
   readonly #state: GroupState;
   readonly #sink: ReplySink;
   readonly #now: LogTime;
+  readonly #credit: CreditState;
   readonly #scheduler: ReadScheduler;
   readonly #source: ReadSource<Read> = {
     claimOf: (read) => this.#claimOf(read),
@@ -102,12 +114,13 @@ export class ReadQueue {
   /** The next slice of a scheduler that this queue has created. */
   readonly #slices: (() => void)[] = [];
 
-  constructor(seat: LogSeat, state: GroupState, sink: ReplySink, now: LogTime) {
+  constructor(seat: LogSeat, state: GroupState, sink: ReplySink, now: LogTime, credit: CreditState) {
     this.#seat = seat;
     this.#limits = seat.settings.limits;
     this.#state = state;
     this.#sink = sink;
     this.#now = now;
+    this.#credit = credit;
     this.#scheduler = seat.readScheduler ?? this.#ownScheduler();
   }
 
@@ -203,8 +216,10 @@ export class ReadQueue {
     this.#localReads = this.#localReads.filter(({ roundsLeft }) => roundsLeft > 0);
     const { revision } = this.#state.applied;
     for (const read of expired) {
-      const message = `this replica of group ${this.#seat.group} has applied revision ${revision}, but the read needs revision ${read.minRevision}`;
-      this.#finish(read, refusal('behind', message));
+      const cause = read.awaitsCredit
+        ? 'has not learned from a leader which keys expired while it was down; retry later, or read from another node'
+        : `has applied revision ${revision}, but the read needs revision ${read.minRevision}`;
+      this.#finish(read, refusal('behind', `this replica of group ${this.#seat.group} ${cause}`));
     }
   }
 
@@ -237,11 +252,11 @@ export class ReadQueue {
     // While a snapshot is being installed, the storage may already hold the new state.
     if (this.#localReads.length === 0 || this.#state.isBeingReplaced) return;
     const { revision } = this.#state.applied;
-    this.#localReads = this.#localReads.filter((read) => {
-      if (read.minRevision > revision) return true;
-      this.#start(read);
-      return false;
-    });
+    // A read that starts may return to the list.
+    for (const read of this.#localReads.splice(0)) {
+      if (read.minRevision > revision || (read.awaitsCredit && this.#credit.mayLackCredit)) this.#localReads.push(read);
+      else this.#start(read);
+    }
   }
 
   #serveEarlyReads(): void {
@@ -271,6 +286,20 @@ export class ReadQueue {
     this.#earlyReads.push({ read, roundsLeft: TICK_ROUNDS_MAX });
   }
 
+  #awaitCredit(read: LocalRead): void {
+    mark('read-waits-for-credit');
+    read.awaitsCredit = true;
+    this.#localReads.push(read);
+  }
+
+  /** The time of a read's query. An unknown credit may be of any size, so every TTL lies within its horizon. */
+  #timeFor(read: Read): QueryTime {
+    const { logMs, leaseMs } = this.#now;
+    if (this.#isEarly(read)) return { logMs, leaseMs, horizon: read.horizon };
+    if (!isLocal(read) || !this.#credit.mayLackCredit) return this.#now;
+    return { logMs, leaseMs, horizon: { logMs: Number.MAX_SAFE_INTEGER, leaseMs: this.#state.applied.leaseMs } };
+  }
+
   #claimOf({ ticket, operations }: Read): ReadClaim {
     const request = this.#seat.awaited(ticket);
     const reader = this.#seat.budgetOf(ticket)?.reader ?? readerOfNode(this.#seat.self);
@@ -292,8 +321,7 @@ export class ReadQueue {
     else if (budget?.hasRoom() === false) this.#finish(read, OVER_BUDGET);
     else if (this.#state.isBeingReplaced) this.#displacedReads.push(read);
     else {
-      const { logMs, leaseMs } = this.#now;
-      const now: QueryTime = this.#isEarly(read) ? { logMs, leaseMs, horizon: read.horizon } : this.#now;
+      const now = this.#timeFor(read);
       const reply = prefetcher.read(() => this.#replyTo(request.query, this.#sink.served(), now));
       if (reply === undefined) {
         mark('cold-read');
@@ -301,8 +329,10 @@ export class ReadQueue {
       }
       const bytes = payloadBytes(reply);
       const blocked = this.#blockedReply(request, reply);
-      if (blocked === undefined && now.needsTick === true) this.#awaitTick(read);
-      else this.#finish(read, blocked ?? (budget?.take(bytes) === false ? OVER_BUDGET : reply));
+      if (blocked !== undefined || now.needsTick !== true)
+        this.#finish(read, blocked ?? (budget?.take(bytes) === false ? OVER_BUDGET : reply));
+      else if (isLocal(read)) this.#awaitCredit(read);
+      else this.#awaitTick(read);
       return REPLY_BYTES + bytes;
     }
     return 0;

@@ -1,6 +1,6 @@
 /**
- * Measures log time: the time between the entries of a group's log, on the proposer's monotonic clock. Log time depends
- * on no wall clock, so a clock jump cannot expire anything.
+ * Measures log time: the time between the entries of a group's log, on the proposer's monotonic clock. No jump of a
+ * wall clock affects it. downtime-credit.ts adds the time that it cannot measure.
  *
  * A replica measures from when it proposed or received its last entry, or from its restart. An entry is received after
  * it was proposed, so log time never runs ahead of real time, under any leader. Time in which no request could be
@@ -33,11 +33,13 @@ export class LogClock {
     this.#lastTurnMs = nowMs;
   }
 
-  /** Called at the start of a turn. */
-  onTurn(nowMs: number): void {
+  /** Called at the start of a turn. Returns whether this node was paused since the last one. */
+  onTurn(nowMs: number): boolean {
     const passedMs = Math.max(0, nowMs - this.#lastTurnMs);
-    if (!this.#served || passedMs > this.#stoodStillMs) this.#outageMs += passedMs;
+    const wasPaused = passedMs > this.#stoodStillMs;
+    if (!this.#served || wasPaused) this.#outageMs += passedMs;
     this.#lastTurnMs = nowMs;
+    return wasPaused;
   }
 
   /**

@@ -2,36 +2,48 @@
  * Log time at one replica: the elapsed time that its next entry carries, the limits on that entry's expiry, and when a
  * leader must tick. ticker.ts has the rules.
  *
- * State: the replica's clock, and its estimate of the present log time.
+ * State: the replica's clock, its credit for downtime, and its estimate of the present log time.
  */
+import type { NodeId } from '@kvorum/common';
 import type { Effects, Entry, LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import type { Elapsed } from '../../state/batch.ts';
-import { elapsedIn, isBlank } from '../../state/batch.ts';
+import { isBlank } from '../../state/batch.ts';
 import type { GroupState } from '../../state/group-state.ts';
 import type { LogTime } from '../../state/state-machine.ts';
+import type { TimeStamp } from '../../storage/time-stamp.ts';
+import { DowntimeCredit } from './downtime-credit.ts';
 import { ExpiryPacer } from './expiry-pacer.ts';
 import { LogClock } from './log-clock.ts';
-import { entriesAfter } from '../log-view.ts';
-import type { NodeServices } from '../node-services.ts';
+import { elapsedInAll, entriesAfter } from '../log-view.ts';
 import { noTime } from '../proposals.ts';
 import type { LogSeat } from '../replication-protocol.ts';
-import { hasImminentDeadline, hasNearDeadline, readHorizon, silenceMsMax, tickInMs, tickNeed } from './ticker.ts';
+import {
+  hasDeadlines,
+  hasImminentDeadline,
+  hasNearDeadline,
+  readHorizon,
+  silenceMsMax,
+  tickInMs,
+  tickNeed,
+} from './ticker.ts';
 import type { TickNeed } from './ticker.ts';
 import { TimeEstimate } from './time-estimate.ts';
 
 export class TickSchedule<T extends LogTypes> {
   readonly clock: LogClock;
+  readonly credit: DowntimeCredit<T>;
   readonly estimate = new TimeEstimate();
   readonly expiryPacer: ExpiryPacer;
-  readonly #services: NodeServices;
+  readonly #seat: LogSeat;
   readonly #log: ReplicatedLog<T>;
   readonly #state: GroupState;
 
-  constructor(seat: LogSeat, log: ReplicatedLog<T>, state: GroupState) {
-    this.#services = seat;
+  constructor(seat: LogSeat, log: ReplicatedLog<T>, state: GroupState, stamp?: TimeStamp) {
+    this.#seat = seat;
     this.#log = log;
     this.#state = state;
     this.clock = new LogClock(seat.settings.timings, seat.clock.monotonicMs());
+    this.credit = new DowntimeCredit(seat, log, state, this.clock, stamp);
     this.expiryPacer = new ExpiryPacer(seat, log, state);
   }
 
@@ -45,25 +57,29 @@ export class TickSchedule<T extends LogTypes> {
   }
 
   get hasDeadlines(): boolean {
-    return silenceMsMax(this.#state.machine, this.#state.applied) > 0;
+    return hasDeadlines(this.#state.machine, this.#state.applied);
   }
 
   /**
-   * The elapsed time for the next entry. A replica that becomes leader in this step reports none, because it may adopt
-   * entries that already cover that time.
+   * The elapsed time for the next entry, with any credit. A replica that becomes leader in this step reports none,
+   * because it may adopt entries that already cover that time.
    */
   passed(nowMs: number): Elapsed {
-    return this.#log.leading ? this.clock.peek(nowMs) : noTime;
+    if (!this.#log.leading) return noTime;
+    const measured = this.clock.peek(nowMs);
+    const { creditMs } = this.credit;
+    if (creditMs === 0) return measured;
+    return { elapsedMs: measured.elapsedMs + creditMs, outageMs: measured.outageMs + creditMs };
   }
 
   /** For a leader that has applied its whole log: the time until it must tick, at most 0 if it must now. */
   tickInMs(nowMs: number): number {
-    if (this.clock.isUnshared && this.hasDeadlines) return 0;
+    if ((this.clock.isUnshared || this.credit.needsEntry) && this.hasDeadlines) return 0;
     const { machine, coordination, applied } = this.#state;
     const passed = this.clock.peek(nowMs);
-    const spareBytes = this.#services.spareForHistory();
+    const spareBytes = this.#seat.spareForHistory();
     // The history of a group without changes is complete, whenever it starts.
-    const shares = applied.revision === 0 ? 0 : this.#services.historyShares();
+    const shares = applied.revision === 0 ? 0 : this.#seat.historyShares();
     const historyMs = coordination?.history.trimmer.tickInMs(applied.logMs, passed.elapsedMs, spareBytes, shares);
     const purgeMs = coordination?.purges.tickInMs(passed.elapsedMs);
     const discardMs = coordination?.discards.tickInMs(passed.elapsedMs);
@@ -108,19 +124,35 @@ export class TickSchedule<T extends LogTypes> {
     return this.#state.applied.leaseMs + elapsedMs - outageMs;
   }
 
+  /** Called at the start of a step. */
+  onTurn(nowMs: number): void {
+    this.credit.onTurn(this.clock.onTurn(nowMs), nowMs);
+  }
+
+  onSnapshot(nowMs: number): void {
+    this.clock.onReceived(nowMs);
+    this.credit.onSnapshot(nowMs);
+  }
+
   /**
    * Restarts the clock if the log got an entry that carries elapsed time. A refused proposal leaves its time to the
    * next one.
    */
-  onEffects({ proposals, persist }: Effects<T>, nowMs: number): void {
+  onEffects(effects: Effects<T>, nowMs: number): void {
+    const { proposals, persist } = effects;
     if (proposals.some((outcome) => 'index' in outcome)) this.clock.take(nowMs);
     else if (persist?.append?.entries.some((entry) => this.#tellsTime(entry)) === true) this.clock.onReceived(nowMs);
+    this.credit.onEffects(effects, nowMs);
   }
 
-  /** Called once the step has applied its entries. `isFollowing`: the replica sees another node as the leader. */
-  onStepEnd(isFollowing: boolean, nowMs: number): void {
-    this.clock.onTurnEnd(this.#log.hasQuorum || (isFollowing && this.#isLeaderTicking(nowMs)));
+  /** Called once the step has applied its entries. `leader` is the leader that the replica sees, or 0. */
+  onStepEnd(leader: NodeId, nowMs: number): void {
+    this.credit.onStepEnd(leader, nowMs);
+    const isFollowing = leader !== 0 && leader !== this.#seat.self;
+    const isServing = this.#log.hasQuorum && !this.credit.isPolling;
+    this.clock.onTurnEnd(isServing || (isFollowing && this.#isLeaderTicking(nowMs)));
     this.estimate.update(this.#state.applied, nowMs);
+    this.estimate.raiseTo(this.credit.knownMs(nowMs));
   }
 
   /**
@@ -128,13 +160,9 @@ export class TickSchedule<T extends LogTypes> {
    * entry.
    */
   #sinceApplied(nowMs: number): Elapsed {
-    let { elapsedMs, outageMs } = this.passed(nowMs);
-    for (const { kind, payload } of entriesAfter(this.#log, this.#state.applied.index)) {
-      const told = kind === 'command' ? elapsedIn(payload) : noTime;
-      elapsedMs += told.elapsedMs;
-      outageMs += told.outageMs;
-    }
-    return { elapsedMs, outageMs };
+    const passed = this.passed(nowMs);
+    const told = elapsedInAll(entriesAfter(this.#log, this.#state.applied.index));
+    return { elapsedMs: told.elapsedMs + passed.elapsedMs, outageMs: told.outageMs + passed.outageMs };
   }
 
   /**

@@ -4,8 +4,8 @@
  *
  * 1. A group without deadlines ticks only for its history, which has a schedule of its own.
  * 2. The leader ticks when a deadline has passed, and at the pace of expiry if the last entry left overdue ones behind.
- * 3. It also ticks at an interval, which bounds the log time that a restart or an election can lose. It may tick
- *    earlier, so that the ticks of all groups share a sync (sync-waves.ts).
+ * 3. It also ticks at an interval, which bounds the lease time that a restart or an election can lose. It may
+ *    tick earlier, so that the ticks of all groups share a sync (sync-waves.ts).
  * 4. A linearizable read waits for a tick if it would show something whose deadline passed more than `READ_GRACE_MS`
  *    before it arrived.
  */
@@ -81,6 +81,10 @@ export function readHorizon(applied: LogTime, { elapsedMs, outageMs }: Elapsed):
 export function silenceMsMax(machine: StateMachine, applied: LogTime): number {
   const dueInMs = machine.dueInMs?.(applied) ?? Infinity;
   return dueInMs === Infinity ? 0 : intervalMs(dueInMs);
+}
+
+export function hasDeadlines(machine: StateMachine, applied: LogTime): boolean {
+  return (machine.dueInMs?.(applied) ?? Infinity) < Infinity;
 }
 
 export function hasNearDeadline(machine: StateMachine, applied: LogTime): boolean {

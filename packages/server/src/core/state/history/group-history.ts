@@ -10,6 +10,7 @@
  *    unrecorded change.
  * 5. A fence or a recovery raises the floor, but drops no span. So earlier changes stay readable, though no watch
  *    resumes from them.
+ * 6. A credit for downtime does not age the history, so the expiries that a wrong clock causes can be undone.
  *
  * `table` stores the history, `recorder` adds to it, `trimmer` drops from it, and `view` reads it. This class calls
  * them in order around each entry. Invariant: only the log decides what is recorded and trimmed.
@@ -49,6 +50,7 @@ export class GroupHistory {
     const { header, logMs, revision } = context;
     const { table } = this;
     const { summary } = table;
+    if (header?.creditMs) this.trimmer.exempt(header.creditMs);
     if (header !== undefined) this.#adopt(header, logMs, revision);
     this.recorder.begin(header);
     // Before cluster version 3, nothing may be stored that an older release cannot read.

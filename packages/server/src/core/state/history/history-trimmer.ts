@@ -1,8 +1,8 @@
 /**
- * Keeps a group's history within its budget and its age, and raises its floor: rules 2 and 5 of group-history.ts.
+ * Keeps a group's history within its budget and its age, and raises its floor: rules 2, 5 and 6 of group-history.ts.
  *
  * A _hold_ keeps the changes that the revert of a prefix needs. It triples the budget and adds an hour to the age,
- * unless a shortage of disk space has shrunk the budget. It lapses after an hour of log time.
+ * unless a shortage of disk space has shrunk the budget. It lapses after an hour of log time, without credits.
  *
  * State: the size at which a span ends, and how far changes have ended since the state was loaded. Invariant: trimming
  * reads nothing from the storage.
@@ -78,6 +78,16 @@ export class HistoryTrimmer {
     const dueMs = Math.min(oldest.toLogMs + policy.ageMs - logMs + 1, Math.ceil(policy.ageMs / SPANS));
     const lapseMs = holds.size === 0 ? Infinity : Math.min(...holds.values()) - logMs + 1;
     return Math.max(Math.min(dueMs, lapseMs), TICK_MS_MIN) - elapsedMs;
+  }
+
+  /** Moves the times of the spans and holds forward by a credit, so that they keep their age. */
+  exempt(creditMs: number): void {
+    const { spans, holds } = this.#summary;
+    for (const span of spans) {
+      span.fromLogMs += creditMs;
+      span.toLogMs += creditMs;
+    }
+    for (const [name, untilLogMs] of holds) holds.set(name, untilLogMs + creditMs);
   }
 
   /** Called before the commands of an entry. */

@@ -30,8 +30,8 @@ export const HOLDS_MAX = 16;
 export interface Span {
   /** The number of its first segment. It ends where the next span begins, and the last span with the open segment. */
   readonly first: number;
-  /** The log times of its first and last changes. */
-  readonly fromLogMs: number;
+  /** The log times of its first and last changes, plus the credits for downtime since. */
+  fromLogMs: number;
   toLogMs: number;
   /** The revision of its last change. */
   through: Version;

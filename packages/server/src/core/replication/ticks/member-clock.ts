@@ -1,0 +1,129 @@
+/**
+ * One member's estimate of the present log time, downtime included. It never changes the state by itself: a leader
+ * credits only what a majority estimates (downtime-credit.ts).
+ *
+ * 1. The estimate advances with the monotonic clock and with the machine's suspensions. It uses the wall clock only
+ *    across a restart, from the stamp that the member stores with each write of its log.
+ * 2. An entry of the present leader sets the estimate to that entry's log time. So a member that has accepted a write
+ *    counts no time from before that write as downtime.
+ * 3. An entry of an earlier leader may be from before the downtime, and only raises the estimate. The same holds for
+ *    the entries of a leader with which the member has lost contact, until that leader has told it the time.
+ *
+ * State: the estimate and when it was set, the log time at the end of the log, and the term that rule 3 doubts.
+ */
+import type { Effects, Entry, LogTypes, ReplicatedLog } from '@kvorum/consensus';
+import { decodeBatch, isBlank } from '../../state/batch.ts';
+import type { GroupState } from '../../state/group-state.ts';
+import type { TimeStamp } from '../../storage/time-stamp.ts';
+import { elapsedInAll, entriesAfter } from '../log-view.ts';
+import type { LogSeat } from '../replication-protocol.ts';
+
+export class MemberClock<T extends LogTypes> {
+  /** The wall-clock time at which this replica started, or last woke from a suspension. */
+  resumedWallMs: number;
+  readonly #seat: LogSeat;
+  readonly #log: ReplicatedLog<T>;
+  readonly #state: GroupState;
+  /** The estimate minus the monotonic time. */
+  #offsetMs = 0;
+  #suspendedMs: number;
+  /** The length of the log whose last entry has the log time `#endMs`. */
+  #endIndex = 0;
+  #endMs = 0;
+  /** A term of which an entry has arrived. All entries that follow in this term are its leader's. */
+  #seenTerm: number | undefined;
+  #doubtedTerm: number | undefined;
+
+  constructor(seat: LogSeat, log: ReplicatedLog<T>, state: GroupState, stamp: TimeStamp | undefined) {
+    this.#seat = seat;
+    this.#log = log;
+    this.#state = state;
+    this.#suspendedMs = seat.suspendedMs();
+    this.resumedWallMs = seat.wallMs();
+    this.#measureEnd();
+    // The difference may be negative. It then cancels the error of a clock that was ahead at the previous start.
+    const stampedMs = stamp === undefined ? 0 : stamp.logMs + (this.resumedWallMs - stamp.wallMs);
+    this.set(stampedMs, seat.clock.monotonicMs());
+    this.doubt(log.term.number);
+  }
+
+  /** The log time of the last entry in the log, whether or not it is decided. */
+  get endMs(): number {
+    return this.#endMs;
+  }
+
+  /** Whether the machine was suspended since the last call of `countSuspension`. */
+  get wasSuspended(): boolean {
+    return this.#seat.suspendedMs() > this.#suspendedMs;
+  }
+
+  /** Adds a suspension since the last call to the estimate, and returns whether there was one. */
+  countSuspension(): boolean {
+    const addedMs = this.#seat.suspendedMs() - this.#suspendedMs;
+    if (addedMs <= 0) return false;
+    this.#suspendedMs += addedMs;
+    this.#offsetMs += addedMs;
+    this.resumedWallMs = this.#seat.wallMs();
+    return true;
+  }
+
+  estimateMs(nowMs: number): number {
+    return Math.min(Math.max(this.#endMs, Math.floor(this.#offsetMs + nowMs)), Number.MAX_SAFE_INTEGER);
+  }
+
+  /** Sets the estimate, though never below the end of the log, and ends the doubt of rule 3. */
+  set(logMs: number, nowMs: number): void {
+    this.#offsetMs = Math.max(logMs, this.#endMs) - nowMs;
+    this.#doubtedTerm = undefined;
+  }
+
+  /** Rule 3: the next entries of this term may have waited on the way. */
+  doubt(term: number): void {
+    this.#doubtedTerm = term;
+  }
+
+  stamp(nowMs: number): TimeStamp {
+    return { logMs: this.estimateMs(nowMs), wallMs: Math.max(0, Math.ceil(this.#seat.wallMs())) };
+  }
+
+  onSnapshot(nowMs: number): void {
+    this.#measureEnd();
+    this.#raiseToEnd(nowMs);
+  }
+
+  onEffects({ persist, proposals }: Effects<T>, nowMs: number): void {
+    const append = persist?.append;
+    if (append?.from === this.#endIndex) {
+      this.#endIndex += append.entries.length;
+      this.#endMs += elapsedInAll(append.entries).elapsedMs;
+    } else if (append !== undefined) this.#measureEnd();
+    if (this.#endIndex !== this.#log.logLength) this.#measureEnd();
+    if (append === undefined) return;
+    const isOwn = proposals.some((outcome) => 'index' in outcome);
+    if (isOwn || this.#isFromPresentLeader(append.entries)) this.set(this.#endMs, nowMs);
+    else this.#raiseToEnd(nowMs);
+  }
+
+  /** An entry that names no term counts as the present leader's, because that leader credits no downtime. */
+  #isFromPresentLeader(entries: readonly Entry[]): boolean {
+    const last = entries.findLast(({ kind, payload }) => kind === 'command' && !isBlank(payload));
+    if (last === undefined) return false;
+    if (!this.#seat.countsDowntime()) return true;
+    const { number } = this.#log.term;
+    if (number === this.#doubtedTerm || this.#log.leading) return false;
+    if (number === this.#seenTerm) return true;
+    const term = decodeBatch(last.payload).header?.term;
+    if (term === number) this.#seenTerm = number;
+    return term === number || term === undefined;
+  }
+
+  #raiseToEnd(nowMs: number): void {
+    this.#offsetMs = Math.max(this.#offsetMs, this.#endMs - nowMs);
+  }
+
+  #measureEnd(): void {
+    const { index, logMs } = this.#state.applied;
+    this.#endIndex = this.#log.logLength;
+    this.#endMs = logMs + elapsedInAll(entriesAfter(this.#log, index)).elapsedMs;
+  }
+}
