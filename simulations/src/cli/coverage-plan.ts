@@ -54,6 +54,9 @@ const WATCH_MARKS = ['watch-from-history'];
 /** The marks that only scenarios with deadlines reach. */
 const EXPIRY_MARKS = ['read-waits-for-tick'];
 
+/** The marks that only outages of the whole cluster reach. */
+const DOWNTIME_MARKS = ['downtime-credited', 'read-waits-for-credit'];
+
 /** Only transactions across groups and cluster snapshots reach these. */
 const TRANSACTION_MARKS = [
   'blocked-by-intent',
@@ -111,6 +114,7 @@ function missingMarks(tally: Tally, requiredElsewhere: readonly string[]): strin
     ...MOVE_MARKS,
     ...WATCH_MARKS,
     ...EXPIRY_MARKS,
+    ...DOWNTIME_MARKS,
     ...TRANSACTION_MARKS,
     ...PART_MARKS,
     ...RESERVATION_MARKS,
@@ -181,6 +185,7 @@ export const COVERAGE_PLAN: readonly Stage[] = [
   { scenarios: ['chaos-coordination'], seeds: 1, overrides: { protocol: 'raft' } },
   { scenarios: ['chaos-coordination'], seeds: 1, overrides: { protocol: 'multi-paxos' } },
   { scenarios: ['mass-expiry'], seeds: 1, missing: ({ marks }) => uncounted(marks, EXPIRY_MARKS) },
+  { scenarios: ['downtime'], seeds: 2, missing: ({ marks }) => uncounted(marks, DOWNTIME_MARKS) },
   {
     scenarios: ['chaos-transactions'],
     seeds: 4,

@@ -216,6 +216,14 @@ export class Nemesis {
     });
   }
 
+  /** Suspends the process's machine. Unlike in a pause, its monotonic clock stops. */
+  suspend(process: ProcessId, ms: number): void {
+    this.#do('pause', [process], `is suspended for ${ms} ms`, this.#postponedOf(process), () => {
+      this.#world.suspend(process);
+      this.#after(ms, () => this.#world.resume(process));
+    });
+  }
+
   /**
    * Restarts the process with an empty disk. Unless it has seeds, the new node asks the process `join` to admit it.
    * With `replaces`, it asks to replace that node.

@@ -21,6 +21,7 @@ import {
   snapshotCatchUp,
   stalledDisk,
 } from './crashes.ts';
+import { downtime } from './downtime.ts';
 import { elasticity } from './elasticity.ts';
 import { fullQuotas } from './full-quotas.ts';
 import { flappingNode, halfDeadNode, lossyClientLinks, slowDiskLeader } from './half-dead.ts';
@@ -110,6 +111,7 @@ export const scenarios: readonly Scenario[] = [
   slowRounds,
   massExpiry,
   idleExpiry,
+  downtime,
   fullQuotas,
   ...elasticity,
   hostLoss,

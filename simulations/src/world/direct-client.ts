@@ -34,11 +34,11 @@ export class DirectClient {
   ask(operation: Command | Query, done: (reply: GroupReply) => void): void {
     const group = this.#group;
     if (isQuery(operation)) {
-      this.#send({ type: 'read', group, query: operation }, done);
+      this.send({ type: 'read', group, query: operation }, done);
       return;
     }
     if (this.#session === 0) {
-      this.#send({ type: 'open-session', group }, (reply) => {
+      this.send({ type: 'open-session', group }, (reply) => {
         if (reply.type !== 'session') return done(reply);
         this.#session = reply.session;
         this.ask(operation, done);
@@ -48,13 +48,10 @@ export class DirectClient {
     this.#sequence += 1;
     const [session, sequence] = [this.#session, this.#sequence];
     const commands = [{ sequence, command: operation }];
-    this.#send(
-      { type: 'execute', group, session, floor: sequence, after: 0, commands: encodeCommands(commands) },
-      done,
-    );
+    this.send({ type: 'execute', group, session, floor: sequence, after: 0, commands: encodeCommands(commands) }, done);
   }
 
-  #send(request: GroupRequest, done: (reply: GroupReply) => void): void {
+  send(request: GroupRequest, done: (reply: GroupReply) => void): void {
     this.#lastRequest += 1;
     this.#waiting.set(this.#lastRequest, done);
     const body: RequestBody = { type: 'group', forward: true, request };

@@ -18,6 +18,9 @@ export class SimulatedProcess {
   /** When the current pause began. Undefined while the process is not paused. */
   #pausedUs: number | undefined;
   #stoodStillUs = 0;
+  /** Whether the current pause is a suspension of the machine. */
+  #isSuspended = false;
+  #suspendedUs = 0;
   #postponed = 0;
   #due: (() => void)[] = [];
   /** Handles an exception from the process's code, which would end the process in production. */
@@ -63,7 +66,21 @@ export class SimulatedProcess {
     this.#pausedUs ??= this.#schedule.nowUs;
   }
 
+  /** Pauses the process as a suspension of its machine does on Linux: the monotonic clock stops too. */
+  suspend(): void {
+    if (this.standsStill) return;
+    this.pause();
+    this.#isSuspended = true;
+  }
+
+  /** The total time that the monotonic clock has missed, in microseconds. */
+  get suspendedUs(): number {
+    return this.#suspendedUs + (this.#isSuspended ? this.stoodStillUs - this.#stoodStillUs : 0);
+  }
+
   #endPause(): void {
+    this.#suspendedUs = this.suspendedUs;
+    this.#isSuspended = false;
     this.#stoodStillUs = this.stoodStillUs;
     this.#pausedUs = undefined;
   }
@@ -121,19 +138,26 @@ export class Fence {
   clock(onTurn: () => void = () => undefined, turnUs: () => number = () => SHORTEST_TURN_US): Clock {
     const process = this.#process;
     const schedule = this.#schedule;
-    const localMs = (): number => (schedule.nowUs / 1000) * process.clockRate;
+    const localMs = (us: number): number => (us / 1000) * process.clockRate;
     return {
-      monotonicMs: localMs,
-      wallMs: () => EPOCH_MS + localMs() + process.wallOffsetMs,
+      monotonicMs: () => localMs(schedule.nowUs - process.suspendedUs),
+      suspendedMs: () => localMs(process.suspendedUs),
+      wallMs: () => EPOCH_MS + localMs(schedule.nowUs) + process.wallOffsetMs,
       setTimer: (delayMs, callback): CancelTimer => {
         let cancelled = false;
         // As in a real process, time passes during any positive delay. Otherwise a wait for the last nanosecond would
         // repeat forever.
         const delayUs = delayMs > 0 ? Math.max(1, (delayMs * 1000) / process.clockRate) : 0;
-        const event = this.later(delayUs, () => {
+        const dueUs = schedule.nowUs - process.suspendedUs + delayUs;
+        let { suspendedUs } = process;
+        const fire = (): void => {
           // The timer may have become due during a pause, and been cancelled since.
-          if (!cancelled) callback();
-        });
+          if (cancelled) return;
+          if (process.suspendedUs === suspendedUs) return callback();
+          ({ suspendedUs } = process);
+          event = this.later(Math.max(0, dueUs - (schedule.nowUs - suspendedUs)), fire);
+        };
+        let event = this.later(delayUs, fire);
         return () => {
           cancelled = true;
           event.cancel();

@@ -422,6 +422,13 @@ export class World {
     this.note(`${processName(process)} is paused`);
   }
 
+  suspend(process: ProcessId): void {
+    const machine = this.#machine(process);
+    if (machine.node === undefined || machine.standsStill) return;
+    machine.suspend();
+    this.note(`${processName(process)} is suspended`);
+  }
+
   resume(process: ProcessId): void {
     const machine = this.#machine(process);
     if (!machine.standsStill) return;

@@ -24,6 +24,7 @@ const checkers = [
   [/^stalled watch of /, 'stalled watches'],
   [/^early expiry:/, 'early expiry'],
   [/^late expiry:/, 'late expiry'],
+  [/^downtime not counted:|^excessive credit:/, 'downtime'],
   [/^expired data:/, 'expired data'],
   [/^lock \S+:/, 'locks'],
   [/^not serializable:/, 'strict serializability'],

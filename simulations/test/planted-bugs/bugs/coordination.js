@@ -64,6 +64,32 @@ export const coordinationBugs = [
   },
   {
     ...common,
+    name: 'one-clock-decides-the-credit',
+    wrong: 'A leader credits the highest estimate of the downtime, not the highest that a majority reaches.',
+    bound: 'excessive credit',
+    scenario: 'downtime',
+    edits: [
+      { at: 'TimePoll.resultMs', find: 'Math.floor(reachedMs + nowMs)', replace: 'Math.floor(descending[0] + nowMs)' },
+    ],
+  },
+  {
+    ...common,
+    name: 'suspension-not-counted',
+    wrong: "A member leaves its machine's suspension out of its estimate of the log time.",
+    bound: 'downtime not counted',
+    scenario: 'downtime',
+    edits: [{ at: 'MemberClock.countSuspension', find: 'this.#offsetMs += addedMs;', replace: '' }],
+  },
+  {
+    ...common,
+    name: 'weak-read-before-the-credit',
+    wrong: 'A restarted member shows keys with a TTL before it has applied the credit for its downtime.',
+    bound: 'downtime not counted',
+    scenario: 'downtime',
+    edits: [{ at: 'ReadQueue.#timeFor', find: '!this.#credit.mayLackCredit', replace: 'true' }],
+  },
+  {
+    ...common,
     name: 'no-tick-at-a-deadline',
     breaks: 'liveness',
     wrong: 'The leader of an idle group ticks only at its interval, even if a deadline has passed.',
