@@ -14,7 +14,8 @@ import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 // A node on a new port spends seconds on waiting for its old address.
 vi.setConfig({ maxConcurrency: 3 });
 
-const YEAR_MS = 365 * 24 * 60 * 60 * 1000;
+const DAY_MS = 24 * 60 * 60 * 1000;
+const YEAR_MS = 365 * DAY_MS;
 
 it.concurrent.for(sampleOf([4, 5, 6, 9], 3))(
   'opens directories of format %i, with a session token of format 1',
@@ -170,6 +171,16 @@ it.concurrent.for([
     expect(valuesOf(await served(at(source === 'backup' ? 'new' : '.'), { prepare }))).toEqual(valuesOf(expected));
   },
 );
+
+it.concurrent('keeps the credit in directories of format 11, and counts the downtime since', async ({ at }) => {
+  const expected = unpack('format-11-downtime', at('.'));
+  const prepare = async (client: Client): Promise<void> => {
+    // The fixture holds ten days, and the years since count as thirty.
+    expect(((await client.ttl('downtime/100'))?.expiresInMs ?? 0) / DAY_MS).toBeCloseTo(60, 1);
+  };
+  expect(await served(at('.'), { prepare })).toEqual(expected);
+  expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe('11\n');
+});
 
 it.concurrent('restores a backup of format 1', async ({ at }) => {
   const expected = unpack('format-4', at('.'));
