@@ -6,9 +6,9 @@
  *    server, and reads the {@link Report}s on that server's standard output.
  * 2. The opener connects, and sends a {@link Challenge}. The server answers with its own, and with its {@link Proof}.
  * 3. The opener checks that proof, and sends its own with a {@link Request}. The server checks it in turn.
- * 4. For a hold, the server sends a {@link Grant} once it serves, or {@link Ending} if its last hold has ended. The hold
- *    lasts until the opener sends another line, or the connection closes. The server then closes the connection; after
- *    the last hold, it does so by exiting.
+ * 4. For a hold, the server sends a {@link Grant} once it serves, or {@link Ending} if its last hold has ended. The
+ *    hold lasts until the opener sends another line, or the connection closes. The server then closes the connection;
+ *    after the last hold, it does so by exiting.
  * 5. For another request, the server sends an empty object, and the connection then carries that protocol.
  *
  * The secret never travels, and each run of the server has a new one. So a program that takes a dead server's port can

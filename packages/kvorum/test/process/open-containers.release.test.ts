@@ -1,4 +1,4 @@
-/** `open` in containers that share a volume. Each has its own process ids, loopback interface and path of the volume. */
+/** `open` in containers that share a volume. Each has its own process ids, loopback interface and mount point. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';

@@ -8,7 +8,8 @@ import { open } from 'kvorum/local';
 
 const db = await open(process.argv[2], { redis: true, timeoutMs: 60_000 });
 const redis = new Redis(db.redisUrl, { maxRetriesPerRequest: null }).on('error', () => undefined);
-for await (const _ of createInterface(process.stdin)) {
+const lines = createInterface(process.stdin)[Symbol.asyncIterator]();
+while (!(await lines.next()).done) {
   await db.add('count', 1);
   process.stdout.write(`${await redis.incr('count')} ${db.redisUrl}\n`);
 }
