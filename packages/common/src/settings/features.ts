@@ -111,6 +111,8 @@ export const SINCE = {
   pageRights: 8,
   /** A key with a TTL also stores its deadline as a Unix time, which Redis commands report and compare. */
   unixDeadlines: 8,
+  /** A purge of the whole history waits for the removal of expired keys, as the purge of a range does. */
+  wholePurgeWaits: 8,
 } as const;
 
 /** @internal */

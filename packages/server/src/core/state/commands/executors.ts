@@ -31,6 +31,13 @@ interface Executor<C> extends Footprint<C> {
 /** The work of a purge, which scans every change in the ring. */
 const PURGE_WORK_BYTES = 1024 * 1024;
 
+/** Delays a purge. An overdue key reads as absent, but its expiry would still copy its value into the history. */
+const EXPIRY_BACKLOG: Execution = {
+  type: 'not-executed',
+  code: 'busy',
+  message: 'expired keys are still being removed; retry later',
+};
+
 const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { type: T }>> } = {
   put: { ...onKey, run: ({ keys }, command, revision, context) => setKey(keys, command, revision, context) },
   cas: { ...onKey, run: ({ keys }, command, revision, context) => setKey(keys, command, revision, context) },
@@ -103,7 +110,9 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
     },
   },
   'history-set': {
-    run: ({ history, purges, keys }, command, revision, context) => {
+    run: ({ history, purges, keys, overdue }, command, revision, context) => {
+      if (command.purges && supports(context.header, 'wholePurgeWaits') && overdue.hasBacklog(context))
+        return EXPIRY_BACKLOG;
       const result = history.configure(command, revision, context.logMs);
       if (command.purges && supports(context.header, 'erasure')) purges.add(undefined, revision, context);
       // The gateways end the retentions of excluded keys.
@@ -116,9 +125,7 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
       if (purges.isFull)
         return { type: 'not-executed', code: 'busy', message: 'too many purges are in progress; retry later' };
       context.workBytes += PURGE_WORK_BYTES;
-      // An overdue key reads as absent, but its value is still stored, and its expiry would copy it into the history.
-      if (overdue.hasBacklog(context))
-        return { type: 'not-executed', code: 'busy', message: 'expired keys are still being removed; retry later' };
+      if (overdue.hasBacklog(context)) return EXPIRY_BACKLOG;
       keys.changes.purged(purges.add({ start, end }, version, context));
       return { type: 'written', version };
     },

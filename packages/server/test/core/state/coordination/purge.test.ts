@@ -168,12 +168,16 @@ it.each<Command>([
   expect(rig.run(once(1, command))).toMatchObject({ code: 'idempotency-expired' });
 });
 
-it('refuses a purge until the overdue keys are removed, and then erases their values', () => {
+it.each([
+  ['a prefix', purge('a'), 4, 'written'],
+  ['all keys', setHistory({ purges: true }), 8, 'history-policy'],
+])('refuses a purge of %s until the overdue keys are removed, and then erases them', (_, command, version, type) => {
   const rig = newRig();
+  rig.header = { ...VERSION_4, clusterVersion: version };
   rig.run(putAll(['a1', 'a2', 'a3'], ttl(1000), SECRET));
-  const purgeAfterOneExpiry = () => rig.reopen().apply([execute([purge('a')])], 1000, 0, 1)[0];
+  const purgeAfterOneExpiry = () => rig.reopen().apply([execute([command])], 1000, 0, 1)[0];
   const busy = { results: [{ code: 'busy' }] };
-  expect([1, 2, 3].map(purgeAfterOneExpiry)).toMatchObject([busy, busy, { results: [{ type: 'written' }] }]);
+  expect([1, 2, 3].map(purgeAfterOneExpiry)).toMatchObject([busy, busy, { results: [{ type }] }]);
   sweep(rig);
   expect(isStored(rig, SECRET)).toBe(false);
 });
