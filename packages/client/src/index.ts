@@ -14,6 +14,7 @@ export type {
   KeyResult,
   Namespace,
   NamespaceOptions,
+  MaybeLargeRedisValue,
   PutResult,
   RangeOptions,
   ScanOptions,

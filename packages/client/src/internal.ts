@@ -37,6 +37,7 @@ export { missingPagesText } from './api/backup/missing-pages.ts';
 export { openBackup, savedEntriesOf } from './api/backup/open-backup.ts';
 export type { BackupFacts } from './api/backup/check-backup.ts';
 export type { BackupEntry } from './api/backup/backup-file.ts';
+export { asStored, storedValueOf } from './api/calls/large-redis-values.ts';
 export { unlessForeign } from './api/pages/unless-foreign.ts';
 export type { WholeResult } from './api/reads/whole-scan.ts';
 export type { KeyStep } from './core/procedures/large-transaction.ts';

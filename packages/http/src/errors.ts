@@ -94,6 +94,7 @@ export function isExpected(error: unknown): error is HttpError | KvorumError {
 }
 
 function statusOf(error: KvorumError): number {
+  if (error.reason === 'large-redis-value') return 409;
   return isSpaceRefusal(error) ? 507 : (statuses[error.code] ?? 503);
 }
 

@@ -364,3 +364,15 @@ describe('arguments that a write would ignore', () => {
     expect(await cluster.client.get('twice')).toBeUndefined();
   });
 });
+
+it('marks a large Redis value instead of returning its link, and deletes it on a condition', async () => {
+  const link = Buffer.from('\xff\0kvorum:a{0123456789abcdef}redis-2:list', 'latin1');
+  const { version } = await cluster.client.put('redis-large', link);
+  const marked = { key: 'redis-large', largeRedisValue: true, version };
+  expect(await get('redis-large')).toMatchObject({ status: 409, json: { reason: 'large-redis-value' } });
+  expect((await api.send('GET', '/v1/kv?prefix=redis-large')).json).toEqual({ entries: [marked] });
+  const checks = [{ key: 'redis-large', absent: true }];
+  expect((await api.send('POST', '/v1/txn', { json: { checks } })).json).toEqual({ applied: false, failed: [marked] });
+  const headers = { 'If-Match': `"${version}", "${version + 1}"` };
+  expect(await api.send('DELETE', '/v1/kv/redis-large', { headers })).toMatchObject({ status: 200 });
+});

@@ -158,6 +158,10 @@ it('describes the responses of every route', async () => {
   await check('GET /v1/kv/a', 412, never);
   await check('GET /v1/kv/absent', 404);
   await check('GET /v1/mget?key=a&key=b&key=absent&snapshot=true', 200);
+  await cluster.client.put('large', Buffer.from('\xff\0kvorum:a{0123456789abcdef}redis-2:list', 'latin1'));
+  await check('GET /v1/kv/large', 409);
+  await check('GET /v1/mget?key=a&key=large', 409);
+  await check('GET /v1/history?key=large', 200);
   await check('GET /v1/kv', 200);
   await check('GET /v1/kv?limit=1&values=false', 200);
   await check('PUT /v1/kv/folder%2Fkey', 200, { body: 'text' });

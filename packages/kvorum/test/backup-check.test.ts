@@ -9,6 +9,7 @@ import { verifyBackup } from '@kvorum/client';
 import { keyOfId } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { asStored } from '@kvorum/client/internal';
 import { ALL_ATTACHMENTS_SAVED, encodeBlock } from '../../client/src/api/backup/backup-file.ts';
 import { MissingPages } from '../../client/src/api/backup/missing-pages.ts';
 
@@ -96,7 +97,7 @@ it.each([1, 2])('restores a void link unchanged from a new backup of %i partitio
   await source.put('copy', LINK);
   const backup = await buffer(source.backup());
   expect(await target.restore(() => Readable.from([backup]))).toBe(1);
-  expect(Buffer.from((await target.get('copy')).value)).toEqual(LINK);
+  expect(Buffer.from((await target.get('copy', asStored({}))).value)).toEqual(LINK);
 });
 
 it('names the key of a link without pages in an older backup, without mentioning release 0.3', async () => {

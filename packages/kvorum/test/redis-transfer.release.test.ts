@@ -7,6 +7,7 @@ import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { start } from '@kvorum/test-support/cli/cluster-session';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import { asStored } from '@kvorum/client/internal';
 
 const items = (count: number, bytes: number, fill = '.'): string[] =>
   Array.from({ length: count }, (_, at) => String(at).padEnd(bytes, fill));
@@ -151,7 +152,7 @@ it('imports no pages for a key that it skips, so a full quota does not stop it',
 it('exports the pages once if a native client has copied the link', async () => {
   const [source, target] = await Promise.all([startRedis(2), startRedis(2)]);
   await source.redis.call('rpush', 'list', ...items(100, 100));
-  await source.client.put('copy', (await source.client.get('list'))?.value ?? '');
+  await source.client.put('copy', (await source.client.get('list', asStored({})))?.value ?? '');
   expect(await target.run(['import', '-'], (await source.run(['export'])).out)).toMatchObject({ status: 0 });
   expect(await target.redis.call('llen', 'list')).toBe(':100\r\n');
 });
@@ -207,12 +208,12 @@ it('keeps the old value if a quota stops the import among the pages of a collect
 it('imports an exported void link with status 0, unless it would replace a value', async () => {
   const { client, redis, run } = await startRedis(2);
   await redis.call('rpush', 'list', ...items(100, 100));
-  const { value } = await client.get('list');
+  const { value } = await client.get('list', asStored({}));
   await client.put('copy', value);
   const { out } = await run(['export', 'copy']);
   await client.put('copy', 'old');
   expect(await run(['import', '-', '--overwrite'], out)).toMatchObject({ status: 3 });
   expect(await redis.call('getdel', 'copy')).toBe('$3\r\nold\r\n');
   expect(await run(['import', '-'], out)).toMatchObject({ status: 0, err: '' });
-  expect((await client.get('copy')).value).toEqual(value);
+  expect((await client.get('copy', asStored({}))).value).toEqual(value);
 });

@@ -3,6 +3,7 @@ import { linkOf } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import { asStored } from '@kvorum/client/internal';
 import { Dictionary } from '../src/data/dictionary.ts';
 import { encodeValue } from '../src/data/value.ts';
 import { toBytes } from '../src/resp/reply.ts';
@@ -16,7 +17,8 @@ afterAll(async () => {
 });
 
 const itemsOf = (kib: number): string[] => Array.from({ length: kib }, (_, at) => `${at}`.padEnd(1019));
-const isPaged = async (key: string): Promise<boolean> => linkOf((await client.get(key)).value) !== undefined;
+const isPaged = async (key: string): Promise<boolean> =>
+  linkOf((await client.get(key, asStored({}))).value) !== undefined;
 
 await redis.call('rpush', 'kept/earlier', ...itemsOf(8));
 await client.cluster.setHistory({ keepPrevious: ['kept/'] });

@@ -3,6 +3,7 @@ import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { Word } from '@kvorum/test-support/redis/resp-client';
+import { asStored } from '@kvorum/client/internal';
 import { Store } from '../src/execution/transaction/store.ts';
 import { Sweeper } from '../src/services/page-collection/sweeper.ts';
 
@@ -126,7 +127,7 @@ it.each(['stored', 'unflushed'])('frees the quota of %s lists after any removal,
 it('counts retained pages only once a revert links to them, and refuses one that exceeds the quota', async () => {
   await setQuota('undo:', 500_000);
   await redis.call('rpush', 'undo:list', ...times(1000, item));
-  const { version } = await client.get('undo:list');
+  const { version } = await client.get('undo:list', asStored({}));
   await run('del undo:list');
   await expect.poll(() => useOf('undo:'), { timeout: 30_000 }).toMatchObject({ bytes: 0 });
   expect(await client.du({ prefix: 'undo:' })).toMatchObject({ bytes: 0 });

@@ -1,7 +1,7 @@
 /** A deleted large collection keeps its pages for a while, and a revert brings it back whole or not at all. */
 import { readFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { transactionPartsOf } from '@kvorum/client/internal';
+import { asStored, transactionPartsOf } from '@kvorum/client/internal';
 import { bytesToMapKey, groupOfKey, mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
@@ -49,7 +49,11 @@ async function moment(): Promise<Date> {
 
 async function fill(key: string, length = 6) {
   await redis.call('rpush', key, ...Array.from({ length }, (_, at) => `${key} ${at}`.padEnd(1000, '.')));
-  return { items: await read(key), version: (await client.get(key))?.version as number, to: await moment() };
+  return {
+    items: await read(key),
+    version: (await client.get(key, asStored({})))?.version as number,
+    to: await moment(),
+  };
 }
 
 async function collect(): Promise<void> {
@@ -103,7 +107,11 @@ describe.each([
   it('gives a list the deadline that it had', async () => {
     const filled = await fill('list');
     await run('expire list 1000');
-    const past = { ...filled, version: (await client.get('list'))?.version as number, to: await moment() };
+    const past = {
+      ...filled,
+      version: (await client.get('list', asStored({})))?.version as number,
+      to: await moment(),
+    };
     await run('del list');
     expect([await revert(past), await read('list')]).toEqual([true, past.items]);
     expect((await client.ttl('list'))?.expiresInMs).toSatisfy((ms: number) => ms > 900_000 && ms <= 1_000_000);

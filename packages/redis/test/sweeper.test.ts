@@ -1,7 +1,7 @@
 /** The sweeper frees the pages that no key links to, and no others. */
 import type { Client } from '@kvorum/client';
 import type { TransactionParts } from '@kvorum/client/internal';
-import { transactionPartsOf } from '@kvorum/client/internal';
+import { asStored, transactionPartsOf } from '@kvorum/client/internal';
 import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds, keyOfId, linkOf } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
@@ -47,7 +47,8 @@ it.each<[string, () => Promise<unknown>]>([
   ['DEL', () => redis.call('del', 'list')],
   [
     'an expiry',
-    () => redis.call('pexpire', 'list', 1).then(() => expect.poll(() => client.get('list')).toBeUndefined()),
+    () =>
+      redis.call('pexpire', 'list', 1).then(() => expect.poll(() => client.get('list', asStored({}))).toBeUndefined()),
   ],
   ['SET', () => redis.call('set', 'list', 'text')],
   ['a RENAME onto it', () => redis.call('set', 'text', 1).then(() => redis.call('rename', 'text', 'list'))],
@@ -135,7 +136,7 @@ it(
     const kept = await stored();
     await fill('unlinked', 600);
     for (const key of ['linked', 'unlinked'])
-      await client.delete(keyOfId('owner', linkOf((await client.get(key)).value)));
+      await client.delete(keyOfId('owner', linkOf((await client.get(key, asStored({}))).value)));
     await client.delete('unlinked');
     for (const suffix of ['{0123456789abcdef}', '{without-any-head}1', 'an-id-without-tags1', 'an-id-without-tags2'])
       await client.put(keyOfId('attachment', suffix), 'junk');

@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { runsOf, sampleOf } from '@kvorum/test-support/sample';
+import { asStored } from '@kvorum/client/internal';
 import { Dictionary } from '../src/data/dictionary.ts';
 import { SortedSet } from '../src/data/sorted-set.ts';
 import type { Entry } from '../src/data/tree.ts';
@@ -137,7 +138,8 @@ describe('a large collection that release 0.3 stored as one value', () => {
   const names = (count: number): string[] => Array.from({ length: count }, (_, at) => `${at}`.padStart(6, '0'));
   const store = (key: string, type: string, items: string[]) =>
     cluster.client.put(key, toBytes(`${MARKER}${type}:${items.map((item) => `${item.length}:${item}`).join('')}`));
-  const isInPages = async (key: string) => decodeLink(fromBytes((await cluster.client.get(key)).value)) !== undefined;
+  const isInPages = async (key: string) =>
+    decodeLink(fromBytes((await cluster.client.get(key, asStored({}))).value)) !== undefined;
 
   const collections = [
     ['list', 130_000, [], 'rpush old new', 'llen old', 'lindex old 54321', '054321'],

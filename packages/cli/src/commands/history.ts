@@ -19,6 +19,7 @@ import { UsageError } from '../text/words.ts';
 import type { PrefixRevert } from './revert-prefix.ts';
 import { parsePrefixRevert, prefixRevertFlags, revertPrefix } from './revert-prefix.ts';
 import { idempotencyFlag } from '../arguments/write-flags.ts';
+import { showValue, valueToJson } from '../text/show-value.ts';
 
 const history = defineCommand({
   name: 'history',
@@ -189,29 +190,29 @@ function whyEmpty({ bytes, isPrefix, sinceMs, cursor }: Listing): string {
 }
 
 function showChange(entry: HistoryEntry): string {
-  const { version, time, author = '-', type, key, value, previous, isPreviousMissing } = entry;
+  const { version, time, author = '-', type, key, previous, isPreviousMissing } = entry;
+  const value = showValue(entry);
   const columns = [version, time.toISOString(), showBytes(encodeUtf8(author)), type, showBytes(key)];
-  if (value !== undefined || previous !== undefined || isPreviousMissing)
-    columns.push(value === undefined ? '' : showBytes(value));
-  if (previous !== undefined) columns.push(`was version ${previous.version}: ${showBytes(previous.value)}`);
+  if (value !== undefined || previous !== undefined || isPreviousMissing) columns.push(value ?? '');
+  if (previous !== undefined) columns.push(`was version ${previous.version}: ${showValue(previous)}`);
   if (isPreviousMissing) columns.push('previous value missing');
   return columns.join('\t');
 }
 
 function entryToJson(entry: HistoryEntry): object {
-  const { version, time, transaction, author, type, key, value, ttlMs, previous, isPreviousMissing, cursor } = entry;
+  const { version, time, transaction, author, type, key, ttlMs, previous, isPreviousMissing, cursor } = entry;
   return {
     command: 'history',
     type,
     ...bytesToJson('key', key),
-    ...(value && bytesToJson('value', value)),
+    ...valueToJson(entry),
     version,
     time: time.toISOString(),
     transaction,
     author,
     ttlMs,
     previousMissing: isPreviousMissing || undefined,
-    previous: previous && { ...bytesToJson('value', previous.value), version: previous.version },
+    previous: previous && { ...valueToJson(previous), version: previous.version },
     cursor,
   };
 }

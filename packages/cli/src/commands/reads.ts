@@ -15,6 +15,7 @@ import { negativeAnswer, notFound } from '../output/report.ts';
 import { bytesToJson, showBytes, showEntry } from '../text/show-bytes.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
+import { showValue, valueToJson } from '../text/show-value.ts';
 
 const readFlags: readonly FlagSpec[] = [
   { name: '--level', value: 'LEVEL', summary: 'consistency level of this read: see "help level"' },
@@ -204,12 +205,13 @@ async function list(listing: Listing, context: CommandContext): Promise<Report> 
   const entries = context.client[name](await rangeOptions(listing, context));
   async function* stream(): AsyncGenerator<Message> {
     let isEmpty = true;
-    for await (const { key, version, value } of entries as AsyncIterable<Listed>) {
+    for await (const entry of entries as AsyncIterable<Listed>) {
+      const { key, version } = entry;
       isEmpty = false;
       // A listing can be long, so only one format is built.
       yield context.isJson
-        ? { json: { command: name, ...bytesToJson('key', key), ...(value && bytesToJson('value', value)), version } }
-        : { lines: [value === undefined ? showBytes(key) : showEntry(key, value)] };
+        ? { json: { command: name, ...bytesToJson('key', key), ...valueToJson(entry), version } }
+        : { lines: [name === 'keys' ? showBytes(key) : `${showBytes(key)}\t${showValue(entry)}`] };
     }
     if (isEmpty) yield { warning: patternHint(name, range.prefix) };
   }

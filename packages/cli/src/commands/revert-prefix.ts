@@ -6,7 +6,7 @@
 import type { RevertedKey, RevertPrefixResult, RevertProgress } from '@kvorum/client';
 import { hideTokens } from '@kvorum/client';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
-import { linkOf, readPhrase } from '@kvorum/common/internal';
+import { readPhrase } from '@kvorum/common/internal';
 import { DRY_RUN } from '../cluster/change-commands.ts';
 import { counted } from '../text/counted.ts';
 import { confirmChange } from '../cluster/confirm.ts';
@@ -25,6 +25,7 @@ import { bytesToJson, showBytes } from '../text/show-bytes.ts';
 import { isTerminal } from '../text/style.ts';
 import { UsageError } from '../text/words.ts';
 import { idempotencyFlag } from '../arguments/write-flags.ts';
+import { showValue, valueToJson } from '../text/show-value.ts';
 
 /** The most keys that a preview lists. Only a dry run lists more of the keys that it would write. */
 const SHOWN_KEYS_MAX = 50;
@@ -146,12 +147,12 @@ function withEarliestMoment(error: unknown, { prefix, goal }: PrefixRevert, cont
 }
 
 function valueText(value: Uint8Array): string {
-  if (linkOf(value) !== undefined) return '(a large Redis value)';
   return `${showBytes(value.subarray(0, SHOWN_VALUE_BYTES_MAX))}${value.length > SHOWN_VALUE_BYTES_MAX ? '...' : ''}`;
 }
 
-function keyMessage({ key, action, value, reason }: RevertedKey, isPreview: boolean): Message {
-  const shown = value && valueText(value);
+function keyMessage(reverted: RevertedKey, isPreview: boolean): Message {
+  const { key, action, reason } = reverted;
+  const shown = showValue(reverted, valueText);
   const last = reason === undefined ? shown : reasons[reason];
   return {
     json: {
@@ -159,7 +160,7 @@ function keyMessage({ key, action, value, reason }: RevertedKey, isPreview: bool
       preview: isPreview,
       action,
       ...bytesToJson('key', key),
-      ...(value && bytesToJson('value', value)),
+      ...valueToJson(reverted),
       reason,
     },
     lines: [[action, showBytes(key), ...(last === undefined ? [] : [last])].join('\t')],

@@ -13,6 +13,7 @@ import { connectOnce, defineCommand, isWritten } from '../command.ts';
 import { exitStatus } from '../process/exit-status.ts';
 import type { Message, Report } from '../output/report.ts';
 import { bytesToJson, showBytes } from '../text/show-bytes.ts';
+import { showValue, valueToJson } from '../text/show-value.ts';
 
 export const watch = defineCommand({
   name: 'watch',
@@ -103,15 +104,16 @@ function messageOf(event: WatchEvent): Message {
     case 'delete':
     case 'expired': {
       const { key, version, revision, group } = event;
-      const value = event.type === 'put' ? event.value : undefined;
+      const written = event.type === 'put' ? event : {};
+      const value = showValue(written);
       const fields = {
         ...bytesToJson('key', key),
-        ...(value && bytesToJson('value', value)),
+        ...valueToJson(written),
         version,
         revision,
         group,
       };
-      const columns = [event.type, showBytes(key), ...(value ? [showBytes(value)] : [])];
+      const columns = [event.type, showBytes(key), ...(value === undefined ? [] : [value])];
       return { json: json(fields), lines: [columns.join('\t')] };
     }
     case 'synced':

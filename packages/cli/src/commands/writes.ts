@@ -14,7 +14,7 @@ import { patternHint } from '../text/hints.ts';
 import { writeOnce } from '../writes/write-once.ts';
 import type { Report } from '../output/report.ts';
 import { negativeAnswer, notFound, ok } from '../output/report.ts';
-import { bytesToJson, showBytes } from '../text/show-bytes.ts';
+import { bytesToJson } from '../text/show-bytes.ts';
 import type { Expected } from '../writes/transaction.ts';
 import { checkOf } from '../writes/transaction.ts';
 import type { ValueSource } from '../input/value-source.ts';
@@ -29,6 +29,7 @@ import {
   parseExpiryFlags,
   parseGuardFlags,
 } from '../arguments/write-flags.ts';
+import { showValue, valueToJson } from '../text/show-value.ts';
 
 const text = (name: string): ArgumentSpec => ({ name, kind: 'value' });
 
@@ -226,11 +227,12 @@ async function write(args: Write & CommonArguments, context: CommandContext): Pr
   const result = await writeOnce(args, context, (call) => client.cas(key, expectation, next, { ...call, ...options }));
   const json = { command: 'cas', ...bytesToJson('key', key), applied: result.applied };
   if (result.applied) return written(json, result.version);
-  const { value, version } = result;
-  const has = value === undefined ? 'the key is absent' : `value ${showBytes(value)} version ${version}`;
+  const { version } = result;
+  const value = showValue(result);
+  const has = value === undefined ? 'the key is absent' : `value ${value} version ${version}`;
   return {
     key,
-    json: { ...json, ...(value === undefined ? { value: null } : bytesToJson('value', value)), version },
+    json: { ...json, ...(valueToJson(result) ?? { value: null }), version },
     notices: [`${output.paintNotice('yellow', 'MISMATCH')} ${has}`],
     ...negativeAnswer,
   };

@@ -9,7 +9,7 @@
  *    --overwrite together with --delete removes it.
  */
 import type { ScanResult, TtlResult } from '@kvorum/client';
-import { ageOf, hasExpired } from '@kvorum/client/internal';
+import { ageOf, hasExpired, storedValueOf } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { keyOfId, linkOf } from '@kvorum/common/internal';
 import { fromBytes, parseItems, SavedCollection, toBytes } from '@kvorum/redis/internal';
@@ -24,9 +24,12 @@ import type { SavedValue } from './saved-part.ts';
 /** The weight of a collection in a batch. Its size is not known yet, and it is read a few pages at a time. */
 const COLLECTION_BYTES = 64 * 1024;
 
+/** A key of the cluster, with its stored value, which may be a link. */
+type LiveEntry = Pick<ScanResult, 'key' | 'value' | 'version'>;
+
 type Pair =
-  | { readonly key: string; readonly saved: SavedValue; readonly live?: ScanResult | undefined }
-  | { readonly key: string; readonly saved?: undefined; readonly live: ScanResult };
+  | { readonly key: string; readonly saved: SavedValue; readonly live?: LiveEntry | undefined }
+  | { readonly key: string; readonly saved?: undefined; readonly live: LiveEntry };
 
 /** Yields the decisions in key order. */
 export async function* compare(job: Job): AsyncGenerator<Decision[], void, undefined> {
@@ -61,7 +64,8 @@ async function* pairsOf({ options, part, target }: Job): AsyncGenerator<Pair, vo
   const { client, timeoutMs, signal } = target;
   const savedKeys = part.keys();
   let next = await savedKeys.next();
-  for await (const live of client.scan({ prefix: storedPrefixOf(options), timeoutMs, signal })) {
+  for await (const entry of client.scan({ prefix: storedPrefixOf(options), timeoutMs, signal })) {
+    const live = { key: entry.key, value: storedValueOf(entry), version: entry.version };
     const key = fromBytes(live.key);
     for (; !next.done && next.value.key < key; next = await savedKeys.next()) yield next.value;
     if (!next.done && next.value.key === key) {
@@ -72,19 +76,19 @@ async function* pairsOf({ options, part, target }: Job): AsyncGenerator<Pair, vo
   for (; !next.done; next = await savedKeys.next()) yield next.value;
 }
 
-async function decideExtra(job: Job, key: string, live: ScanResult): Promise<Decision> {
+async function decideExtra(job: Job, key: string, live: LiveEntry): Promise<Decision> {
   if (!job.options.deletes) return { key, action: 'keep', reason: 'extra' };
   if ((await lifetimeOf(job, key))?.lease !== undefined) return { key, action: 'keep', reason: 'leased' };
   return { key, action: 'delete', version: live.version, head: await headOf(job, live) };
 }
 
-async function decideExpired(job: Job, key: string, live: ScanResult | undefined): Promise<Decision> {
+async function decideExpired(job: Job, key: string, live: LiveEntry | undefined): Promise<Decision> {
   const { overwrites, deletes } = job.options;
   if (live !== undefined && overwrites && deletes) return decideExtra(job, key, live);
   return { key, action: 'keep', reason: 'expired' };
 }
 
-async function decideSaved(job: Job, key: string, saved: SavedValue, live: ScanResult | undefined): Promise<Decision> {
+async function decideSaved(job: Job, key: string, saved: SavedValue, live: LiveEntry | undefined): Promise<Decision> {
   const { options, part, target, progress } = job;
   let pages = 0;
   const onPage = (): Promise<void> => {
@@ -123,7 +127,7 @@ function wasVoid({ backup, part }: Job, saved: SavedValue, linked: SavedCollecti
 }
 
 /** Reads the head of the key's large collection; undefined for another value or a void link. */
-async function headOf({ target }: Job, live: ScanResult): Promise<Write['head']> {
+async function headOf({ target }: Job, live: LiveEntry): Promise<Write['head']> {
   const id = linkOf(live.value);
   if (id === undefined) return undefined;
   const key = keyOfId('attachment', id);

@@ -6,7 +6,7 @@
  */
 import type { RangeOptions, ScanResult } from '@kvorum/client';
 import type { WholeResult } from '@kvorum/client/internal';
-import { hasNoInstant, scanWholeOf } from '@kvorum/client/internal';
+import { asStored, hasNoInstant, scanWholeOf } from '@kvorum/client/internal';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import { inTermsOfFlags, isOfKind, linkOf } from '@kvorum/common/internal';
 import { counted } from '../text/counted.ts';
@@ -82,7 +82,7 @@ async function printKeys(prefix: Uint8Array | undefined, snapshot: boolean, cont
         if (lifetime === undefined) break;
         const { value, version } = found;
         if (lifetime.version === version || rereads === REREADS_MAX) return { value, lifetime };
-        found = await client.get(key, { timeoutMs });
+        found = await client.get(key, asStored({ timeoutMs }));
         if (found !== undefined && (linkOf(value) ?? linkOf(found.value)) !== undefined) return { value, lifetime };
       }
       return undefined;

@@ -1,5 +1,6 @@
 /** Turns the entries of an import into writes, and counts their outcomes. */
 import { KvorumError } from '@kvorum/common';
+import { asStored, storedValueOf } from '@kvorum/client/internal';
 import type { CommandContext } from '../command.ts';
 import type { Bounds } from './bounded-writer.ts';
 import { BoundedWriter } from './bounded-writer.ts';
@@ -64,11 +65,11 @@ export function plainWrite(
     if (hasExpired(entry)) return 'expired';
     const ttlMs = ttlNow(entry);
     let existing: Uint8Array | undefined;
-    if (dryRun) existing = (await client.get(key, { timeoutMs }))?.value;
+    if (dryRun) existing = (await client.get(key, asStored({ timeoutMs })))?.value;
     else if (overwrite) await client.put(key, value, { timeoutMs, ttlMs });
     else {
       const result = await client.cas(key, { expectedVersion: 0 }, value, { timeoutMs, ttlMs });
-      if (!result.applied) existing = result.value;
+      if (!result.applied) existing = storedValueOf(result);
     }
     if (existing === undefined) return 'written';
     if (overwrite) return 'replaced';

@@ -8,10 +8,11 @@ import { idempotencyFlag } from '../arguments/write-flags.ts';
 import { writeOnce } from './write-once.ts';
 import type { Report } from '../output/report.ts';
 import { negativeAnswer } from '../output/report.ts';
-import { bytesToJson, showBytes, showEntry } from '../text/show-bytes.ts';
+import { bytesToJson, showBytes } from '../text/show-bytes.ts';
 import type { ValueSource } from '../input/value-source.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
+import { showValue, valueToJson } from '../text/show-value.ts';
 
 export const stepNames: readonly string[] = ['check', 'get', 'put', 'cas', 'delete', 'add'];
 
@@ -88,13 +89,15 @@ function reportApplied({ version, results }: AtomicResult & { applied: true }, k
       case 'add':
         lines.push(`${showBytes(key)}\t${result.value}`);
         return { ...head, value: result.value.toString(), version: result.version };
-      case 'get':
-        if (result.value === undefined) {
+      case 'get': {
+        const value = showValue(result);
+        if (value === undefined) {
           notices.push(`not found: ${showBytes(key)}`);
           return { ...head, found: false };
         }
-        lines.push(showEntry(key, result.value));
-        return { ...head, found: true, ...bytesToJson('value', result.value), version: result.version };
+        lines.push(`${showBytes(key)}\t${value}`);
+        return { ...head, found: true, ...valueToJson(result), version: result.version };
+      }
     }
   });
   const hasWritten = results.some(({ type }) => type !== 'get');
@@ -102,14 +105,16 @@ function reportApplied({ version, results }: AtomicResult & { applied: true }, k
 }
 
 function reportRejected(states: readonly KeyState[]): Report {
-  const failed = states.map(({ key, value, version }) => ({
-    ...bytesToJson('key', key),
-    ...(value === undefined ? { value: null } : bytesToJson('value', value)),
-    version,
+  const failed = states.map((state) => ({
+    ...bytesToJson('key', state.key),
+    ...(valueToJson(state) ?? { value: null }),
+    version: state.version,
   }));
-  const mismatches = states.map(({ key, value, version }) => {
+  const mismatches = states.map((state) => {
+    const { key, version } = state;
+    const value = showValue(state);
     // The reply omits values once it is full.
-    const shown = value === undefined ? '' : `value ${showBytes(value)} `;
+    const shown = value === undefined ? '' : `value ${value} `;
     const has = version === 0 ? 'the key is absent' : `${shown}version ${version}`;
     return `MISMATCH ${showBytes(key)}: ${has}`;
   });

@@ -51,6 +51,7 @@ import { WaitNotices } from './backup/wait-notices.ts';
 import { layoutWithQuotas, quotaAdministration } from './usage/quotas.ts';
 import { NO_QUOTAS, prepareQuotaRestore } from './usage/restore-quotas.ts';
 import { wholeView } from './view.ts';
+import { asStored } from './calls/large-redis-values.ts';
 
 const TOKEN_OPTIONS = { ...known.progress, tokens: true, onTokens: true, onKind: true } as const;
 
@@ -92,7 +93,7 @@ export async function* backUp(
   // A stale layout would leave out quotas, or even the hidden keys.
   const layout = await layoutWithQuotas(context, options);
   const { signal, timeoutMs } = options;
-  const readValue = async (key: Uint8Array) => (await client.get(key, { signal, timeoutMs }))?.value;
+  const readValue = async (key: Uint8Array) => (await client.get(key, asStored({ signal, timeoutMs })))?.value;
   const settings = {
     ...backupSettings(context, options),
     needsSnapshot,

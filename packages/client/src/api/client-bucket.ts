@@ -57,6 +57,7 @@ import { Reindex } from './indexes/reindex.ts';
 import { refuseInAttempt, runAsAttempt } from './transactions/enclosing-attempts.ts';
 import { IndexedWrites } from './transactions/indexed-writes.ts';
 import type { View } from './view.ts';
+import { storedValueOf } from './calls/large-redis-values.ts';
 
 export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input> {
   readonly name: string;
@@ -133,7 +134,8 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     if (validation !== undefined) await validation;
     const result = await this.#writes.cas(format.fullKey(key), encoded, bytes, this.#withDefaultTtl(options));
     if (result.applied) return result;
-    const { version, value, served } = result;
+    const { version, served } = result;
+    const value = storedValueOf(result);
     return { applied: false, version, value: value && (await format.entryOf(key, { version, value })).value, served };
   }
 

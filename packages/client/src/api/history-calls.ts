@@ -1,6 +1,6 @@
 /** The types of the calls that read past changes and revert them. */
 import type { Version } from '@kvorum/common';
-import type { Bytes, CallOptions, IdempotencyOptions, ServedBy } from './key-value.ts';
+import type { Bytes, CallOptions, IdempotencyOptions, MaybeLargeRedisValue, ServedBy } from './key-value.ts';
 
 /** Options of `history`. Give either `key` or `prefix`. */
 export interface HistoryOptions extends CallOptions {
@@ -17,7 +17,7 @@ export interface HistoryOptions extends CallOptions {
 }
 
 /** One past change of a key. */
-export interface HistoryEntry {
+export interface HistoryEntry extends MaybeLargeRedisValue {
   readonly type: 'put' | 'delete' | 'expired';
   readonly key: Uint8Array;
   /** The key decoded as UTF-8 on access. */
@@ -46,7 +46,9 @@ export interface HistoryEntry {
    * The version and value that the change replaced. It is `undefined` if the key was absent, if `isPreviousMissing` is
    * true, and for most changes before cluster version 4.
    */
-  readonly previous: { readonly version: Version; readonly value: Uint8Array; readonly text: string } | undefined;
+  readonly previous:
+    | (MaybeLargeRedisValue & { readonly version: Version; readonly value: Uint8Array; readonly text: string })
+    | undefined;
   /**
    * True if the history recorded neither the replaced value nor whether the key existed. An earlier entry of the key
    * may have that value. Always false for a change before cluster version 4.
@@ -125,7 +127,7 @@ export interface RevertPrefixOptions extends CallOptions {
 }
 
 /** A key that `revertPrefix` restores, deletes or skips. */
-export interface RevertedKey {
+export interface RevertedKey extends MaybeLargeRedisValue {
   readonly key: Uint8Array;
   /** The key decoded as UTF-8 on access. */
   readonly keyText: string;
@@ -135,9 +137,9 @@ export interface RevertedKey {
   readonly value: Uint8Array | undefined;
   /** The value decoded as UTF-8 on access. */
   readonly text: string | undefined;
-  /** In a dry run, the value that the key has now. Absent if it has none, or is skipped. */
+  /** In a dry run, the value that the key has now. Absent if it has none or a large Redis value, or is skipped. */
   readonly current?: Uint8Array;
-  /** Set instead of `current` beyond `currentBytesMax`. @internal */
+  /** Set instead of `current` beyond `currentBytesMax`, and for a large Redis value. @internal */
   readonly isCurrentOmitted?: true;
   /**
    * Why the key is skipped.

@@ -9,7 +9,7 @@ import { rejectInCaller } from './calls/call-error.ts';
 import type { Boundary } from './calls/calls.ts';
 import { withinCall } from './calls/calls.ts';
 import type { Convert } from './calls/results.ts';
-import { getResult } from './calls/results.ts';
+import { getResult, storedResult } from './calls/results.ts';
 import { isTracing, traceCall } from './calls/tracing.ts';
 import type { ClientContext } from './context.ts';
 import type { Bytes, GetManyOptions, GetOptions, GetResult, WriteOptions } from './key-value.ts';
@@ -19,6 +19,7 @@ import { getMany } from './reads/get-many.ts';
 import { refuseInAttempt } from './transactions/enclosing-attempts.ts';
 import type { View } from './view.ts';
 import { checkWriteOptions, isPlainWrite, writeWithOptions } from './writes/key-writes.ts';
+import { wantsStored } from './calls/large-redis-values.ts';
 
 /** The default of a call's options, which needs no check. */
 export const NO_OPTIONS = {};
@@ -49,7 +50,8 @@ export class KeyCalls {
 
   get(key: Bytes, options: GetOptions): Promise<GetResult | undefined> {
     warnOfUnknownOptions('get', options, known.get);
-    return this.#call('get', key, () => ({ type: 'get', key: this.#view.scope.key(key) }), options, getResult);
+    const convert = wantsStored(options) ? storedResult : getResult;
+    return this.#call('get', key, () => ({ type: 'get', key: this.#view.scope.key(key) }), options, convert);
   }
 
   /** The caller has passed the boundary. */

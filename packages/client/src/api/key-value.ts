@@ -166,8 +166,14 @@ export interface KeyResult {
   readonly served: ServedBy;
 }
 
+/** An entry that can stand for a large collection or string of the Redis port. */
+export interface MaybeLargeRedisValue {
+  /** Set if only the Redis port can read the value. Reading `value` or `text` then throws `unsupported`. */
+  readonly isLargeRedisValue?: true;
+}
+
 /** A key and its value, returned by `scan`. */
-export interface ScanResult extends GetResult, KeyResult {
+export interface ScanResult extends GetResult, KeyResult, MaybeLargeRedisValue {
   /** The key's remaining TTL or its lease in the cluster snapshot, if it has either. @internal */
   readonly lifetime?: { readonly expiresInMs: number | undefined; readonly lease: number | undefined };
 }
@@ -196,6 +202,8 @@ export type CasResult =
       readonly value: Uint8Array | undefined;
       /** The value as UTF-8, as in {@link GetResult}. */
       readonly text: string | undefined;
+      /** See {@link MaybeLargeRedisValue}. */
+      readonly isLargeRedisValue?: true;
       readonly served: ServedBy;
     };
 

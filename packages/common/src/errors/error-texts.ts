@@ -28,7 +28,9 @@ export type ErrorReason =
   /** A limit on leases, lock claims or the keys of a lease is reached. */
   | 'leases'
   /** The connection has too many watches. Close some, or watch a common prefix. */
-  | 'watches';
+  | 'watches'
+  /** The key holds a large collection or string of the Redis port. Read it with a Redis client. */
+  | 'large-redis-value';
 
 /** The start of the message of a refusal for disk space. A separate code would break older clients. @internal */
 export const DISK_REFUSAL = 'not enough disk space';

@@ -7,6 +7,7 @@
 import type { Check, ServedBy } from '@kvorum/client';
 import type { Idempotency, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import { asStored } from '@kvorum/client/internal';
 import { HttpError } from '../errors.ts';
 import { nextAttempt } from '../idempotency.ts';
 import type { Preconditions } from '../preconditions.ts';
@@ -77,6 +78,6 @@ async function firstCheck({ client, name, options }: KeyCall, conditions: Precon
   // No key reaches this version.
   const [allowed = Number.MAX_SAFE_INTEGER] = versions;
   if (isComplete && versions.length <= 1) return { version: allowed };
-  const current = (await client.get(name, { timeoutMs: options.timeoutMs }))?.version ?? 0;
+  const current = (await client.get(name, asStored({ timeoutMs: options.timeoutMs })))?.version ?? 0;
   return { version: failedHeader(conditions, current) === undefined ? current : allowed };
 }

@@ -4,6 +4,7 @@
  */
 import type { HistoryEntry } from '@kvorum/client';
 import { KvorumError } from '@kvorum/common';
+import { storedValueOf } from '@kvorum/client/internal';
 import { badRequest, HttpError } from '../errors.ts';
 import { bytesField, bytesFields } from '../json-bytes.ts';
 import * as parameters from '../parameters.ts';
@@ -11,6 +12,7 @@ import { json } from '../reply.ts';
 import { route } from '../route.ts';
 import { array, boolean, described, integer, object, oneOf, string } from '../schema.ts';
 import { LIMIT_DEFAULT, LIMIT_MAX, PAGE_BYTES } from './prefixes.ts';
+import { valueField, valueFields } from '../json-value.ts';
 
 const SINCE_MS_MAX = 3650 * 86_400_000;
 const BAD_PAGE =
@@ -24,10 +26,10 @@ const change = object(
   },
   {
     ...bytesFields('key'),
-    ...bytesFields('value'),
+    ...valueFields,
     author: described(string, "The token's name. Absent without a token, and for an expiry."),
     previous: described(
-      object({ version: integer() }, bytesFields('value')),
+      object({ version: integer() }, valueFields),
       'What the change replaced. Absent if the key was absent, or with `previousMissing`.',
     ),
     previousMissing: described(boolean, 'Present if the change has not kept what it replaced.'),
@@ -83,24 +85,27 @@ async function readPage(changes: AsyncIterable<HistoryEntry>, limit: number): Pr
   for await (const entry of changes) {
     if (entries.length === limit || bytes >= PAGE_BYTES) return { entries, next: last?.cursor };
     entries.push(entryToJson(entry));
-    bytes += entry.key.length + (entry.value?.length ?? 0) + (entry.previous?.value.length ?? 0);
+    bytes +=
+      entry.key.length +
+      (storedValueOf(entry)?.length ?? 0) +
+      (entry.previous ? storedValueOf(entry.previous).length : 0);
     last = entry;
   }
   return { entries };
 }
 
 function entryToJson(entry: HistoryEntry): object {
-  const { type, key, value, version, time, transaction, author, ttlMs, previous, isPreviousMissing } = entry;
+  const { type, key, version, time, transaction, author, ttlMs, previous, isPreviousMissing } = entry;
   return {
     type,
     ...bytesField('key', key),
-    ...bytesField('value', value),
+    ...valueField(entry),
     version,
     time: time.toISOString(),
     transaction,
     author,
     ttlMs,
     previousMissing: isPreviousMissing || undefined,
-    previous: previous && { ...bytesField('value', previous.value), version: previous.version },
+    previous: previous && { ...valueField(previous), version: previous.version },
   };
 }

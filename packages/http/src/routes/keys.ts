@@ -11,6 +11,7 @@ import { beforeRead, beforeWrite, keyHeaders, Session, sessionHeader } from '../
 import type { Attempted, VersionCheck } from './conditional-write.ts';
 import { conditionHeaders, failedPrecondition, preconditionFailed, writeIf } from './conditional-write.ts';
 import { expiryOptions, expiryQuery, guardOptions, readQuery, versionHeaders, writeQuery } from './options.ts';
+import { largeRedisValueResponse } from '../json-value.ts';
 
 const path = '/v1/kv/{key*}';
 const VALUE_TYPE = 'application/octet-stream';
@@ -26,6 +27,7 @@ const getKey = route({
     200: { description: 'The value.', contentType: VALUE_TYPE, headers: versionHeaders },
     304: { description: 'The key has a version that `If-None-Match` names.', headers: versionHeaders },
     404: { description: 'The key does not exist.' },
+    409: largeRedisValueResponse,
     412: failedPrecondition,
   },
   async handle(call) {

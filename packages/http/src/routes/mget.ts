@@ -11,6 +11,7 @@ import { route } from '../route.ts';
 import { array, described, integer, object } from '../schema.ts';
 import { beforeRead, Session, sessionHeader } from '../session.ts';
 import { readQuery } from './options.ts';
+import { largeRedisValueResponse } from '../json-value.ts';
 
 const KEYS_MAX = 100;
 const VALUES_MIB_MAX = 4;
@@ -34,7 +35,10 @@ export const mgetRoute = route({
   },
   // Each request holds all of its values.
   concurrencyMax: 8,
-  responses: { 200: { description: 'The keys.', schema: object({ entries }).json, headers: sessionHeader } },
+  responses: {
+    200: { description: 'The keys.', schema: object({ entries }).json, headers: sessionHeader },
+    409: largeRedisValueResponse,
+  },
   async handle(call) {
     const { key: keys = [], snapshot, level, fallback } = call.query;
     if (keys.length === 0 || keys.length > KEYS_MAX)

@@ -4,6 +4,7 @@
  */
 import type { KeyResult } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
+import { storedValueOf } from '@kvorum/client/internal';
 import { badRequest } from '../errors.ts';
 import { withFolders } from '../folders.ts';
 import { bytesField, bytesFields } from '../json-bytes.ts';
@@ -13,6 +14,7 @@ import { route } from '../route.ts';
 import { array, described, integer, object, string } from '../schema.ts';
 import { after, beforeRead, beforeWrite, Session, sessionHeader } from '../session.ts';
 import { readQuery } from './options.ts';
+import { valueField, valueFields } from '../json-value.ts';
 
 const path = '/v1/kv';
 export const LIMIT_DEFAULT = 100;
@@ -30,7 +32,7 @@ export const page = parameters.parsed('The `next` of the previous page.', string
 });
 
 const listing = object(
-  { entries: array(object({ version: integer() }, { ...bytesFields('key'), ...bytesFields('value') })) },
+  { entries: array(object({ version: integer() }, { ...bytesFields('key'), ...valueFields })) },
   {
     folders: described(array(object({}, bytesFields('prefix'))), 'Present with `separator`.'),
     next: described(string, 'Pass it as `page` to continue. Absent on the last page.'),
@@ -88,9 +90,9 @@ const listKeys = route({
         last = item.folder;
         continue;
       }
-      const { key, value, version } = item;
-      entries.push({ ...bytesField('key', key), ...bytesField('value', value), version });
-      bytes += key.length + (value?.length ?? 0);
+      const { key, version } = item;
+      entries.push({ ...bytesField('key', key), ...valueField(item), version });
+      bytes += key.length + (storedValueOf(item)?.length ?? 0);
       last = key;
     }
     return json(body, 200, session.headers());

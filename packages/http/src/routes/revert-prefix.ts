@@ -11,6 +11,7 @@ import { route } from '../route.ts';
 import { array, boolean, described, integer, object, oneOf, string } from '../schema.ts';
 import { after, beforeWrite, Session, sessionHeader } from '../session.ts';
 import { restoreTtl } from './revert.ts';
+import { valueField, valueFields } from '../json-value.ts';
 
 const LINES = { ...commonHeaders, 'content-type': 'application/x-ndjson', 'x-accel-buffering': 'no' };
 
@@ -24,9 +25,12 @@ const revertedKey = object(
   { action: oneOf(['restore', 'delete', 'skip']) },
   {
     ...bytesFields('key'),
-    ...bytesFields('value'),
+    ...valueFields,
     ...bytesFields('current'),
-    currentOmitted: described(boolean, 'Set instead of `current` once a preview has listed 4 MiB of current values.'),
+    currentOmitted: described(
+      boolean,
+      'Set instead of `current` once a preview has listed 4 MiB of current values, and for a large Redis value.',
+    ),
     reason: oneOf(['changed', 'missing', 'expired', 'leased', 'excluded']),
   },
 );
@@ -118,11 +122,12 @@ function resultToJson({ isAtomic, keys, skippedKeys, ...rest }: RevertPrefixResu
   return { ...rest, atomic: isAtomic, keys: keys.map(keyToJson), skippedKeys: skippedKeys.map(keyToJson) };
 }
 
-function keyToJson({ action, key, value, current, isCurrentOmitted, reason }: RevertedKey): object {
+function keyToJson(reverted: RevertedKey): object {
+  const { action, key, current, isCurrentOmitted, reason } = reverted;
   return {
     action,
     ...bytesField('key', key),
-    ...bytesField('value', value),
+    ...valueField(reverted),
     ...bytesField('current', current),
     currentOmitted: isCurrentOmitted,
     reason,

@@ -4,6 +4,7 @@
  * Invariant: the revert is a compare-and-swap on the version for which the request's preconditions held.
  */
 import type { Version } from '@kvorum/common';
+import { asStored } from '@kvorum/client/internal';
 import { badRequest } from '../errors.ts';
 import * as parameters from '../parameters.ts';
 import type { Preconditions } from '../preconditions.ts';
@@ -80,7 +81,7 @@ export const revertRoute = route({
 
 /** Returns the key's current version, or 0 if it is absent. Throws a 412 if the conditions do not hold for it. */
 async function checkedVersion({ client, name, options }: Call, conditions: Preconditions): Promise<Version> {
-  const version = (await client.get(name, options))?.version ?? 0;
+  const version = (await client.get(name, asStored(options)))?.version ?? 0;
   const failed = failedHeader(conditions, version);
   if (failed === undefined) return version;
   throw preconditionFailed(conditions, failed, version, version === 0 ? {} : { etag: `"${version}"` });

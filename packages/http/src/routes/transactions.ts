@@ -10,8 +10,10 @@ import { route } from '../route.ts';
 import { array, boolean, described, int64, integer, object, oneOf, string } from '../schema.ts';
 import { beforeWrite, Session, sessionHeader } from '../session.ts';
 import { guardOptions, writeQuery } from './options.ts';
+import { valueField, valueFields } from '../json-value.ts';
 
 const keyAndValue = { ...bytesFields('key'), ...bytesFields('value') };
+const keyState = { ...bytesFields('key'), ...valueFields };
 const type = oneOf(['put', 'add', 'delete', 'get']);
 
 const check = described(
@@ -52,13 +54,10 @@ const outcome = object(
       'The new version of the first key of a `put` or `add`. Keys in other partitions have other versions; see `results`.',
     ),
     results: described(
-      array(object({ type }, { ...keyAndValue, version: integer(), existed: boolean })),
+      array(object({ type }, { ...keyState, version: integer(), existed: boolean })),
       'One for each operation, if the transaction was applied. An absent key has version 0.',
     ),
-    failed: described(
-      array(object({ version: integer() }, keyAndValue)),
-      'The keys of the failed checks, as they are.',
-    ),
+    failed: described(array(object({ version: integer() }, keyState)), 'The keys of the failed checks, as they are.'),
   },
 );
 
@@ -127,8 +126,8 @@ function addOperation(atomic: Atomic, fields: ReturnType<typeof operation.parse>
   else atomic[type](key);
 }
 
-function stateJson({ key, value, version }: KeyState): object {
-  return { ...bytesField('key', key), ...bytesField('value', value), version };
+function stateJson(state: KeyState): object {
+  return { ...bytesField('key', state.key), ...valueField(state), version: state.version };
 }
 
 function resultJson(result: AtomicOperationResult): object {

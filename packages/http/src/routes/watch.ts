@@ -7,7 +7,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Watch, WatchEvent, WatchOptions } from '@kvorum/client';
 import { DEFAULT_TIMEOUT_MS, KvorumError } from '@kvorum/client';
-import { bufferedBytesOf } from '@kvorum/client/internal';
+import { bufferedBytesOf, storedValueOf } from '@kvorum/client/internal';
 import type { Settings } from '@kvorum/common';
 import { badRequest, errorReply } from '../errors.ts';
 import type { PendingEvent } from '../event-streams.ts';
@@ -17,6 +17,7 @@ import * as parameter from '../parameters.ts';
 import type { Reply } from '../reply.ts';
 import type { QueryOf, Route } from '../route.ts';
 import { route } from '../route.ts';
+import { valueField } from '../json-value.ts';
 
 const PATH = '/v1/watch';
 const RECONNECT_MS = 1000;
@@ -131,7 +132,7 @@ async function* eventsOf(watch: Watch, reason: OwnReset | undefined, signal: Abo
   yield { build: () => ({ type: 'ready', id: idOf(watch.cursor), data: { type: 'ready' } }) };
   try {
     for await (const event of watch) {
-      const bytes = event.type === 'put' ? event.value.length : 0;
+      const bytes = event.type === 'put' ? storedValueOf(event).length : 0;
       yield { bytes, build: () => ({ type: event.type, id: idOf(event.cursor), data: dataOf(event) }) };
     }
   } catch (error) {
@@ -151,6 +152,6 @@ export function idOf(cursor: string | undefined): string {
 function dataOf(event: WatchEvent): object {
   if (!('key' in event)) return { ...event, cursor: undefined };
   const { type, key, version, group, hasMore } = event;
-  const written = type === 'put' && { ...bytesField('value', event.value), isState: event.isState };
+  const written = type === 'put' && { ...valueField(event), isState: event.isState };
   return { type, ...bytesField('key', key), ...written, version, group, hasMore };
 }

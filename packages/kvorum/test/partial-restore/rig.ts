@@ -7,6 +7,7 @@ import { onTestFinished } from 'vitest';
 import { start } from '@kvorum/test-support/cli/cluster-session';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
+import { storedValueOf } from '@kvorum/client/internal';
 
 export const items = (count: number, bytes = 100): string[] =>
   Array.from({ length: count }, (_, at) => String(at).padEnd(bytes, '.'));
@@ -45,7 +46,7 @@ export async function startRig(partitions = 2) {
     },
     async contents() {
       const found: Record<string, string> = {};
-      for await (const { keyText, text } of client.scan()) found[keyText] = text;
+      for await (const entry of client.scan()) found[entry.keyText] = Buffer.from(storedValueOf(entry)).toString();
       return found;
     },
   };

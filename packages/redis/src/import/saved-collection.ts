@@ -7,6 +7,7 @@
  */
 import { KvorumError } from '@kvorum/common';
 import { hasRedisFormat3 } from '@kvorum/common/internal';
+import { asStored } from '@kvorum/client/internal';
 import type { Reference } from '../data/chunks.ts';
 import { CHUNK_BYTES, chunkKeyOf } from '../data/chunks.ts';
 import { parseItems } from '../data/items.ts';
@@ -96,7 +97,7 @@ export class SavedCollection {
   async writeTo(target: Target, ttlMs: PagedCopy['ttlMs'], onProgress: (pages: number) => void): Promise<Outcome> {
     const { client, timeoutMs, signal, overwrite, dryRun } = target;
     const { key } = this;
-    const found = await client.get(toBytes(key), { timeoutMs });
+    const found = await client.get(toBytes(key), asStored({ timeoutMs }));
     if (found && overwrite && dryRun) return 'replaced';
     const version = found?.version ?? 0;
     const present = found && (await digestIn(target, key, found.value, 'file').catch(unlessDamaged));

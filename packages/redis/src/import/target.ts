@@ -1,6 +1,6 @@
 /** The cluster that an import writes to. Stateless. */
 import type { Client } from '@kvorum/client';
-import { unlessForeign } from '@kvorum/client/internal';
+import { asStored, unlessForeign } from '@kvorum/client/internal';
 import type { Layout } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import type { Shape } from '../data/draft-host.ts';
@@ -38,7 +38,7 @@ export function digestIn(
   return storedDigest(key, fromBytes(stored), counterpart, async (page) => {
     signal.throwIfAborted();
     await onPage?.();
-    const found = await unlessForeign(client.get(toBytes(page), { timeoutMs }));
+    const found = await unlessForeign(client.get(toBytes(page), asStored({ timeoutMs })));
     return fromBytes(found?.value ?? new Uint8Array());
   });
 }

@@ -1,5 +1,5 @@
 /** Writes a value of a Redis server in the form that a gateway would give it. Stateless. */
-import { transactionPartsOf } from '@kvorum/client/internal';
+import { asStored, transactionPartsOf } from '@kvorum/client/internal';
 import type { Layout, Version } from '@kvorum/common';
 import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN } from '@kvorum/common';
 import { awaitsLongNames, DATABASES, isValidName, keyOf, NEEDS_LONG_NAMES } from '../data/names.ts';
@@ -44,7 +44,7 @@ export async function writeKey(target: OpenTarget, copy: Copy): Promise<Outcome 
   if (!isValidName(database, name)) throw new LeftOut('the name is empty, too long or reserved');
   const key = keyOf(database, name);
   if (awaitsLongNames(key, target.shape)) throw new LeftOut(NEEDS_LONG_NAMES);
-  const found = overwrite && !dryRun ? undefined : await client.get(toBytes(key), { timeoutMs });
+  const found = overwrite && !dryRun ? undefined : await client.get(toBytes(key), asStored({ timeoutMs }));
   if (found && overwrite) return 'replaced';
   const digest = found && (await digestIn(target, key, found.value, 'server'));
   if (digest !== undefined) return digest === content.digest ? 'unchanged' : 'kept';

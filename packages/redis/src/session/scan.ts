@@ -10,8 +10,9 @@
  * Invariants: each key of a reply existed at some moment after its SCAN arrived; a run's id is a digest of its pages,
  * so a kept page has the names of one that was read during the scan that asks for it.
  */
-import { transactionPartsOf } from '@kvorum/client/internal';
+import { storedValueOf, transactionPartsOf } from '@kvorum/client/internal';
 import { supports } from '@kvorum/common/internal';
+import type { ScanResult } from '@kvorum/client';
 import type { Arguments } from '../commands/command.ts';
 import type { ScanOptions } from '../commands/scan-options.ts';
 import { INVALID_CURSOR, parseCursor, parseScanOptions } from '../commands/scan-options.ts';
@@ -140,7 +141,7 @@ async function readPages(scan: Scan, after: string | undefined, pagesMax: number
   hold(type === undefined ? Math.min(limit * KEY_BYTES_MAX, LISTING_BYTES) : LISTING_BYTES);
   for await (const entry of type === undefined ? session.client.keys(options) : session.client.scan(options)) {
     const name = fromBytes(entry.key).slice(prefix.length);
-    const value = 'value' in entry ? fromBytes(entry.value as Uint8Array) : '';
+    const value = 'value' in entry ? fromBytes(storedValueOf(entry as ScanResult)) : '';
     [seen, valueBytes] = [seen + 1, valueBytes + value.length];
     if ((type === undefined || storedTypeOf(value) === type) && glob.matches(name)) {
       names.push(name);

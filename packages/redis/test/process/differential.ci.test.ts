@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { RespClient } from '@kvorum/test-support/redis/resp-client';
 import { pairsOf, sampleOf, seedsUpTo, thinned } from '@kvorum/test-support/sample';
+import { asStored } from '@kvorum/client/internal';
 import { dataCommands } from '../../src/commands/table.ts';
 import { parseItems } from '../../src/data/items.ts';
 import { headKeyOf } from '../../src/data/pages.ts';
@@ -172,7 +173,7 @@ describe.runIf(canCompare)('the gateway replies as redis-server does', () => {
 
   /** The levels of the tallest tree in pages; 0 for one value, and undefined for an absent key. */
   async function levelsOf(key: string): Promise<number | undefined> {
-    const stored = await gateway.client.get(key);
+    const stored = await gateway.client.get(key, asStored({}));
     const link = stored && decodeLink(fromBytes(stored.value));
     if (link === undefined) return stored && 0;
     const head = await gateway.client.get(toBytes(headKeyOf(link.id)));

@@ -3,6 +3,7 @@ import { startTestCluster } from '@kvorum/testing/cluster';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { completeOr, sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
+import { asStored } from '@kvorum/client/internal';
 import { decodeLink } from '../../src/data/value.ts';
 import { fromBytes } from '../../src/resp/reply.ts';
 import { GroupCommands, STREAMS, withRoundedTimes } from '../support/group-commands.ts';
@@ -34,7 +35,7 @@ describe.runIf(process.env['CI'] !== undefined || hasRedisServer())('consumer gr
     const generator = new GroupCommands(seed, isPaged);
     const opening = [['hello', 2 + ((seed + Number(isPaged)) % 2)], ...generator.opening()];
     await Promise.all([real.pipeline(opening), own.pipeline(opening)]);
-    const stored = await gateway.client.get(STREAMS[0]);
+    const stored = await gateway.client.get(STREAMS[0], asStored({}));
     expect(decodeLink(fromBytes(stored.value)) !== undefined).toBe(isPaged);
     for (let round = 0; round < PIPELINES_PER_SEED; round += 1) {
       const commands = generator.pipeline();

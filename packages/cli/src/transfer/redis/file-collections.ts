@@ -11,6 +11,7 @@ import type { Layout } from '@kvorum/common';
 import { attachmentIdOf, linkOf } from '@kvorum/common/internal';
 import type { ReadSaved, Target } from '@kvorum/redis/internal';
 import { fromBytes, SavedCollection, shapeOf, STAGING_SPACE } from '@kvorum/redis/internal';
+import { asStored } from '@kvorum/client/internal';
 import type { CommandContext } from '../../command.ts';
 import { hasExpired, ttlNow } from '../entry-expiry.ts';
 import type { EntrySpool, SpooledEntry } from '../entry-spool.ts';
@@ -116,7 +117,7 @@ export class FileCollections {
     if (hasExpired(link)) return 'expired';
     const { key, value } = link;
     const { client, timeoutMs, overwrite, dryRun } = this.#target;
-    const found = await client.get(key, { timeoutMs });
+    const found = await client.get(key, asStored({ timeoutMs }));
     const isEqual = found !== undefined && value.equals(found.value);
     if (isEqual && !overwrite) {
       if (!isVoid) this.#uncompared.push(key.subarray(this.#context.namespace.length));

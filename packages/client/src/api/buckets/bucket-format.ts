@@ -13,6 +13,7 @@ import { json } from './codecs.ts';
 import { InvalidValueError } from './invalid-value-error.ts';
 import type { SchemaResult, StandardSchema } from './standard-schema.ts';
 import type { KeyScope } from '../options/key-scope.ts';
+import { isLink, LARGE_REDIS_VALUE, storedValueOf } from '../calls/large-redis-values.ts';
 
 export type FormatOptions<Output> = BucketOptions & {
   readonly schema?: StandardSchema<unknown, Output> | undefined;
@@ -104,8 +105,11 @@ export class BucketFormat<Output> {
   }
 
   async entryOf(key: string, stored: Versioned): Promise<BucketEntry<Output>> {
+    const { version } = stored;
+    if (isLink(storedValueOf(stored)))
+      throw new InvalidValueError(this.name, key, [{ message: LARGE_REDIS_VALUE }], { version });
     const { value } = await this.decode(key, stored.value, stored);
-    return { key, value, version: stored.version };
+    return { key, value, version };
   }
 
   /** Like `entryOf`, but returns the error instead of rejecting, for a reader that continues past invalid values. */

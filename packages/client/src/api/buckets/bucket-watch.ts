@@ -10,6 +10,7 @@ import type { Watch, WatchEvent, WatchKeyEvent } from '../watch/watch.ts';
 import type { BucketFormat } from './bucket-format.ts';
 import type { BucketEvent } from './buckets.ts';
 import { InvalidValueError } from './invalid-value-error.ts';
+import { storedValueOf } from '../calls/large-redis-values.ts';
 
 type Next<Value> = IteratorResult<BucketEvent<Value>, undefined>;
 
@@ -78,8 +79,8 @@ export class BucketWatch<Value> extends WatchIterator implements Watch<BucketEve
     if (!('key' in event)) return event;
     const key = this.#format.shortKey(event.keyText);
     if (event.type !== 'put') return keyEvent({ type: event.type, key }, event);
-    const { isState, value, version } = event;
-    const entry = await this.#format.entryOrError(key, { value, version });
+    const { isState, version } = event;
+    const entry = await this.#format.entryOrError(key, { value: storedValueOf(event), version });
     if (!(entry instanceof InvalidValueError))
       return keyEvent({ type: 'put', key, value: entry.value, isState }, event);
     this.#format.report(entry);

@@ -20,11 +20,17 @@ export class InvalidValueError extends KvorumError {
   readonly issues: readonly SchemaIssue[];
   /** The version of the stored value; `undefined` if a write was refused. */
   readonly version: Version | undefined;
-  /** The stored bytes; `undefined` if a write was refused. */
+  /** The stored bytes; `undefined` if a write was refused, or the key holds a large Redis value. */
   readonly raw: Uint8Array | undefined;
 
   /** @internal */
-  constructor(bucket: string, key: string, issues: readonly SchemaIssue[], stored?: Versioned, cause?: unknown) {
+  constructor(
+    bucket: string,
+    key: string,
+    issues: readonly SchemaIssue[],
+    stored?: Partial<Versioned>,
+    cause?: unknown,
+  ) {
     const name = JSON.stringify(`${bucket}/${key}`);
     const subject =
       stored === undefined ? `the value for ${name}` : `the stored value of ${name} (version ${stored.version})`;

@@ -7,14 +7,23 @@ import type { CommandResult, GroupId } from '@kvorum/common';
 import { hasLeader, KvorumError, plainLevel } from '@kvorum/common';
 import type { OperationResult } from '../../core/index.ts';
 import type { AddResult, CasResult, DeleteResult, GetOptions, GetResult, PutResult, ServedBy } from '../key-value.ts';
+import { concealLink, isLink, largeRedisValueError } from './large-redis-values.ts';
 
 /** Converts a reply into a result. Throws for a reply of an unexpected type. */
 export type Convert<Result> = (reply: OperationResult, served: ServedBy) => Result;
 
+/** Throws for a large Redis value. */
 export function getResult(reply: OperationResult, served: ServedBy): GetResult | undefined {
+  const result = storedResult(reply, served);
+  if (isLink(result?.value)) throw largeRedisValueError();
+  return result;
+}
+
+/** Like `getResult`, but it returns the link of a large Redis value. */
+export function storedResult(reply: OperationResult, served: ServedBy): GetResult | undefined {
   if (reply.type !== 'value') throw unexpected(reply);
   const { found } = reply;
-  return found && withText({ value: new Uint8Array(found.value), version: found.version, served });
+  return found && withStoredText({ value: new Uint8Array(found.value), version: found.version, served });
 }
 
 export function putResult(reply: OperationResult, served: ServedBy): PutResult {
@@ -111,11 +120,17 @@ const SHOWN_TEXT_LENGTH_MAX = 1000;
 type Valued = { readonly value: Uint8Array | undefined };
 type WithText<T extends Valued> = T & { readonly text: T['value'] extends Uint8Array ? string : string | undefined };
 
+/** Adds `text`, or conceals the link of a large Redis value. */
+export function withText<T extends Valued>(result: T): WithText<T> {
+  const { value } = result;
+  return value !== undefined && isLink(value) ? (concealLink(result, value) as WithText<T>) : withStoredText(result);
+}
+
 /**
  * Adds `text` as an own property, so that JSON and copies have it. A short value needs no inspection hook, which would
  * slow a get.
  */
-export function withText<T extends Valued>(result: T): WithText<T> {
+export function withStoredText<T extends Valued>(result: T): WithText<T> {
   const { value } = result;
   if (value !== undefined && value.length > SHORT_BYTES_MAX) return withLazyText(result);
   (result as { text?: string | undefined }).text = value && textDecoder.decode(value);

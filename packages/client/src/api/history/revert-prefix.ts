@@ -31,6 +31,7 @@ import type { Goal } from './revert-plan.ts';
 import { RevertPlan } from './revert-plan.ts';
 import type { KeyScope } from '../options/key-scope.ts';
 import type { View } from '../view.ts';
+import { isLink, storedValueOf } from '../calls/large-redis-values.ts';
 
 const LISTED_KEYS_MAX = 100;
 const LISTED_BYTES_MAX = 1024 * 1024;
@@ -217,8 +218,9 @@ class PrefixRevert {
     const [value, reason] = 'reason' in outcome ? [undefined, outcome.reason] : [outcome.target.value, undefined];
     const action = reason !== undefined ? 'skip' : value === undefined ? 'delete' : 'restore';
     const current = this.#options.dryRun === true && 'present' in outcome ? outcome.present : undefined;
+    const shown = current && (isLink(current) ? ({ isCurrentOmitted: true } as const) : { current });
     const reverted = withKeyText(
-      withText({ key: this.#scope.localKey(outcome.key), action, value, reason, ...(current && { current }) } as const),
+      withText({ key: this.#scope.localKey(outcome.key), action, value, reason, ...shown } as const),
     );
     this.#counts[action] += 1;
     if ('isDeadlineUnknown' in outcome) this.#withoutDeadline += 1;
@@ -232,7 +234,8 @@ class PrefixRevert {
   /** Adds a key to the result's list, unless that is full. A preview lists the same keys as the revert. */
   #list(reverted: RevertedKey): void {
     if (this.#keys.length === LISTED_KEYS_MAX || this.#listedBytes >= LISTED_BYTES_MAX) return;
-    const { key, action, value, reason, current } = reverted;
+    const { key, action, reason, current } = reverted;
+    const value = storedValueOf(reverted);
     const fits = current === undefined || this.#listedCurrentBytes < (this.#options.currentBytesMax ?? Infinity);
     this.#keys.push(
       fits ? reverted : withKeyText(withText({ key, action, value, reason, isCurrentOmitted: true } as const)),

@@ -3,7 +3,7 @@ import type { KeyLifetime, Layout, ScanDetail, Versioned } from '@kvorum/common'
 import { groupsOfPrefix } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
 import type { BucketFormat } from '../buckets/bucket-format.ts';
-import { getResult, textDecoder, unexpected } from '../calls/results.ts';
+import { storedResult, textDecoder, unexpected } from '../calls/results.ts';
 import type { ClientContext } from '../context.ts';
 import type { GetManyOptions, ServedBy } from '../key-value.ts';
 import { keyBytes, keyRange } from '../options/arguments.ts';
@@ -53,7 +53,7 @@ export class KeySource {
     const bytes = keyBytes(key);
     return (
       this.#source.snapshot?.get(bytes) ??
-      this.context.call(() => ({ type: 'get', key: bytes }), this.options, getResult)
+      this.context.call(() => ({ type: 'get', key: bytes }), this.options, storedResult)
     );
   }
 

@@ -7,7 +7,7 @@ import { checkLevel, checkLimit, keyRange, scanRange } from '../options/argument
 import { onAbort, toPromise } from '../calls/bridge.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions, GetResult, KeyResult, RangeOptions, ScanOptions, ScanResult } from '../key-value.ts';
-import { getResult, unexpected, withKeyText, withText } from '../calls/results.ts';
+import { storedResult, unexpected, withKeyText, withText } from '../calls/results.ts';
 import type { AskForPage, Scanned } from './scan.ts';
 import { countGroups, scanGroups } from './scan.ts';
 import { runReads, wantsSnapshot } from './snapshot-reads.ts';
@@ -17,17 +17,18 @@ import type { View } from '../view.ts';
 
 export async function* scanValues(view: View, options: ScanOptions): AsyncGenerator<ScanResult, void, undefined> {
   warnOfUnknownOptions('scan', options, known.scan);
-  for await (const entry of scan(view, options, 'values')) yield scanResultOf(entry, view.scope);
+  for await (const entry of scan(view, options, 'values')) yield scanResultOf(entry, withText, view.scope);
 }
 
 export function scanResultOf(
   { key, version, value, served, expiresInMs, lease }: Scanned,
+  addText: typeof withText,
   scope = KeyScope.WHOLE,
 ): ScanResult {
   if (value === undefined) throw unexpected({ type: 'page without values' });
   const entry = { key: scope.localKey(key), value: new Uint8Array(value), version, served };
   const hasLifetime = (expiresInMs ?? lease) !== undefined;
-  return withKeyText(withText(hasLifetime ? { ...entry, lifetime: { expiresInMs, lease } } : entry));
+  return withKeyText(addText(hasLifetime ? { ...entry, lifetime: { expiresInMs, lease } } : entry));
 }
 
 export async function* scanKeys(view: View, options: ScanOptions): AsyncGenerator<KeyResult, void, undefined> {
@@ -99,7 +100,7 @@ async function snapshotSource(context: ClientContext, options: CallOptions): Pro
   const get = async (key: Uint8Array): Promise<GetResult | undefined> => {
     const read = await toPromise(snapshot.get(key), options.signal, 'the read', context.timeoutOf(options));
     const reply = { ...read, type: 'value' } as const;
-    return getResult(reply, context.servedBy(reply, groupOfKey(layout, key), options));
+    return storedResult(reply, context.servedBy(reply, groupOfKey(layout, key), options));
   };
   // A consumer that has gone never resumes its scan. The reads in flight must first fail as cancelled.
   const removeListener = onAbort(options.signal, () => queueMicrotask(release));

@@ -16,6 +16,7 @@ import type { Source } from './range-reads.ts';
 import { scanResultOf, sourceOf } from './range-reads.ts';
 import type { Scanned } from './scan.ts';
 import { scanGroups } from './scan.ts';
+import { withStoredText } from '../calls/results.ts';
 
 /** `isVoid` marks a link that owns no attachments. */
 export type WholeResult = ScanResult & { readonly isVoid?: true };
@@ -45,10 +46,10 @@ export async function* scanWhole(
   try {
     for (const each of ranges)
       for await (const entry of entriesOf(source, each))
-        if (entry.value === undefined || linkOf(entry.value) === undefined) yield scanResultOf(entry);
+        if (entry.value === undefined || linkOf(entry.value) === undefined) yield scanResultOf(entry, withStoredText);
         else
           for await (const linked of withAttachments(whole, source, entry))
-            yield Object.assign(scanResultOf(linked), linked.isVoid && { isVoid: linked.isVoid });
+            yield Object.assign(scanResultOf(linked, withStoredText), linked.isVoid && { isVoid: linked.isVoid });
   } finally {
     source.snapshot?.release();
   }

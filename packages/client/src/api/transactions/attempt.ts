@@ -31,6 +31,7 @@ import { addStep, putStep, valueAfter } from './steps.ts';
 import type { CounterOptions, IndexedBucketTransaction, Transaction, TransactionRead } from './transactions.ts';
 import { goesUnhandled } from './unhandled-rejection.ts';
 import type { KeyScope } from '../options/key-scope.ts';
+import { isLink, largeRedisValueError } from '../calls/large-redis-values.ts';
 
 interface TransactionScope<Result> {
   /** Translates the keys of `get`, `put`, `add` and `delete`. All others are stored ones. */
@@ -212,6 +213,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     // A read that needs no request takes a turn too, so that a missing await fails whatever the key.
     if (!needsStored || this.#fetches.has(name)) await this.#scope.nextTurn();
     const found = needsStored ? (await this.#fetchOnce(bytes)).found : undefined;
+    if (isLink(found?.value)) throw largeRedisValueError();
     const value = writes.reduce(valueAfter, found?.value);
     return value && withText({ value: new Uint8Array(value), version: writes.length > 0 ? 0 : (found?.version ?? 0) });
   }

@@ -19,7 +19,7 @@ import type { ClientContext } from '../context.ts';
 import { currentLayout, requireLog } from '../current-layout.ts';
 import { KeySource } from '../indexes/key-source.ts';
 import type { CallOptions } from '../key-value.ts';
-import { getResult } from '../calls/results.ts';
+import { storedResult } from '../calls/results.ts';
 import { runReads } from '../reads/snapshot-reads.ts';
 import { traceAttempt } from '../calls/tracing.ts';
 import { commit } from '../writes/commit.ts';
@@ -87,7 +87,7 @@ export async function runTransaction<Result>(
     context.call(
       () => reservation.within({ type: 'get', key }),
       callOptions(),
-      (reply, served) => ({ key, found: getResult(reply, served), group: served.group, served }),
+      (reply, served) => ({ key, found: storedResult(reply, served), group: served.group, served }),
     );
   const read = async (reader: KeyReader, key: Uint8Array, firstKey: Uint8Array): Promise<KeyRead> => {
     if (!hasDistributed(layout) && !sharePartition(layout, firstKey, key)) {

@@ -4,7 +4,15 @@
 import type { Version } from '@kvorum/common';
 import type { Bucket, BucketEntry } from '../buckets/buckets.ts';
 import type { IndexedBucket, IndexValueOf, TransactionIndex, UniqueIndexName } from '../indexes/indexes.ts';
-import type { Bytes, ExpiryOptions, GetResult, Guard, GuardOptions, ServedBy } from '../key-value.ts';
+import type {
+  Bytes,
+  ExpiryOptions,
+  GetResult,
+  Guard,
+  GuardOptions,
+  MaybeLargeRedisValue,
+  ServedBy,
+} from '../key-value.ts';
 
 /** A condition on a key. `{ version: 0 }` and `{ absent: true }` mean the same. */
 export type Check<Value = Bytes> =
@@ -28,7 +36,7 @@ export interface CounterOptions extends StepOptions {
 }
 
 /** The state of a key within a transaction. An absent key has version 0 and no value. */
-export interface KeyState {
+export interface KeyState extends MaybeLargeRedisValue {
   readonly key: Uint8Array;
   /** The key decoded as UTF-8. */
   readonly keyText: string;

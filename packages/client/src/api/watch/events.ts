@@ -11,6 +11,7 @@ import type { ChangeItem, KeySelection, WatchItem } from '../../core/index.ts';
 import { shown, textDecoder, withGetter } from '../calls/results.ts';
 import type { WatchEvent, WatchKeyEvent, WatchPutEvent, WatchRemoveEvent } from './watch.ts';
 import { formatCursor } from './cursor-text.ts';
+import { concealLink, isLink } from '../calls/large-redis-values.ts';
 
 export function eventOf(item: WatchItem, keys: KeySelection, isShared = false): WatchEvent {
   if (item.type !== 'change') {
@@ -95,6 +96,7 @@ class KeyEvent<Type extends string> implements WatchKeyEvent {
 
 class PutEvent extends KeyEvent<'put'> implements WatchPutEvent {
   readonly isState: boolean;
+  declare readonly isLargeRedisValue?: true;
   readonly #view: Uint8Array;
   readonly #isShared: boolean;
   #value: Uint8Array | undefined;
@@ -104,6 +106,7 @@ class PutEvent extends KeyEvent<'put'> implements WatchPutEvent {
     this.#isShared = isShared;
     this.isState = item.isState;
     this.#view = value;
+    if (isLink(value)) concealLink(this, value);
   }
 
   get value(): Uint8Array {
@@ -117,7 +120,9 @@ class PutEvent extends KeyEvent<'put'> implements WatchPutEvent {
   }
 
   override toJSON(): object {
-    const { value, text, isState } = this;
+    const { isLargeRedisValue, isState } = this;
+    if (isLargeRedisValue === true) return { ...super.toJSON(), isLargeRedisValue, isState };
+    const { value, text } = this;
     return { ...super.toJSON(), value, text, isState };
   }
 }
@@ -127,8 +132,9 @@ const PUT_GETTERS = [...KEY_GETTERS, ...gettersOf(PutEvent.prototype)];
 
 /** Makes the fields that are computed on access visible to a spread and to `structuredClone`. */
 export function withOwnFields(event: WatchEvent): WatchEvent {
-  if (event instanceof KeyEvent)
-    for (const { name, get } of event.type === 'put' ? PUT_GETTERS : KEY_GETTERS) withGetter(event, name, get);
+  if (!(event instanceof KeyEvent)) return event;
+  const hasValue = event instanceof PutEvent && event.isLargeRedisValue !== true;
+  for (const { name, get } of hasValue ? PUT_GETTERS : KEY_GETTERS) withGetter(event, name, get);
   return event;
 }
 

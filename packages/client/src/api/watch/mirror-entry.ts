@@ -2,9 +2,12 @@
  * The entry that a put event describes. It holds copies, so it does not retain the frame of the event. A mirror keeps
  * its entries, so their text is not stored.
  */
-import { withKeyText, withLazyText } from '../calls/results.ts';
+import { withKeyText, withLazyText, withText } from '../calls/results.ts';
 import type { MirrorEntry, WatchPutEvent } from './watch.ts';
+import { storedValueOf } from '../calls/large-redis-values.ts';
 
-export function entryOf({ key, value, version }: WatchPutEvent): MirrorEntry {
-  return withKeyText(withLazyText({ key, value, version }));
+export function entryOf(event: WatchPutEvent): MirrorEntry {
+  const { key, version } = event;
+  if (event.isLargeRedisValue !== true) return withKeyText(withLazyText({ key, value: event.value, version }));
+  return withKeyText(withText({ key, value: new Uint8Array(storedValueOf(event)), version }));
 }

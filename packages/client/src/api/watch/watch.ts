@@ -3,6 +3,7 @@
  * The public interface of watches: `watch`, `mirror` and `waitFor`, with their options and events.
  */
 import type { GroupId, KvorumError, Version } from '@kvorum/common';
+import type { MaybeLargeRedisValue } from '../key-value.ts';
 
 /** Where a watch starts, and what ends it. */
 export interface WatchStartOptions {
@@ -48,7 +49,7 @@ export interface WatchKeyEvent extends WatchPoint {
 }
 
 /** A key was written, or is part of the state. */
-export interface WatchPutEvent extends WatchKeyEvent {
+export interface WatchPutEvent extends WatchKeyEvent, MaybeLargeRedisValue {
   readonly type: 'put';
   readonly value: Uint8Array;
   /** The value decoded as UTF-8 on access. */
@@ -138,7 +139,7 @@ export interface Watch<Event = WatchEvent> extends AsyncIterableIterator<Event>,
 }
 
 /** A key and its value in a mirror. */
-export interface MirrorEntry {
+export interface MirrorEntry extends MaybeLargeRedisValue {
   /** The full key, including the prefix. */
   readonly key: Uint8Array;
   /** The key decoded as UTF-8. */

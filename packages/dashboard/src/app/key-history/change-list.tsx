@@ -21,7 +21,7 @@ export function ChangeList({ changes, next, controlsOf }: Props): JSX.Element {
             <Summary change={change} />
             {place === 0 ? <span class="badge good">current</span> : controlsOf(change)}
           </div>
-          {change.value && <ValueChange before={(change.previous ?? changes[place + 1])?.value} after={change.value} />}
+          <ValueChange before={change.previous ?? changes[place + 1]} after={change} />
         </li>
       ))}
       {next === undefined && changes.at(-1)?.previousMissing && (
@@ -34,7 +34,7 @@ export function ChangeList({ changes, next, controlsOf }: Props): JSX.Element {
             <span class="muted">from before the retained history</span>
             {controlsOf(replaced)}
           </div>
-          <ValueChange before={undefined} after={replaced.value} />
+          <ValueChange before={undefined} after={replaced} />
         </li>
       )}
     </ol>

@@ -10,8 +10,9 @@ const PAGE_CHANGES = 10;
 
 export interface KeyVersion {
   readonly version: number;
-  /** Undefined for a deletion or an expiry. */
+  /** Undefined for a deletion or an expiry, and empty for a large Redis value. */
   readonly value: Bytes | undefined;
+  readonly isLargeRedisValue?: true;
 }
 
 export interface Change extends KeyVersion {
@@ -39,6 +40,7 @@ interface ListedVersion {
   readonly version: number;
   readonly value?: string;
   readonly valueBase64?: string;
+  readonly largeRedisValue?: boolean;
 }
 
 interface Listing {
@@ -84,6 +86,7 @@ export async function revertKey(
   }
 }
 
-function versionOf({ version, value, valueBase64 }: ListedVersion): KeyVersion {
+function versionOf({ version, value, valueBase64, largeRedisValue }: ListedVersion): KeyVersion {
+  if (largeRedisValue === true) return { version, value: bytesOf(''), isLargeRedisValue: true };
   return { version, value: (value ?? valueBase64) === undefined ? undefined : bytesOf(value, valueBase64) };
 }

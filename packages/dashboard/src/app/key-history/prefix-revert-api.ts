@@ -17,6 +17,7 @@ export interface RevertedKey {
   readonly keyBase64?: string;
   readonly value?: string;
   readonly valueBase64?: string;
+  readonly largeRedisValue?: boolean;
   readonly current?: string;
   readonly currentBase64?: string;
   readonly reason?: keyof typeof REASONS;

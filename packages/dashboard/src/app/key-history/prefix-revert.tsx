@@ -14,6 +14,7 @@ import { fromText } from '../keys/bytes.ts';
 import { bytesOf } from '../keys/key-api.ts';
 import type { RevertOutcome } from './prefix-revert-api.ts';
 import { applyRevert, previewRevert, REASONS, RevertInterrupted } from './prefix-revert-api.ts';
+import { LargeRedisValue } from '../keys/large-redis-value.tsx';
 
 const TIME = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'long' });
 
@@ -148,24 +149,31 @@ function KeyList({ outcome }: { readonly outcome: RevertOutcome }): JSX.Element 
             The keys under <BytesText bytes={fromText(prefix)} /> cannot be restored: the history lacks their changes.
           </li>
         ))}
-        {listed.map(({ action, key, keyBase64, value, valueBase64, current, currentBase64, reason }) => (
-          <li class="row">
-            <span class={action === 'restore' ? 'badge' : 'badge warn'}>{action}</span>
-            <BytesText bytes={bytesOf(key, keyBase64)} />
-            <span class="muted">
-              {reason && REASONS[reason]}
-              {(current ?? currentBase64) !== undefined && (
-                <>
-                  <del>
-                    <BytesText bytes={bytesOf(current, currentBase64)} lengthMax={80} />
-                  </del>
-                  {action === 'restore' && ' → '}
-                </>
-              )}
-              {action === 'restore' && <BytesText bytes={bytesOf(value, valueBase64)} lengthMax={80} />}
-            </span>
-          </li>
-        ))}
+        {listed.map(
+          ({ action, key, keyBase64, value, valueBase64, largeRedisValue, current, currentBase64, reason }) => (
+            <li class="row">
+              <span class={action === 'restore' ? 'badge' : 'badge warn'}>{action}</span>
+              <BytesText bytes={bytesOf(key, keyBase64)} />
+              <span class="muted">
+                {reason && REASONS[reason]}
+                {(current ?? currentBase64) !== undefined && (
+                  <>
+                    <del>
+                      <BytesText bytes={bytesOf(current, currentBase64)} lengthMax={80} />
+                    </del>
+                    {action === 'restore' && ' → '}
+                  </>
+                )}
+                {action === 'restore' &&
+                  (largeRedisValue ? (
+                    <LargeRedisValue />
+                  ) : (
+                    <BytesText bytes={bytesOf(value, valueBase64)} lengthMax={80} />
+                  ))}
+              </span>
+            </li>
+          ),
+        )}
         {unlisted > 0 && <li class="muted">and {unlisted} more</li>}
       </ol>
     </div>

@@ -5,21 +5,32 @@ import { formatBytes } from '../format.ts';
 import { BytesText } from '../keys/bytes-text.tsx';
 import type { Bytes } from '../keys/bytes.ts';
 import { difference } from './difference.ts';
+import { LargeRedisValue } from '../keys/large-redis-value.tsx';
+import type { KeyVersion } from './history-api.ts';
 
 const TAGS = { same: 'span', added: 'ins', removed: 'del' } as const;
 
 interface Props {
   /** Undefined if the key was absent, or its earlier value is not loaded. */
-  readonly before: Bytes | undefined;
-  readonly after: Bytes;
+  readonly before: KeyVersion | undefined;
+  readonly after: KeyVersion;
 }
 
-export function ValueChange({ before, after }: Props): JSX.Element {
+export function ValueChange({ before, after }: Props): JSX.Element | undefined {
+  const earlier = before?.isLargeRedisValue ? undefined : before?.value;
+  const { value, isLargeRedisValue } = after;
   // The page renders twice a second, and a value can have 1 MiB.
-  return useMemo(() => render({ before, after }), [before, after]);
+  const change = useMemo(() => value && render(earlier, value), [earlier, value]);
+  return isLargeRedisValue ? (
+    <p class="value">
+      <LargeRedisValue />
+    </p>
+  ) : (
+    change
+  );
 }
 
-function render({ before, after }: Props): JSX.Element {
+function render(before: Bytes | undefined, after: Bytes): JSX.Element {
   const parts = before && difference(before, after);
   return (
     <>

@@ -20,7 +20,9 @@ export interface Expiry {
 }
 
 export interface Stored {
+  /** Empty for a large Redis value. */
   readonly value: Bytes;
+  readonly isLargeRedisValue?: boolean | undefined;
   readonly version: string;
   /** Undefined if it could not be read. */
   readonly expiry: Expiry | undefined;
@@ -66,6 +68,7 @@ interface Listing {
     readonly keyBase64?: string;
     readonly value?: string;
     readonly valueBase64?: string;
+    readonly largeRedisValue?: boolean;
     readonly version: number | string;
   }[];
   readonly folders?: readonly { readonly prefix?: string; readonly prefixBase64?: string }[];
@@ -86,7 +89,8 @@ export async function listKeys(
       entries.map(async (entry) => {
         const key = bytesOf(entry.key, entry.keyBase64);
         const value = bytesOf(entry.value, entry.valueBase64);
-        return { key, value, version: String(entry.version), expiry: hasTtls ? await readExpiry(key) : {} };
+        const expiry = hasTtls ? await readExpiry(key) : {};
+        return { key, value, isLargeRedisValue: entry.largeRedisValue, version: String(entry.version), expiry };
       }),
     ),
     next,

@@ -14,6 +14,7 @@ import { fromHex, fromText, toHex, toText } from './bytes.ts';
 import { expirySentence } from './expiry-text.tsx';
 import type { Entry, Stored } from './key-api.ts';
 import { readKey, swapKey } from './key-api.ts';
+import { LargeRedisValue } from './large-redis-value.tsx';
 
 interface Props {
   /** Absent for a new key. */
@@ -34,6 +35,7 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
   const ttlInput = useRef<HTMLInputElement>(null);
   const [problem, setProblem] = useState<JSX.Element | string>();
   const [phase, setPhase] = useState<'editing' | 'confirming' | 'writing'>('editing');
+  const isLarge = base?.isLargeRedisValue === true;
   const key = entry?.key ?? fromText(name);
   useLayoutEffect(() => dialog.current?.showModal(), []);
 
@@ -93,18 +95,24 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
             />
           </label>
         )}
-        <label>
-          {draft.isHex ? 'Value (binary, in hex)' : 'Value'}
-          <textarea
-            class="mono"
-            rows={8}
-            readOnly={isReadOnly}
-            spellcheck={false}
-            value={draft.text}
-            onInput={(event) => setDraft({ ...draft, text: event.currentTarget.value })}
-          />
-        </label>
-        {!isReadOnly && (
+        {isLarge ? (
+          <p>
+            The key holds <LargeRedisValue />.
+          </p>
+        ) : (
+          <label>
+            {draft.isHex ? 'Value (binary, in hex)' : 'Value'}
+            <textarea
+              class="mono"
+              rows={8}
+              readOnly={isReadOnly}
+              spellcheck={false}
+              value={draft.text}
+              onInput={(event) => setDraft({ ...draft, text: event.currentTarget.value })}
+            />
+          </label>
+        )}
+        {!isReadOnly && !isLarge && (
           <label>
             {hasVanished ? 'New TTL' : 'New TTL (optional)'}
             <input
@@ -124,7 +132,7 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
             {problem}
           </div>
         )}
-        <p class="muted">
+        <p class="muted" hidden={isLarge}>
           {expirySentence(base?.expiry)}{' '}
           {isReadOnly
             ? 'This token may only read.'
@@ -133,7 +141,7 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
               : `Saving succeeds only at this version, and ${ttl.trim() === '' ? 'keeps' : 'replaces'} any TTL or lease.`}
         </p>
         <div class="row">
-          {!isReadOnly && (
+          {!isReadOnly && !isLarge && (
             <button class="primary" aria-disabled={phase === 'writing'}>
               Save
             </button>

@@ -6,6 +6,7 @@ import type { Bytes } from './bytes.ts';
 import { percentEncode } from './bytes.ts';
 import { ExpiryCell } from './expiry-text.tsx';
 import type { Entry, KeyPage } from './key-api.ts';
+import { LargeRedisValue } from './large-redis-value.tsx';
 
 export function KeyTable({
   page: { folders, entries, parentLength },
@@ -52,13 +53,11 @@ export function KeyTable({
                 <BytesText bytes={entry.key.length > parentLength ? entry.key.subarray(parentLength) : entry.key} />
               </button>
             </th>
-            <td>
-              <BytesText bytes={entry.value} />
-            </td>
+            <td>{entry.isLargeRedisValue ? <LargeRedisValue /> : <BytesText bytes={entry.value} />}</td>
             <td class="number">
               <ExpiryCell expiry={entry.expiry} />
             </td>
-            <td class="number muted wide-only">{formatBytes(entry.value.length)}</td>
+            <td class="number muted wide-only">{!entry.isLargeRedisValue && formatBytes(entry.value.length)}</td>
             <td class="number muted wide-only">{entry.version}</td>
             <td class="number">
               <button class="link" onClick={() => onHistory(entry.key)}>

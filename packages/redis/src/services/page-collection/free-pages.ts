@@ -1,6 +1,6 @@
 /** The steps with which a gateway frees the pages of a collection. sweeper.ts has their rules. Stateless. */
 import type { Client, ScanResult } from '@kvorum/client';
-import { transactionPartsOf } from '@kvorum/client/internal';
+import { asStored, transactionPartsOf } from '@kvorum/client/internal';
 import { defaultLimits } from '@kvorum/common';
 import type { KeyVersion } from '@kvorum/common/internal';
 import { keyOfId, keyValueProblem, linkOf, nameStartOf } from '@kvorum/common/internal';
@@ -15,7 +15,7 @@ type Evidence = readonly KeyVersion[];
  */
 export async function proveUnlinked(client: Client, id: string, owner: Uint8Array): Promise<Evidence | undefined> {
   if (keyValueProblem(owner, 0, defaultLimits) !== undefined || nameStartOf(owner) === undefined) return [];
-  const found = await client.get(owner);
+  const found = await client.get(owner, asStored({}));
   return found && linkOf(found.value) === id
     ? undefined
     : [{ key: owner, version: found?.version ?? 0, unlinkedId: id }];

@@ -7,7 +7,7 @@
  *
  * State: the history's reach, which it reads once, and what it has retained. That alone stays within the limits.
  */
-import { transactionPartsOf } from '@kvorum/client/internal';
+import { storedValueOf, transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Versioned } from '@kvorum/common';
 import { NO_EXPIRY } from '@kvorum/common';
 import type { HistoryReach, KeyVersion } from '@kvorum/common/internal';
@@ -91,8 +91,10 @@ export class Retainer {
   async #isPurgedElsewhere(id: string, owner: Uint8Array): Promise<boolean> {
     const { client } = this.#cluster;
     if ((await transactionPartsOf(client).pages.groupOf(owner)) === this.#group) return false;
-    for await (const { value, previous } of client.history({ key: owner }))
-      if ([value, previous?.value].some((link) => link !== undefined && linkOf(link) === id)) return false;
+    for await (const change of client.history({ key: owner })) {
+      const values = [storedValueOf(change), change.previous && storedValueOf(change.previous)];
+      if (values.some((link) => link !== undefined && linkOf(link) === id)) return false;
+    }
     return true;
   }
 

@@ -10,7 +10,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WatchEvent } from '@kvorum/client';
-import { transactionPartsOf } from '@kvorum/client/internal';
+import { storedValueOf, transactionPartsOf } from '@kvorum/client/internal';
 import { EVENT_NONCE_BYTES, hiddenKinds } from '@kvorum/common/internal';
 import { Glob, matches } from '../../data/glob.ts';
 import { ALL_MESSAGES, eventKeyOf, SHARD_MESSAGES } from '../../data/names.ts';
@@ -183,7 +183,8 @@ export class MessageHub {
     };
     const onEvent = (event: WatchEvent): Promise<void> | undefined => {
       if (event.type === 'reset') onLost();
-      return event.type === 'put' ? this.#onEvent(fromBytes(event.key), fromBytes(event.value)) : undefined;
+      // A message may have any bytes, also those of a link.
+      return event.type === 'put' ? this.#onEvent(fromBytes(event.key), fromBytes(storedValueOf(event))) : undefined;
     };
     const watch = transactionPartsOf(this.#cluster.client).watchBeside(toBytes(ALL_MESSAGES), toBytes(BARRIER));
     return new FollowedWatch(watch, { onEvent, onLost, onError: this.#onError });
