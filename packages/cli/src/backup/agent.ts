@@ -96,7 +96,7 @@ export class Agent {
     this.#sequence = sequence;
   }
 
-  /** Returns the latest backup that is recent and could be this agent's. One of another schedule may expire too soon. */
+  /** Returns the latest recent backup that could be this agent's. One of another schedule may expire too soon. */
   async #latestAlike(series: Series, backups: readonly StoredBackup[]): Promise<StoredBackup | undefined> {
     const { everyMs, keepMs, recipients } = this.#settings;
     const encrypts = recipients.length > 0;

@@ -109,8 +109,8 @@ export class Series {
   }
 
   /**
-   * Returns those of the `expired` backups that three good ones follow, the oldest first. `all` is a result of `list`. A
-   * backup that cannot be read does not count as good.
+   * Returns those of the `expired` backups that three good ones follow, the oldest first. `all` is a result of `list`.
+   * A backup that cannot be read does not count as good.
    */
   async prunable(
     all: readonly StoredBackup[],

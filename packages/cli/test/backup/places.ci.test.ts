@@ -216,6 +216,20 @@ describe('pruning', () => {
     expect([status, sequencesIn(folder)]).toEqual([3, [1, 3, 4, 5, 9]]);
   });
 
+  test.each([
+    ['backup-folder', undefined],
+    ['backup-folder-keep', 7 * 24 * HOUR],
+  ])('reads the --keep of the fixture %s', async (name, keepMs) => {
+    const folder = fixturePath(name);
+    const series = new Series(
+      new Folder(folder, new AbortController().signal),
+      parseName(backupsIn(folder)[0]!)!.clusterId,
+    );
+    const backup = (await series.list())[0]!;
+    expect(await series.isGood(backup, { onProgress: vi.fn(), print: vi.fn() })).toBe(true);
+    expect(await series.keepMsOf(backup, vi.fn())).toBe(keepMs);
+  });
+
   test('is the remedy for a full folder', async () => {
     const folder = temporaryDirectory();
     vi.spyOn(fs.promises, 'open').mockRejectedValueOnce(systemError('ENOSPC', 'open'));

@@ -10,8 +10,8 @@
  *    entry that reads a damaged record, because the outcome of that entry is unknown.
  * 5. A damaged WAL is read up to its first damage. A group uses that part only if it marks all of the stored state as
  *    decided, since a later leader may otherwise have replaced the entries.
- * 6. The backup's time is that of the latest log entry, and its TTLs count from there. A restore thus leaves out the keys
- *    that have expired while the servers were down.
+ * 6. The backup's time is that of the latest log entry, and its TTLs count from there. A restore thus leaves out the
+ *    keys that have expired while the servers were down.
  *
  * The data is read twice, to check it and to write it. Memory grows with the logs and with the number of large
  * collections and unreadable keys, not with the values. docs/operations/recovery.md explains the report.

@@ -1,7 +1,8 @@
 /**
  * Writes backups. A backup is a cluster snapshot. On request, or if the cluster cannot take snapshots, it
  * exports the groups one after another instead. Leased keys are left out. A saved TTL counts from the time in the
- * header, also if its section began later. The tokens are read last, so that a revocation during the backup is included.
+ * header, also if its section began later. The tokens are read last, so that a revocation during the backup is
+ * included.
  */
 import type { Clock, GroupId, Layout } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
@@ -54,8 +55,8 @@ export interface BackupTokenOptions extends BackupOptions {
   readonly onTokens?: ((report: TokenReport) => void) | undefined;
   /**
    * Called once with the kind of the backup, and with a warning if it is no snapshot or may lack keys, as during an
-   * unfinished restore. Default: a backup of an unfinished restore makes `backup` and `restore` reject at their end, and
-   * `backup` emits any other warning as a process warning.
+   * unfinished restore. Default: a backup of an unfinished restore makes `backup` and `restore` reject at their end,
+   * and `backup` emits any other warning as a process warning.
    */
   readonly onKind?: ((kind: BackupKind, warning?: string) => void) | undefined;
 }
@@ -72,7 +73,7 @@ export interface RestoreOptions extends BackupTokenOptions {
   readonly ttlsFromBackup?: boolean | undefined;
   /** Whether to restore the quotas, which needs the role `admin`. Default: true. */
   readonly quotas?: boolean | undefined;
-  /** Whether to restore the settings of the history and of keyspace events, which needs the role `admin`. Default: true. */
+  /** Whether to restore the settings of the history and keyspace events, which only an admin can. Default: true. */
   readonly settings?: boolean | undefined;
 }
 

@@ -11,7 +11,7 @@ const FIRST_ADMIN = 'admin';
 
 /** A part of a cluster's data that a restore has not brought back. */
 export interface RestoreOmission {
-  /** `collections` are large Redis collections whose members the backup lacks, and `keys` any others that it may lack. */
+  /** `collections` are large Redis collections without their members. `keys` are any that the backup may lack. */
   readonly part: 'keys' | 'collections' | 'tokens' | 'quotas' | 'settings';
   /** The kind of the cause, such as `forbidden` for a sender who is no admin. */
   readonly code: ErrorCode;
