@@ -160,7 +160,7 @@ test.each<[string, string]>([
 });
 
 test.each([
-  [lines({ key: 'a', value: '1', expiresAt: 5, note: 'n' }), 'expiresAt'],
+  [lines({ key: 'a', value: '1', expiresAt: 5, note: 'n' }, { key: 'b', value: '2' }), 'expiresAt'],
   ['key,value,Expiry date,note\na,1,2030-01-01,n\n', 'Expiry date'],
   ['key,value,lease,released\na,1,7587,yes\n', 'lease'],
 ])('counts the ignored lifetime in %j as an omission', async (text, name) => {
