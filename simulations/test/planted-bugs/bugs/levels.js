@@ -160,8 +160,8 @@ export const levelBugs = [
     edits: [
       {
         at: 'ReadQueue.#serveLocalReads',
-        find: 'if (read.minRevision > revision) return true;',
-        replace: '',
+        find: 'read.minRevision > revision',
+        replace: 'false',
       },
     ],
   },

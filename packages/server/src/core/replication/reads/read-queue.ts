@@ -329,8 +329,8 @@ export class ReadQueue {
       }
       const bytes = payloadBytes(reply);
       const blocked = this.#blockedReply(request, reply);
-      if (blocked !== undefined || now.needsTick !== true)
-        this.#finish(read, blocked ?? (budget?.take(bytes) === false ? OVER_BUDGET : reply));
+      const mustWait = blocked === undefined && now.needsTick === true;
+      if (!mustWait) this.#finish(read, blocked ?? (budget?.take(bytes) === false ? OVER_BUDGET : reply));
       else if (isLocal(read)) this.#awaitCredit(read);
       else this.#awaitTick(read);
       return REPLY_BYTES + bytes;
