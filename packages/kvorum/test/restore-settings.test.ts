@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { IncompleteRestoreError, verifyBackup } from '@kvorum/client';
+import { IncompleteRestoreError, UniqueViolationError, verifyBackup } from '@kvorum/client';
 import { isHidden, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { objectsOf, start } from '@kvorum/test-support/cli/cluster-session';
@@ -224,6 +224,20 @@ it('restarts TTLs on request, and refuses contradicting options', async () => {
   expect((await rig.restore(file, '--restart-ttls --ttls-from-backup')).err).toContain('contradict');
 });
 
+it('a restored index entry outlives its record', async () => {
+  const [source, target] = await Promise.all([startRig(), startRig(3)]);
+  const usersOf = ({ client }) =>
+    client.bucket('users', { indexes: { email: { key: (user) => user.email, unique: true } } });
+  await usersOf(source).create('ada', { email: 'a@example.test' }, { ttlMs: 3 * HOUR_MS });
+  await run(target.client, 'restore', await agedBackup(source, 2 * HOUR_MS));
+  const ttlsMs = [];
+  for await (const { key, text } of target.client.scan({ prefix: 'users#index#' }))
+    if (text === 'ada') ttlsMs.push((await target.client.ttl(key)).expiresInMs);
+  expect(await hoursLeft(target, 'users/ada')).toBe(1);
+  expect(ttlsMs.map((ms) => Math.ceil(ms / HOUR_MS))).toEqual([2]);
+  await expect(usersOf(target).create('eve', { email: 'a@example.test' })).rejects.toThrow(UniqueViolationError);
+});
+
 it('a restore opens a backup with an expired collection only twice', async () => {
   const [source, target] = await Promise.all([startRig(1), startRig(1)]);
   await source.redis.call('rpush', 'list', ...items(101));
@@ -268,7 +282,7 @@ it('a rerun completes an expired collection that the first run has written', asy
     passes += 1;
     for await (const block of readBlocks(Readable.from([bytes]))) {
       if (passes === 2 && block.type === 'entries' && block.entries.some(({ key }) => isHidden(key))) {
-        await vi.waitUntil(() => target.client.get('list'), { timeout: WAIT_MS_MAX });
+        await vi.waitUntil(() => target.client.ttl('list'), { timeout: WAIT_MS_MAX });
         throw new Error('the source has gone');
       }
       yield encodeBlock(block);
