@@ -46,7 +46,7 @@ export { forEachInSlices } from './api/calls/time-slices.ts';
 export { KeyQueue } from './api/key-queue.ts';
 export { nextAction } from './core/procedures/contention.ts';
 export { bufferedBytesOf } from './api/watch/open-watch.ts';
-export { ALL_ATTACHMENTS_SAVED, SALVAGED } from './core/backup-blocks.ts';
+export { ALL_ATTACHMENTS_SAVED, DURING_RESTORE, SALVAGED } from './core/backup-blocks.ts';
 export { eventFlagsIn, type SavedSettings, settingsBlocks } from './core/backup-settings.ts';
 export { ageOf, hasExpired, ttlAfter } from './api/backup/restored-ttls.ts';
 export { countUserKeys, keyCounts, ON_SUMMARY, type Summary, type SummaryOptions } from './api/backup/summary.ts';

@@ -1,7 +1,9 @@
 /** The program salvages directories of killed nodes, and real servers restore the result. */
 import { createReadStream, readFileSync } from 'node:fs';
-import { extract } from '@kvorum/test-support/fixture';
+import { Readable } from 'node:stream';
+import { extract, fixturePath } from '@kvorum/test-support/fixture';
 import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { Release } from '@kvorum/test-support/servers/release';
 import { expect, it } from 'vitest';
 import { expectCollections, expectKeys, start } from './support/release-fixtures.ts';
@@ -31,6 +33,19 @@ it('two directories of three restore with their TTLs, collections, databases, qu
   await expectCollections(opened);
   expect(await opened.client.cluster.quotas()).toMatchObject([{ prefix: 'full/', keysMax: 2 }, { prefix: 'team/' }]);
   expect(await opened.client.count({ prefix: '{wide}/' })).toBe(16);
+});
+
+it('a salvage of an unfinished restore is marked as incomplete', async () => {
+  const cluster = await Cluster.form(testBench(), 1, { partitions: 1 });
+  const bytes = readFileSync(fixturePath('void-link.backup'));
+  const passes = [bytes, bytes.subarray(0, 50)];
+  await expect((await cluster.connect()).restore(() => Readable.from([passes.shift()]))).rejects.toThrow('again');
+  await cluster.node(0).kill();
+  const file = cluster.bench.directory('salvaged');
+  const incomplete = { status: 3, output: expect.stringContaining('restore') };
+  const kvorum = (...words: string[]) => Release.current.kvorum(...words);
+  expect(await kvorum('server', 'salvage', cluster.node(0).directory, '--output', file)).toMatchObject(incomplete);
+  expect(await kvorum('client', 'verify', file)).toMatchObject(incomplete);
 });
 
 it('lost groups give status 1, or with --allow-partial status 3, the writes in doubt and a file that warns', async () => {

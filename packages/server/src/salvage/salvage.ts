@@ -24,6 +24,7 @@ import type { SavedSettings } from '@kvorum/client/internal';
 import {
   ALL_ATTACHMENTS_SAVED,
   countUserKeys,
+  DURING_RESTORE,
   eventFlagsIn,
   keyCounts,
   SALVAGED,
@@ -139,6 +140,7 @@ async function writeBackup(
   const settings = settingsBlocks(settingsOf(cluster));
   const tokens = options.tokens === true ? metadata?.tokens : undefined;
   const written: Salvaged['groups'][number][] = [];
+  const hasUnfinishedRestore = [...groups.values()].some((group) => group.hasUnfinishedRestore);
   const madeMs = Math.max(...Array.from(groups.values(), ({ wallMs }) => wallMs)) || Date.now();
   let total = 0;
   let userTotal = 0;
@@ -164,6 +166,7 @@ async function writeBackup(
       userTotal += userKeys;
     }
     yield encodeBackupBlock({ type: 'group', group: SALVAGED });
+    if (hasUnfinishedRestore) yield encodeBackupBlock({ type: 'group', group: DURING_RESTORE });
     // Without this section, `verify` and `restore` name the links that have no pages, and restore none of them.
     if (collections.torn.length === 0 && supports(layout, 'hiddenKeys'))
       yield encodeBackupBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });
@@ -182,7 +185,7 @@ async function writeBackup(
     passedOver: cluster.passedOver,
     unreadable: [...groups.values()].flatMap((group) => group.unreadable() ?? []),
     isMetadataComplete: metadata?.isComplete === true,
-    hasUnfinishedRestore: [...groups.values()].some((group) => group.hasUnfinishedRestore),
+    hasUnfinishedRestore,
     tokens: tokens !== undefined ? 'saved' : metadata?.tokens !== undefined ? 'omitted' : 'none',
     inDoubt: transactions.inDoubt,
     tornTransactions: transactions.torn,
