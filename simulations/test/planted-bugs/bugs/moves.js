@@ -47,6 +47,6 @@ export const moveBugs = [
     area: 'moves',
     wrong: 'Healing rebuilds the replicas of a lost host on hosts that hold the same groups.',
     scenario: 'host-loss',
-    edits: [{ at: 'lackingHosts', find: 'topology.concentrates(unhealed, healed)', replace: 'false' }],
+    edits: [{ at: 'harmedBy', find: 'topology[harm](unhealed, healed)', replace: 'false' }],
   },
 ];
