@@ -76,6 +76,20 @@ describe('keys', () => {
     expect((await redis.pipeline([['multi'], ['incr', 'watched'], ['exec']])).at(-1)).toBe('*-1\r\n');
   });
 
+  it.each([
+    [['get', 'token'], '*-1\r\n'],
+    [['eval', "return redis.call('get', 'token')", 0], '*-1\r\n'],
+    [['get', 'another'], '*1\r\n+OK\r\n'],
+  ])('that are created and deleted after a WATCH decide the EXEC if %j has seen them', async (read, expected) => {
+    using redis = await gateway.open();
+    using other = await gateway.open();
+    await redis.call('watch', 'token');
+    await other.call('set', 'token', 'once');
+    await redis.call(...read);
+    await other.call('del', 'token');
+    expect((await redis.pipeline([['multi'], ['set', 'redeemed', 1], ['exec']])).at(-1)).toBe(expected);
+  });
+
   it('are all deleted by one DEL of 1,500 keys', async () => {
     using redis = await gateway.open();
     const keys = upTo(1500).map((number) => `many/${number}`);

@@ -19,6 +19,8 @@ export interface RequestContext {
   readonly scripts?: readonly Script[] | undefined;
   /** The watched keys of a MULTI, which runs only if they still have these versions. Other requests lack the field. */
   readonly watched?: ReadonlyMap<string, Version> | undefined;
+  /** The watches of a command between a WATCH of an absent key and its MULTI. See `breakWatchesOfAbsent`. */
+  readonly watching?: Map<string, Version> | undefined;
 }
 
 /** A data command, or a MULTI, with one reply. */
@@ -90,10 +92,11 @@ export class RequestBuilder {
     this.#commands.push(words);
   }
 
-  build({ protocol, database, scripts, watched }: RequestContext): Request {
+  build({ protocol, database, scripts, watched, watching }: RequestContext): Request {
     return {
       commands: this.#commands,
       watched,
+      watching,
       protocol,
       database,
       scripts,

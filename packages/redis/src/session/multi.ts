@@ -31,6 +31,7 @@ export class Multi {
   #deferred: DeferredCommands | undefined;
   #isRefused = false;
   #watched = new Map<string, Version>();
+  #watchesAbsent = false;
   /** The arguments of the first WATCH that has failed, until an attempt with the same array succeeds. */
   #failedWatch: WeakRef<readonly string[]> | undefined;
 
@@ -48,6 +49,11 @@ export class Multi {
 
   get deferred(): DeferredCommands | undefined {
     return this.#deferred;
+  }
+
+  /** The watches for `Request.watching`; undefined unless a watched key was absent. */
+  get watching(): Map<string, Version> | undefined {
+    return this.#watchesAbsent ? this.#watched : undefined;
   }
 
   open(database: number): void {
@@ -92,6 +98,7 @@ export class Multi {
     );
     this.#watchedBytes += bytesOf(keys);
     keys.forEach((key, index) => this.#watched.set(key, reads[index]?.found?.version ?? 0));
+    this.#watchesAbsent ||= reads.some(({ found }) => found === undefined);
     if (this.#failedWatch.deref() === names) this.#failedWatch = undefined;
   }
 
@@ -106,6 +113,7 @@ export class Multi {
   }
 
   clear(): void {
+    this.#watchesAbsent = false;
     this.#deferred = undefined;
     [this.#queued, this.#isRefused, this.#bytes, this.#watchedBytes] = [undefined, false, 0, 0];
     [this.#scripts, this.#watched, this.#failedWatch] = [[], new Map<string, Version>(), undefined];

@@ -352,7 +352,8 @@ export class Session implements SessionContext {
       this.multi.queue(words, script);
       return QUEUED;
     }
-    const context = { protocol: this.protocol, database: this.database, scripts: script && [script] };
+    const { watching } = this.multi;
+    const context = { protocol: this.protocol, database: this.database, scripts: script && [script], watching };
     const wait = commandOf(words).wait?.(argumentsOf(words));
     if (wait === undefined) return requestOf([words], context);
     return this.#task(false, async () => {

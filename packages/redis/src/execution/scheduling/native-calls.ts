@@ -44,7 +44,8 @@ const nativeCalls = new Map<string, NativeCall>([
 export function callNatively(host: Host, request: Request): Promise<Reply | undefined> | undefined {
   const { store } = host;
   const words = request.commands[0];
-  if (words === undefined || request.watched !== undefined || request.keys.length === 0) return undefined;
+  if (words === undefined || (request.watched ?? request.watching) !== undefined || request.keys.length === 0)
+    return undefined;
   if (words[0] === 'set' && (words.length > 3 || needsChunks(words[2] as string))) return undefined;
   if (request.database > 0 && request.keys.some((key) => awaitsLongNames(key, store.services.cluster.layout)))
     return undefined;

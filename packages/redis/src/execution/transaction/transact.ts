@@ -32,6 +32,7 @@ import { error } from '../../resp/reply.ts';
 import { ignoreOutage } from '../../services/cluster/own-cluster.ts';
 import { isForbidden, isOverQuota } from '../failures.ts';
 import type { Done } from '../run-batch.ts';
+import { breakWatchesOfAbsent } from './absent-watches.ts';
 import type { Outcome, TransactionHost } from './attempt.ts';
 import { Attempt, isTooLarge, Oversized } from './attempt.ts';
 import { Claims } from './claims.ts';
@@ -183,6 +184,7 @@ class Transaction {
   }
 
   async #finish(done: Done): Promise<Done> {
+    breakWatchesOfAbsent(this.#steps, (this.#latestAttempt as Attempt).reader.values, done);
     if (done.cursors.size > 0) await this.#host.store.services.cursors.save(done.cursors);
     return done;
   }
