@@ -36,7 +36,7 @@ export {
   QUOTA_REFUSAL,
   readPhrase,
   reasonOf,
-  reasonRules,
+  reasonCodes,
   withoutCursorAdvice,
 } from './errors/error-texts.ts';
 export { LEASE_HELD_SHARE } from './key-value/leases.ts';

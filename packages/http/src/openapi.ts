@@ -1,7 +1,7 @@
 /**
  * The OpenAPI 3.1 document of a route table, and the route that serves it. Stateless.
  */
-import { reasonRules } from '@kvorum/common/internal';
+import { reasonCodes } from '@kvorum/common/internal';
 import type { Reply } from './reply.ts';
 import { json } from './reply.ts';
 import type { ResponseSpec, Route } from './route.ts';
@@ -19,7 +19,7 @@ const STRING = { type: 'string' };
 const BINARY = { type: 'string', format: 'binary' };
 const BINARY_TYPE = 'application/octet-stream';
 const ERROR = { $ref: '#/components/schemas/Error' };
-const REASONS = reasonRules.map(({ reason }) => reason);
+const REASONS = reasonCodes.map(({ reason }) => reason);
 
 const errorSchema = {
   type: 'object',

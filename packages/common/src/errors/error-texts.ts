@@ -107,6 +107,12 @@ const phrases = {
   'first-protocol': /\bspeaks kvorum\.client\.1\b/,
 };
 
+/** The code of every reason, including those that only a client gives, which need no rule. @internal */
+export const reasonCodes: readonly { readonly reason: ErrorReason; readonly code: string }[] = [
+  ...reasonRules,
+  { reason: 'large-redis-value', code: 'unsupported' },
+];
+
 /** Derives the reason of a refusal from its original message. A `KvorumError` has its `reason` already. @internal */
 export function reasonOf({
   code,

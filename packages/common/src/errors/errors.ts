@@ -37,7 +37,10 @@ export type ErrorCode =
   | 'cancelled'
   /** The client was closed. The outcome is unknown if the write had been sent. */
   | 'closed'
-  /** The protocol of the key's group does not offer this operation or read level, or only the Redis port can read the value. */
+  /**
+   * The protocol of the key's group does not offer this operation or read level, or only the Redis port can read the
+   * value.
+   */
   | 'unsupported'
   /** `add` found a value that is not a 64-bit decimal integer. */
   | 'not-a-number'

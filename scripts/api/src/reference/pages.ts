@@ -227,7 +227,7 @@ function errors(root: string): string[] {
     return [`\`${code}\``, retryable ? 'yes' : 'no', `\`${outcome}\``, describe(code)];
   });
   const describeReason = docComments(path.join(root, 'packages/common/src/errors/error-texts.ts'));
-  const reasons = internal.reasonRules.map(({ reason, code }) => [
+  const reasons = internal.reasonCodes.map(({ reason, code }) => [
     `\`${reason}\``,
     `\`${code}\``,
     describeReason(reason),

@@ -267,8 +267,8 @@ export const storageBugs = [
     edits: [
       {
         at: 'KeyValueMachine.apply',
-        find: "if (cursor.type === 'put'",
-        replace: "version = (this.#tables.keys.get(cursor.decode().key)?.version ?? 0) + 1; if (cursor.type === 'put'",
+        find: 'const isPlainPut',
+        replace: 'version = (this.#tables.keys.get(cursor.decode().key)?.version ?? 0) + 1; const isPlainPut',
       },
     ],
   },

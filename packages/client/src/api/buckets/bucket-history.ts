@@ -6,12 +6,18 @@ import type { BucketHistoryEntry } from './buckets.ts';
 import { InvalidValueError } from './invalid-value-error.ts';
 import { storedValueOf } from '../calls/large-redis-values.ts';
 
-export async function decodeChange<Value>(
+export function decodeChange<Value>(
   format: BucketFormat<Value>,
   entry: HistoryEntry,
 ): Promise<BucketHistoryEntry<Value>> {
-  // The copy lacks the value of a large Redis value, which would throw.
-  const { key: _bytes, text: _text, value: _value, keyText, type, previous, ...rest } = { ...entry };
+  // The fields of the copy do not throw for a large Redis value.
+  return decodeFields(format, { ...entry, value: storedValueOf(entry) });
+}
+
+async function decodeFields<Value>(
+  format: BucketFormat<Value>,
+  { key: _bytes, text: _text, keyText, type, value, previous, ...rest }: HistoryEntry,
+): Promise<BucketHistoryEntry<Value>> {
   const key = format.shortKey(keyText);
   const decode = async (stored: Versioned) => {
     const result = await format.entryOrError(key, stored);
@@ -19,7 +25,7 @@ export async function decodeChange<Value>(
   };
   const change = { key, ...rest, previous: previous && { version: previous.version, ...(await decode(previous)) } };
   if (type !== 'put') return { type, ...change };
-  const decoded = await decode({ version: rest.version, value: storedValueOf(entry) as Uint8Array });
+  const decoded = await decode({ version: rest.version, value: value as Uint8Array });
   if (decoded.error === undefined) return { type, ...change, value: decoded.value };
   format.report(decoded.error);
   return { type: 'invalid', ...change, error: decoded.error };

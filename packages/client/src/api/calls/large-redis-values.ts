@@ -46,6 +46,6 @@ export function asStored<Options extends object>(options: Options): Options {
   return { ...options, [AS_STORED]: true };
 }
 
-export function wantsStored(options: object | null): boolean {
-  return (options as { [AS_STORED]?: true } | null)?.[AS_STORED] === true;
+export function wantsStored(options: (object & { readonly [AS_STORED]?: true }) | null): boolean {
+  return options?.[AS_STORED] === true;
 }

@@ -145,7 +145,7 @@ export class Executor {
       // The pop must be queued before the batch releases its keys.
       await nextTurn();
     } catch (cause) {
-      // An `await` would retain the error while the jobs wait again, and through its stack all that the attempt has read.
+      // An `await` would retain the error while the jobs wait again. Its stack holds all that the attempt has read.
       return this.#retryOrFail(jobs, steps, cause);
     }
   }

@@ -14,8 +14,8 @@ import type { ReplyRoom } from '../../reply-room.ts';
 import { checkResultBytes } from '../../resp/encode-reply.ts';
 
 /**
- * Reports the size of the reads so far, or of the replies. If it throws, the work must end with that error, and must not
- * have written.
+ * Reports the size of the reads so far, or of the replies. If it throws, the work must end with that error, and must
+ * not have written.
  */
 export type Hold = (bytes: number) => void;
 

@@ -13,8 +13,8 @@
  *    that runs out of time or memory, or keeps conflicting.
  * 7. An attempt that a quota has refused runs again, unless it has already found out whether it may use the slack.
  * 8. An attempt that has read too much from a deposed leader runs again, because such a refusal is not validated.
- * 9. An attempt that is forbidden after it has followed a link runs once more, because a RENAME may have moved the pages
- *    beyond the caller's prefixes meanwhile.
+ * 9. An attempt that is forbidden after it has followed a link runs once more, because a RENAME may have moved the
+ *    pages beyond the caller's prefixes meanwhile.
  *
  * Invariant: the steps run again only after an attempt that certainly wrote nothing.
  */

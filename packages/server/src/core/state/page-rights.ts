@@ -35,7 +35,7 @@ export function attachmentIdsIn(operation: Command | Query | GetBlock): Set<stri
 export function namesAttachments(commands: CommandBlock): boolean {
   if (!commands.bytes.includes(FIRST_HIDDEN_BYTE)) return false;
   for (const cursor = new CommandCursor(commands); cursor.next();)
-    if (attachmentIdsIn(unwrapped(cursor.decode()) as Command).size > 0) return true;
+    if (attachmentIdsIn(unwrapped(cursor.decode())).size > 0) return true;
   return false;
 }
 
