@@ -241,10 +241,11 @@ export class Connection implements Holder, Outlet, Recipient {
     const session = this.#session;
     const largeBytes = this.#slot.has('large') ? this.#inputBytes() + session.multi.heldBytes : 0;
     const replyBytes = this.#outbox.heldBytes;
-    const heldBytes = this.#inputBytes() + session.heldBytes + replyBytes - largeBytes;
+    const otherBytes = this.#inputBytes() + session.heldBytes - largeBytes;
     session.shared.replyRoom.record(this, replyBytes);
-    if (session.account !== undefined) session.account.heldBytes = heldBytes;
-    session.shared.hold(this, heldBytes);
+    if (session.account !== undefined) session.account.heldBytes = otherBytes + replyBytes;
+    // One long value can exceed the buffers of a small budget. That must not evict its reader.
+    session.shared.hold(this, otherBytes + Math.min(replyBytes, session.shared.limits.redisBufferedBytesMax / 2));
   }
 
   /**

@@ -89,6 +89,14 @@ it('counts a partly sent reply as a whole, with the copy in its socket', () => {
   expect([outbox.bytes, outbox.heldBytes]).toEqual([0.75 * MIB, 1.25 * MIB]);
 });
 
+it('sends a reply that is larger than the buffers', async () => {
+  await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
+  await using gateway = await serveRedis(cluster, { redisBufferedBytesMax: MIB });
+  using redis = await gateway.open();
+  await cluster.client.put('part', 'x'.repeat(500_000));
+  expect(await redis.call('mget', 'part', 'part', 'part', 'part')).toHaveLength(2_000_048);
+});
+
 it.each([
   ['get', 'page'],
   ['eval', "return string.rep('x', 900000)", 0],
