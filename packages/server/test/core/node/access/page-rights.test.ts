@@ -1,8 +1,8 @@
 /** The prefixes that a command carries, and their check against the owner of attachments. */
-import { bytesToMapKey, decodeAll, encodeCommands, encodeUtf8 } from '@kvorum/common';
+import { bytesToMapKey, encodeCommands, encodeUtf8 } from '@kvorum/common';
 import { encodeAll, encodeRetention, keyOfId, retentionKeyOf } from '@kvorum/common/internal';
 import { expect, it } from 'vitest';
-import { readPeerMessage, writePeerMessage } from '../../../../src/core/messages/peer-codec.ts';
+import { decodePeerFrame, writePeerMessage } from '../../../../src/core/messages/peer-codec.ts';
 import { decodeBatch, encodeBatch } from '../../../../src/core/state/batch.ts';
 import { mayUsePages } from '../../../../src/core/state/page-rights.ts';
 
@@ -33,7 +33,7 @@ it('keeps the prefixes in a forwarded command and in the log', () => {
   const frame = encodeAll((writer) =>
     writePeerMessage(writer, { type: 'forward', id: 1, hops: 1, incarnation: 1, request }),
   );
-  expect(decodeAll(frame, readPeerMessage)).toMatchObject({ request: { session: 2, ...sender } });
+  expect(decodePeerFrame(frame)).toMatchObject([{ request: { session: 2, ...sender } }]);
   const entry = encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [request] });
   expect(decodeBatch(entry).commands).toMatchObject([{ session: 2, floor: 1, ...sender }]);
 });
