@@ -6,7 +6,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { KEY_TTL_MS_MAX } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import { extended, supports } from '@kvorum/common/internal';
 import { checkResultBytes } from '../resp/encode-reply.ts';
 import { VALUE_BYTES_MAX } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
@@ -295,7 +295,7 @@ export class Draft {
   #withUnixTime(change: Change): Change {
     if (change.type === 'delete' || typeof change.ttl !== 'number') return change;
     const unixMs = this.#changed.get(change.key)?.unixMs;
-    return unixMs === undefined ? change : { ...change, unixMs };
+    return unixMs === undefined ? change : extended(change, { unixMs });
   }
 
   /**
