@@ -46,7 +46,6 @@ const FILES: [string, string, string][] = [
   [lines({ key: base64('name'), value: base64('Ann') }), base64('name'), base64('Ann')],
   [json({ password: base64('hunter2'), user: base64('admin') }), 'user', base64('admin')],
   [`key,value\npassword,${base64('hunter2')}\n`, 'password', base64('hunter2')],
-  [lines({ key: 'on', value: 'true', flags: 0 }, { key: 'name', value: 'a b', flags: 1 }), 'on', 'true'],
   [lines(...['aGVsbG8=', 'd29ybGQ=', 'a b'].map((value, at) => ({ key: `${at}`, value, flags: 0 }))), '0', 'aGVsbG8='],
   [json([{ key: 'bytes', flags: 0, value: 'AQID' }], null, '\t'), 'bytes', '\x01\x02\x03'],
   ['{"key":"a","value":"default","value":"chosen"}\n{"key":"b","value":""}\n', 'a', 'chosen'],
@@ -171,6 +170,13 @@ export function describePrograms(releaseOf: () => Promise<Release> | Release): v
       await outputOf(release.kvorum('client', '-s', servers, ...commands));
       const values = await Promise.all(FILES.map(([, key], at) => textOf(`file${at}/${key}`)));
       expect(values).toEqual(FILES.map(([, , value]) => value));
+    });
+
+    it('imports records with flags, whose loss is a partial result since 0.8', async () => {
+      const file = bench.directory('import-flags');
+      writeFileSync(file, lines({ key: 'on', value: 'true', flags: 0 }, { key: 'name', value: 'a b', flags: 1 }));
+      const { status } = await release.kvorum('client', '-s', servers, 'import', file, '--prefix', 'flags/');
+      expect([status, await textOf('flags/on')]).toEqual([release === Release.current ? 3 : 0, 'true']);
     });
 
     it('purges the history during a snapshot scan', async () => {
