@@ -306,7 +306,7 @@ export interface Client
    * @throws `bad-request` if the backup is corrupt, or the cluster has keys and no resumable restore of this backup;
    *   `unsupported-version` for an unknown backup format, for TTLs below cluster version 2, or for tokens below 3;
    *   `too-large` if the tokens do not fit. The outcome `unknown` means that some keys may have been written.
-   *   {@link IncompleteRestoreError} at the end, if keys, tokens, quotas or settings are missing from the result.
+   *   `IncompleteRestoreError` at the end, if keys, tokens, quotas or settings are missing from the result.
    */
   restore(read: () => AsyncIterable<Uint8Array>, options?: RestoreOptions): Promise<number>;
   /**
