@@ -177,6 +177,7 @@ it.concurrent('keeps the credit in directories of format 11, and counts the down
   const prepare = async (client: Client): Promise<void> => {
     // The fixture holds ten days, and the years since count as thirty.
     expect(((await client.ttl('downtime/100'))?.expiresInMs ?? 0) / DAY_MS).toBeCloseTo(60, 1);
+    expect(await client.namespace('downtime/').leases.list()).toMatchObject([{ ttlMs: DAY_MS }]);
   };
   expect(await served(at('.'), { prepare })).toEqual(expected);
   expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe('11\n');
