@@ -78,7 +78,7 @@ test('guarded writes succeed only while the lock is held', async () => {
   const script = writes.map((write) => `${write} --lock c --fencing-token ${held.token}`).join('\n');
   expect(await run(script)).toMatchObject({ status: 0, err: '' });
   await held.release();
-  const refused = await run(script, { json: true });
+  const refused = await run(script, { json: true, continueOnError: true });
   expect(refused.status).toBe(3);
   expect(objectsOf(refused.out)).toMatchObject(writes.map(() => ({ error: { code: 'lock-lost' } })));
 });

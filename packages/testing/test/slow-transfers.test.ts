@@ -17,7 +17,8 @@ import { Topology } from '../src/cluster/topology.ts';
 const TIMEOUT_MS = 1000;
 const PACKET_MS = 100;
 const PACKET_BYTES = 1000;
-const VALUE = new Uint8Array(100 * PACKET_BYTES).fill(7);
+/** Large enough that the statuses which a backup fetches are a small share of the packets. */
+const VALUE = new Uint8Array(200 * PACKET_BYTES).fill(7);
 const TEST_MS_MAX = 60_000;
 
 /** Carries a frame of several packets slowly, and reports each packet as a receipt or a partial read does. */

@@ -205,12 +205,12 @@ it.each([
 });
 
 it('refuses a reverse scan whose from is above its to, and no other empty range', async () => {
-  const site = client.namespace('site/');
-  const readings = site.bucket('readings', { indexes: { hour: { key: ({ hour }) => hour } } });
+  const plant = client.namespace('plant/');
+  const readings = plant.bucket('readings', { indexes: { hour: { key: ({ hour }) => hour } } });
   for (const hour of [9, 10, 11]) await readings.put(`h${hour + 10}`, { hour });
   const scans = [
-    [(options) => client.scan(options), 'site/readings/h19', 'site/readings/h21'],
-    [(options) => site.keys({ ...options, snapshot: true }), 'readings/h19', 'readings/h21'],
+    [(options) => client.scan(options), 'plant/readings/h19', 'plant/readings/h21'],
+    [(options) => plant.keys({ ...options, snapshot: true }), 'readings/h19', 'readings/h21'],
     [(options) => readings.scan(options), 'h19', 'h21'],
     [(options) => readings.keys(options), 'h19', 'h21'],
     [(options) => readings.index('hour').scan(options), 9, 11],

@@ -30,7 +30,7 @@ describe('the record of a key', () => {
   });
 
   it('with an unknown flag throws CorruptRecord', () => {
-    for (const flags of [8, 16, 0x80, 0xff]) {
+    for (const flags of [16, 32, 0x80, 0xff]) {
       const record = seal(1, (writer) => writer.u8(flags).uint(1).raw(b('v')));
       expect(() => decodeKeyRecord(record)).toThrow(CorruptRecord);
       expect(() => decodeKeyRecord(record)).toThrow(`a value is corrupt: unknown flags ${flags}`);
