@@ -54,7 +54,7 @@ import { indexReads } from './indexes/index-reads.ts';
 import type { IndexedBucket, ReindexOptions, ReindexResult, UniqueBucketIndex } from './indexes/indexes.ts';
 import { KeySource } from './indexes/key-source.ts';
 import { Reindex } from './indexes/reindex.ts';
-import { refuseInAttempt, runAsAttempt } from './transactions/enclosing-attempts.ts';
+import { refuseInAttempt, runAsAttempt } from './calls/enclosing-attempts.ts';
 import { IndexedWrites } from './transactions/indexed-writes.ts';
 import type { View } from './view.ts';
 import { storedValueOf } from './calls/large-redis-values.ts';

@@ -37,7 +37,7 @@ import type { Convert } from './calls/results.ts';
 import { servedBy } from './calls/results.ts';
 import { TracedCore } from './calls/tracing.ts';
 import type { OpenTransport } from './connections/transport.ts';
-import { outsideAttempts } from './transactions/enclosing-attempts.ts';
+import { outsideAttempts } from './calls/enclosing-attempts.ts';
 
 export interface ContextOptions {
   readonly servers: readonly Address[];

@@ -16,7 +16,7 @@ import type { Bytes, GetManyOptions, GetOptions, GetResult, WriteOptions } from 
 import { badRequest } from './options/arguments.ts';
 import { known, warnOfUnknownOptions } from './options/unknown-options.ts';
 import { getMany } from './reads/get-many.ts';
-import { refuseInAttempt } from './transactions/enclosing-attempts.ts';
+import { refuseInAttempt } from './calls/enclosing-attempts.ts';
 import type { View } from './view.ts';
 import { checkWriteOptions, isPlainWrite, writeWithOptions } from './writes/key-writes.ts';
 import { wantsStored } from './calls/large-redis-values.ts';

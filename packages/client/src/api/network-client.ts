@@ -78,7 +78,7 @@ import { formatToken } from './options/session-token.ts';
 import { statusEvents } from './status-events.ts';
 import { isTracing, traceCall } from './calls/tracing.ts';
 import { AtomicBuilder } from './transactions/atomic-builder.ts';
-import { outsideAttempts, refuseInAttempt } from './transactions/enclosing-attempts.ts';
+import { outsideAttempts, refuseInAttempt } from './calls/enclosing-attempts.ts';
 import { runTransaction } from './transactions/run-transaction.ts';
 import type { Atomic, Transaction, TransactionOptions } from './transactions/transactions.ts';
 import { UpdateQueue } from './transactions/update-queue.ts';

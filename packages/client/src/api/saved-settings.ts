@@ -23,7 +23,7 @@ import { PageStore } from './pages/page-store.ts';
 import type { CallOptions } from './key-value.ts';
 import type { RestoreOmission } from './backup/omissions.ts';
 import { FIRST_GROUP } from './backup/restore-markers.ts';
-import { RestoreNotes } from './backup/restore-notes.ts';
+import { RestoreNotes } from './restore-notes.ts';
 
 type Setting = keyof HistoryPolicy | 'keyspaceEvents';
 

@@ -58,7 +58,7 @@ const LAYERS = {
     'index.ts',
     'main.ts',
   ],
-  'client/src': ['core', 'adapters', 'api', 'gateway'],
+  'client/src': ['core', 'adapters', 'api', 'embedded', 'gateway'],
   'client/src/api': [
     'options',
     'calls',
@@ -113,6 +113,7 @@ const LAYERS = {
     'status',
     'client-protocol',
     'transport',
+    'embedded',
   ],
   'redis/src': ['resp', 'data', 'commands', 'services', 'import', 'execution', 'session'],
   'redis/src/services': ['cluster', 'page-collection', 'pubsub', 'sentinel.ts', 'services.ts'],

@@ -27,8 +27,7 @@ import type { ReadValue } from './missing-pages.ts';
 import { MissingPages } from './missing-pages.ts';
 import type { RestoreProbe } from './restore-probe.ts';
 import { beginSettingsSection } from './settings-section.ts';
-import type { Summary } from './summary.ts';
-import { countUserKeys } from './summary.ts';
+import { countUserKeys } from './key-counts.ts';
 import type { WaitNotices } from './wait-notices.ts';
 
 /** Options of `backup`, `restore` and `verify`. */
@@ -109,6 +108,14 @@ interface SectionSettings extends Settings {
   readonly elapsedMs: () => number;
 }
 
+/** What a finished backup holds and lacks. */
+interface Taken {
+  readonly userKeys: number;
+  readonly isDuringRestore: boolean;
+  /** Says why the backup lacks the settings. */
+  readonly warning: string | undefined;
+}
+
 /** The entries of complete sections, and those among them that `du` counts. */
 interface Counts {
   readonly keys: number;
@@ -135,7 +142,7 @@ export async function* backupOf(
   layout: Layout,
   given: Settings,
   readTokens: () => Promise<TokenSet | undefined>,
-): Blocks<Summary> {
+): Blocks<Taken> {
   const { clock } = given;
   const startMs = clock.monotonicMs();
   const settings = { ...given, elapsedMs: () => Math.floor(clock.monotonicMs() - startMs) };

@@ -8,7 +8,7 @@ import { badRequest } from '../options/arguments.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
 import { ALL_ATTACHMENTS_SAVED, readBlocks } from './backup-file.ts';
 import { MissingPages } from './missing-pages.ts';
-import { countUserKeys } from './summary.ts';
+import { countUserKeys } from './key-counts.ts';
 
 /**
  * A `snapshot` is one instant of the whole cluster, and never holds part of a transaction. A `per-partition` backup

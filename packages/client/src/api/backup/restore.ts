@@ -21,7 +21,7 @@ import type { MarkedGroups } from './restore-markers.ts';
 import { FIRST_GROUP, RestoreMarkers } from './restore-markers.ts';
 import type { RestoredTtls } from './restored-ttls.ts';
 import { hasExpired, ttlAfter, UNCHANGED_TTLS } from './restored-ttls.ts';
-import { countUserKeys } from './summary.ts';
+import { countUserKeys } from './key-counts.ts';
 
 export interface RestoreTarget {
   readonly layout: Layout;

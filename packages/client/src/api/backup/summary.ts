@@ -1,8 +1,6 @@
 /** What the command line learns about a backup or a restore, beyond the library's results. */
-import { nameStartOf } from '@kvorum/common/internal';
 import type { TokenReport } from '../access/access.ts';
 import type { BackupTokenOptions } from './backup.ts';
-import type { BackupEntry } from './backup-file.ts';
 import type { RestoreOmission } from './omissions.ts';
 
 export interface Summary {
@@ -45,17 +43,4 @@ export function reportTokens(report: TokenReport | undefined, { onTokens }: Back
   if (onTokens !== undefined) onTokens(report);
   else if (report.status === 'omitted' && report.reason !== 'not-requested')
     process.emitWarning(report.message, { type: 'KvorumWarning', code: 'KVORUM_TOKENS_OMITTED' });
-}
-
-/** The fields of a result. `keys` counts each page of a large value; `userKeys` is present if it differs from that. */
-export function keyCounts(keys: number, userKeys: number): { readonly keys: number; readonly userKeys?: number } {
-  return userKeys === keys ? { keys } : { keys, userKeys };
-}
-
-/** Counts the keys of all Redis databases, but no pages, chunks, owner records or staged imports. */
-export function countUserKeys(entries: readonly Pick<BackupEntry, 'key'>[]): number {
-  return entries.filter(({ key }) => {
-    const start = nameStartOf(key);
-    return start === 0 || (start !== undefined && /[1-9a-f]/.test(String.fromCharCode(key[start - 1] ?? 0)));
-  }).length;
 }

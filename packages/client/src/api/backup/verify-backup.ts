@@ -9,7 +9,7 @@ import { warningOf } from './backup.ts';
 import type { BackupKind } from './check-backup.ts';
 import { checkBackup } from './check-backup.ts';
 import { missingPagesText } from './missing-pages.ts';
-import { keyCounts } from './summary.ts';
+import { keyCounts } from './key-counts.ts';
 
 /**
  * A backup: the path of its file, its bytes, a stream of them, or a function that opens such a stream, as for

@@ -12,7 +12,7 @@ import type { GroupId, TransactionOperation, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes, NO_EXPIRY } from '@kvorum/common';
 import { keyOfId, retainedHeadKeyOf } from '@kvorum/common/internal';
 import type { PageStore } from '../pages/page-store.ts';
-import { unlessForeign } from '../pages/unless-foreign.ts';
+import { unlessForeign } from '../reads/unless-foreign.ts';
 
 /** The most heads that are read at once. */
 export const HEAD_READS_MAX = 256;

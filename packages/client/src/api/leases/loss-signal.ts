@@ -7,7 +7,7 @@ import type { KeptLease } from '../../core/index.ts';
 import { clientClosed } from '../../core/steps/errors.ts';
 import { withoutListenerLimit } from '../calls/bridge.ts';
 import type { Calls } from '../calls/calls.ts';
-import { outsideAttempts } from '../transactions/enclosing-attempts.ts';
+import { outsideAttempts } from '../calls/enclosing-attempts.ts';
 
 /**
  * `reasonFor` turns the end of the lease into the signal's reason. If it returns undefined, the signal never aborts.

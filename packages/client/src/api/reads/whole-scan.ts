@@ -11,7 +11,7 @@ import { hiddenKinds, keyAfter, linkOf } from '@kvorum/common/internal';
 import { keyRange } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { RangeOptions, ScanResult } from '../key-value.ts';
-import { unlessForeign } from '../pages/unless-foreign.ts';
+import { unlessForeign } from './unless-foreign.ts';
 import type { Source } from './range-reads.ts';
 import { scanResultOf, sourceOf } from './range-reads.ts';
 import type { Scanned } from './scan.ts';

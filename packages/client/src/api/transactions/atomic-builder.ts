@@ -17,7 +17,7 @@ import { guardCheck } from '../writes/write-options.ts';
 import type { Verdict, WriteView } from '../writes/commit.ts';
 import { atomicCommand, commitIn } from '../writes/commit.ts';
 import { commitIndexed } from './commit-indexed.ts';
-import { refuseInAttempt } from './enclosing-attempts.ts';
+import { refuseInAttempt } from '../calls/enclosing-attempts.ts';
 import { IndexedRecords } from './indexed-records.ts';
 import { addStep, checkStep, putStep } from './steps.ts';
 import type {

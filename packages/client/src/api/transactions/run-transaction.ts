@@ -25,7 +25,7 @@ import { traceAttempt } from '../calls/tracing.ts';
 import { commit } from '../writes/commit.ts';
 import { guardOf } from '../writes/write-options.ts';
 import { Attempt } from './attempt.ts';
-import { escapingWrite, isInAttempt, runAsAttempt } from './enclosing-attempts.ts';
+import { escapingWrite, isInAttempt, runAsAttempt } from '../calls/enclosing-attempts.ts';
 import { withRoomForEntries } from './indexed-records.ts';
 import { reserve } from './reserve.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';

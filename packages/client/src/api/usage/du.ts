@@ -17,7 +17,7 @@ import {
   supports,
 } from '@kvorum/common/internal';
 import { checkInteger, rangeBytes } from '../options/arguments.ts';
-import { unlessForeign } from '../pages/unless-foreign.ts';
+import { unlessForeign } from '../reads/unless-foreign.ts';
 import type { ClientContext } from '../context.ts';
 import { requireFeature } from '../current-layout.ts';
 import { textDecoder, unexpected } from '../calls/results.ts';

@@ -2,7 +2,7 @@
 import { KvorumError } from '@kvorum/common';
 import type { Quota } from '@kvorum/common/internal';
 import type { RestoreOmission } from '../backup/omissions.ts';
-import type { RestoreNotes } from '../backup/restore-notes.ts';
+import type { RestoreNotes } from '../restore-notes.ts';
 import { submitChange } from '../cluster/submit.ts';
 import type { ClusterContext } from '../cluster/survey.ts';
 import { survey } from '../cluster/survey.ts';

@@ -3,7 +3,7 @@
  * others still run.
  */
 import { badArgument } from '../options/arguments.ts';
-import { outsideAttempts } from '../transactions/enclosing-attempts.ts';
+import { outsideAttempts } from '../calls/enclosing-attempts.ts';
 
 export class Listeners<Event> {
   readonly #listeners = new Set<(event: Event) => void>();

@@ -26,7 +26,7 @@ import { INCARNATION_MAX } from './peer-protocol.ts';
 import { readPinMessage, writePinMessage } from './pin-protocol.ts';
 import { readRedisReport, writeRedisReport } from './redis-report.ts';
 import { readTimeMessage, writeTimeMessage } from './time-protocol.ts';
-import { readPrefixes, writePrefixes } from './token-prefixes.ts';
+import { readPrefixes, writePrefixes } from '../state/token-prefixes-codec.ts';
 
 const kinds = [
   'heartbeat-request',

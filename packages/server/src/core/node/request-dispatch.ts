@@ -10,7 +10,7 @@ import { extended, supports } from '@kvorum/common/internal';
 import type { AccessControl } from './access/access-control.ts';
 import { keepsPagesOwned, UNOWNED } from './access/owned-pages.ts';
 import { checkingPageOwners } from './access/page-reads.ts';
-import { hasOperation } from './access/prefixes.ts';
+import { hasOperation } from '../state/token-prefixes.ts';
 import { seesQuota, withVisibleQuotas } from './access/visible-quotas.ts';
 import type { JoinRequestHost } from './lifecycle/join-requests.ts';
 import { answerJoinRequest } from './lifecycle/join-requests.ts';

@@ -19,7 +19,7 @@
 import type { Arena, CommandBlock, Version } from '@kvorum/common';
 import { decodeAll, OtherFormat, readCommandBlock, Reader, writeCommandBlock, Writer } from '@kvorum/common';
 import { AUTHOR_BYTES_MAX, supports } from '@kvorum/common/internal';
-import { readPrefixes, writePrefixes } from '../messages/token-prefixes.ts';
+import { readPrefixes, writePrefixes } from './token-prefixes-codec.ts';
 
 /**
  * `principal` is the authenticated sender, who must own the session. It is absent for an anonymous client, and needs

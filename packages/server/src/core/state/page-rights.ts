@@ -16,7 +16,7 @@ import {
   retentionKeyOf,
   scopeOf,
 } from '@kvorum/common/internal';
-import { hasKey } from '../node/access/prefixes.ts';
+import { hasKey } from './token-prefixes.ts';
 
 export const FOREIGN_PAGES: Problem = {
   code: 'forbidden',

@@ -15,7 +15,7 @@ import { attachmentIdOf, hiddenKinds, isHidden, isOfKind, keyOfId, linkOf, nameS
 import { refusal } from '../../messages/replies.ts';
 import { writesOf } from '../../state/usage/growth.ts';
 import { NO_OWNER, PageOwners } from '../../state/usage/page-owners.ts';
-import { hasKey } from './prefixes.ts';
+import { hasKey } from '../../state/token-prefixes.ts';
 
 export const UNOWNED = refusal(NO_OWNER.code, NO_OWNER.message);
 

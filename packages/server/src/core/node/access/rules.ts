@@ -8,7 +8,7 @@ import type { AccessRequest, CommandBlock, GroupRequest, RequestBody, Role } fro
 import { CommandCursor } from '@kvorum/common';
 import { attachmentIdOf, definitionOfCommand } from '@kvorum/common/internal';
 import { isLeaseFeed } from '../../features/watch/check-watch.ts';
-import { hasCommands, hasKey, hasKeys, hasOperation, hasRange } from './prefixes.ts';
+import { hasCommands, hasKey, hasKeys, hasOperation, hasRange } from '../../state/token-prefixes.ts';
 
 /** Each rank includes the lower ones. Only a node certificate has the rank `node`. */
 export type Rank = Role | 'node';

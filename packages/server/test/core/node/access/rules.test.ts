@@ -47,7 +47,7 @@ import {
   token,
 } from '@kvorum/test-support/core/secured-cluster';
 import { add, b, cas, casVersion, historyOf, put, remove, setHistory } from '@kvorum/test-support/core/values';
-import { hasKey, hasRange } from '../../../../src/core/node/access/prefixes.ts';
+import { hasKey, hasRange } from '../../../../src/core/state/token-prefixes.ts';
 import { isWithin } from '../../../../src/core/node/access/rules.ts';
 
 const ADMINS = ['node', 'admin'];

@@ -5,7 +5,7 @@
 import type { Command, CommandBlock, GetBlock, Query } from '@kvorum/common';
 import { CommandCursor, GetCursor, keysWith } from '@kvorum/common';
 import { definitionOf, hiddenPrefixes, isHidden, scopeOf } from '@kvorum/common/internal';
-import { compareKey } from '../../storage/key-order.ts';
+import { compareKey } from '../storage/key-order.ts';
 
 /** Whether the key between these offsets begins with one of the prefixes. */
 export function hasKey(prefixes: readonly Uint8Array[], bytes: Uint8Array, start: number, end: number): boolean {

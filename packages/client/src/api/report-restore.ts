@@ -1,13 +1,13 @@
 /** Tells the caller of a restore how it has ended. Stateless. */
-import type { TokenReport } from '../access/access.ts';
-import type { SettingsOutcome } from '../saved-settings.ts';
-import type { QuotaRestore } from '../usage/restore-quotas.ts';
-import type { RestoreOptions } from './backup.ts';
-import type { BackupFacts } from './check-backup.ts';
-import type { RestoreOmission } from './omissions.ts';
-import { IncompleteRestoreError, omittedKeys, omittedTokens } from './omissions.ts';
-import type { SummaryOptions } from './summary.ts';
-import { reportSummary, reportTokens } from './summary.ts';
+import type { TokenReport } from './access/access.ts';
+import type { SettingsOutcome } from './saved-settings.ts';
+import type { QuotaRestore } from './usage/restore-quotas.ts';
+import type { RestoreOptions } from './backup/backup.ts';
+import type { BackupFacts } from './backup/check-backup.ts';
+import type { RestoreOmission } from './backup/omissions.ts';
+import { IncompleteRestoreError, omittedKeys, omittedTokens } from './backup/omissions.ts';
+import type { SummaryOptions } from './backup/summary.ts';
+import { reportSummary, reportTokens } from './backup/summary.ts';
 
 /** What a restore has done with each part of a backup. */
 interface Outcomes {

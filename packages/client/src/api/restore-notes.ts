@@ -10,11 +10,11 @@
 import type { Command } from '@kvorum/common';
 import { encodeUtf8, hasLeader, keysWith, mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds, supports } from '@kvorum/common/internal';
-import { resultIn, textDecoder } from '../calls/results.ts';
-import type { ClientContext } from '../context.ts';
-import { currentLayout } from '../current-layout.ts';
-import type { CallOptions } from '../key-value.ts';
-import { PageStore } from '../pages/page-store.ts';
+import { resultIn, textDecoder } from './calls/results.ts';
+import type { ClientContext } from './context.ts';
+import { currentLayout } from './current-layout.ts';
+import type { CallOptions } from './key-value.ts';
+import { PageStore } from './pages/page-store.ts';
 
 /** The tag puts all notes in one partition. */
 const PREFIX = mapKeyToBytes(`${hiddenKinds.temporary}{n}restored:`);
