@@ -1,4 +1,6 @@
 /** `getMany` reads one instant, unless its caller or the protocol rules that out. */
+import { encodeUtf8, groupOfKey } from '@kvorum/common';
+import { startTestCluster } from '@kvorum/testing';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { FakeServer } from '@kvorum/test-support/fake-server';
 import { ClientCore } from '../../src/core/client-core.ts';
@@ -41,6 +43,41 @@ it('never shows part of a transaction, and lets the writer continue', async () =
     reading(async () => (await client.getMany(keys, { level: 'linearizable:any' })).map((found) => found?.text)),
     reading(async () => (await bucket.getMany(names)).map((found) => found?.value)),
   ]);
+});
+
+it('reads busy keys while a partition that holds none of them is down', async () => {
+  const wide = await startTestCluster({ nodes: 5, partitions: 5 });
+  onTestFinished(() => wide.close());
+  await wide.client.ready();
+  const layout = wide.client.layout!;
+  const membersOf = (key: string) => layout.groups[groupOfKey(layout, encodeUtf8(key))]!.members;
+  const dead = membersOf('lost').slice(0, 2);
+  const keys = Array.from({ length: 12 }, (_, index) => `busy${index}`).filter(
+    (key) => !dead.every((node) => membersOf(key).includes(node)),
+  );
+  wide.kill(...dead);
+  const addToAll = () =>
+    keys.reduce((atomic, key) => atomic.add(key, 1), wide.client.atomic()).commit({ timeoutMs: 20_000 });
+  await addToAll();
+  // No two rounds of reads agree if each read meets another version.
+  const submit = ClientCore.prototype.submit;
+  let version = 1_000_000;
+  vi.spyOn(ClientCore.prototype, 'submit').mockImplementation(function (
+    this: ClientCore,
+    operation,
+    timeoutMs,
+    done,
+    ...rest
+  ) {
+    const changing: typeof done = (reply, group) =>
+      done(
+        'found' in reply && reply.found ? { ...reply, found: { ...reply.found, version: (version += 1) } } : reply,
+        group,
+      );
+    return submit.call(this, operation, timeoutMs, changing, ...rest);
+  });
+  const found = await wide.client.getMany(keys, { timeoutMs: 20_000 });
+  expect(found.map((each) => each?.text)).toEqual(keys.map(() => '1'));
 });
 
 it('confirms only the linearizable reads of several partitions', async () => {

@@ -6,7 +6,7 @@
  */
 import type { Layout } from '@kvorum/common';
 import { METADATA_PROTOCOL } from '@kvorum/common';
-import { readHost } from '../../core/procedures/read-host.ts';
+import { readAtOnce, readHost } from '../../core/procedures/read-host.ts';
 import type { KeyRead } from '../../core/procedures/snapshot-read.ts';
 import { completeSnapshot, isSnapshot } from '../../core/procedures/snapshot-read.ts';
 import { getResult } from '../calls/results.ts';
@@ -39,7 +39,7 @@ export async function getMany(
   // Large values may have used up most of the default timeout, so only the caller's own covers all reads together.
   const elapsedMs = context.clock.monotonicMs() - startMs;
   const timeoutMs = options.timeoutMs === undefined ? undefined : Math.max(1, context.timeoutOf(options) - elapsedMs);
-  const steps = completeSnapshot(readHost(context.core), first);
+  const steps = completeSnapshot(readHost(context.core), first, (stored) => readAtOnce(context.core, stored));
   const reads = await runReads(context, steps, { signal: options.signal, timeoutMs });
   if (reads === first) return first.map(({ found }) => found);
   return reads.map(({ found, group, served }) => {

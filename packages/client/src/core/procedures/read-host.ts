@@ -1,13 +1,15 @@
 /** The requests of snapshot reads and transactions, on a client core that has its layout. Stateless. */
 import type { Layout, PageEntry, Versioned } from '@kvorum/common';
-import { ANY_PAGE, groupOfKey } from '@kvorum/common';
+import { ANY_PAGE, groupOfKey, KvorumError } from '@kvorum/common';
 import { hasDistributed } from '../data-path/admission.ts';
 import type { ClientCore } from '../client-core.ts';
 import { submitting, unexpectedReply } from './requests.ts';
 import type { KeyRead, PinnedReader, ReadHost } from './snapshot-read.ts';
-import type { ClusterSnapshot } from './snapshot.ts';
+import { readPinned } from './snapshot-read.ts';
+import type { ClusterSnapshot, SnapshotOptions } from './snapshot.ts';
 import { hasNoInstant, openSnapshot } from './snapshot.ts';
-import { performAll } from '../steps/steps.ts';
+import type { Steps } from '../steps/steps.ts';
+import { perform, performAll } from '../steps/steps.ts';
 
 export type PinnedRead = KeyRead & Pick<PageEntry, 'expiresInMs' | 'lease'>;
 
@@ -34,16 +36,48 @@ export function readHost(core: ClientCore, pinsLifetimes = false): ReadHost {
         return reply.versionMax;
       });
     },
-    *pin() {
-      if (!hasDistributed(core.layout as Layout)) return undefined;
-      try {
-        return pinnedReader(core.layout as Layout, yield* openSnapshot(core), pinsLifetimes);
-      } catch (error) {
-        if (hasNoInstant(error)) return undefined;
-        throw error;
-      }
-    },
+    pin: () => pin(core, pinsLifetimes),
   };
+}
+
+/**
+ * Reads the keys from a cluster snapshot. A snapshot needs every partition, so while one is unavailable, a transaction
+ * reads the keys instead. Returns undefined if the cluster offers neither.
+ */
+export function* readAtOnce(core: ClientCore, keys: readonly Uint8Array[]): Steps<KeyRead[] | undefined> {
+  try {
+    return yield* readPinned(yield* pin(core, false, { failsFast: true }), keys);
+  } catch (error) {
+    if (!(error instanceof KvorumError) || error.code !== 'unavailable') throw error;
+  }
+  return (yield* readInTransaction(core, keys)) ?? (yield* readPinned(yield* pin(core, false), keys));
+}
+
+function* pin(core: ClientCore, withLifetimes: boolean, options?: SnapshotOptions): Steps<PinnedReader | undefined> {
+  if (!hasDistributed(core.layout as Layout)) return undefined;
+  try {
+    return pinnedReader(core.layout as Layout, yield* openSnapshot(core, options), withLifetimes);
+  } catch (error) {
+    if (hasNoInstant(error)) return undefined;
+    throw error;
+  }
+}
+
+/** Returns undefined if the transaction is refused, because it needs the right to write, and has a limited size. */
+function* readInTransaction(core: ClientCore, keys: readonly Uint8Array[]): Steps<KeyRead[] | undefined> {
+  const operations = keys.map((key) => ({ type: 'get', key }) as const);
+  const command = { type: 'atomic', key: keys[0] as Uint8Array, checks: [], operations } as const;
+  try {
+    const { reply, group } = yield* perform(submitting(core, command, {}));
+    if (reply.type !== 'result' || reply.result.type !== 'committed') throw unexpectedReply('atomic', reply);
+    return reply.result.results.map((result, index) => {
+      if (result.type !== 'value') throw unexpectedReply('get', result);
+      return { key: keys[index] as Uint8Array, found: result.found, group, served: reply.served };
+    });
+  } catch (error) {
+    if (error instanceof KvorumError && ['forbidden', 'too-large'].includes(error.code)) return undefined;
+    throw error;
+  }
 }
 
 function pinnedReader(layout: Layout, snapshot: ClusterSnapshot, withLifetimes: boolean): PinnedReader {

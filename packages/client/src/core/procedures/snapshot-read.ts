@@ -44,6 +44,9 @@ export interface ReadHost extends KeyReader {
   pin(): Steps<PinnedReader | undefined>;
 }
 
+/** The read of rule 5. Returns undefined if the cluster cannot serve it. */
+type ReadAtOnce = (keys: readonly Uint8Array[]) => Steps<KeyRead[] | undefined>;
+
 /** The rounds, or attempts of a transaction, after which a reader asks for a cluster snapshot. */
 export const TRIES_BEFORE_PIN = 4;
 const ROUNDS_MAX = 32;
@@ -51,23 +54,25 @@ const ROUNDS_MAX = 32;
 /** Returns one read per key, in input order. */
 export function* readSnapshot(host: ReadHost, keys: readonly Uint8Array[]): Steps<KeyRead[]> {
   const timeoutMs = yield* timeLeft();
-  return yield* continueFrom(host, yield* host.read(keys), timeoutMs);
+  function* readAtOnce(): Steps<KeyRead[] | undefined> {
+    return yield* readPinned(yield* host.pin(), keys);
+  }
+  return yield* continueFrom(host, yield* host.read(keys), timeoutMs, readAtOnce);
 }
 
 /** Like `readSnapshot` after a first round that the caller has read. Returns `first` itself if it is consistent. */
-export function* completeSnapshot(host: ReadHost, first: KeyRead[]): Steps<KeyRead[]> {
-  return yield* continueFrom(host, first, yield* timeLeft());
+export function* completeSnapshot(host: ReadHost, first: KeyRead[], readAtOnce: ReadAtOnce): Steps<KeyRead[]> {
+  return yield* continueFrom(host, first, yield* timeLeft(), readAtOnce);
 }
 
-function* continueFrom(host: ReadHost, first: KeyRead[], timeoutMs: number): Steps<KeyRead[]> {
+function* continueFrom(host: ReadHost, first: KeyRead[], timeoutMs: number, readAtOnce: ReadAtOnce): Steps<KeyRead[]> {
   const keys = first.map(({ key }) => key);
   let pinAtLeftMs = 0.75 * timeoutMs;
   let reads = first;
   let steadyBefore = reads.map(() => false);
   for (let round = 1; !isSnapshot(reads); round += 1) {
     if (round % TRIES_BEFORE_PIN === 0 || (yield* timeLeft()) < pinAtLeftMs) {
-      const pinned = yield* host.pin();
-      const pinnedReads = pinned && (yield* readAndRelease(pinned, keys));
+      const pinnedReads = yield* readAtOnce(keys);
       if (pinnedReads !== undefined) return pinnedReads;
       pinAtLeftMs = 0;
     }
@@ -116,8 +121,12 @@ export function isLostSnapshot(error: unknown): boolean {
   return error instanceof KvorumError && error.code === 'snapshot-expired';
 }
 
-/** Reads the keys from a cluster snapshot, and releases it. Returns undefined if it was lost. */
-function* readAndRelease(pinned: PinnedReader, keys: readonly Uint8Array[]): Steps<KeyRead[] | undefined> {
+/** Reads the keys from a cluster snapshot, and releases it. Returns undefined if there is none, or it was lost. */
+export function* readPinned(
+  pinned: PinnedReader | undefined,
+  keys: readonly Uint8Array[],
+): Steps<KeyRead[] | undefined> {
+  if (pinned === undefined) return undefined;
   try {
     return yield* pinned.read(keys);
   } catch (error) {

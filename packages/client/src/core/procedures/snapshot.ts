@@ -36,6 +36,8 @@ export interface ClusterSnapshot {
 export interface SnapshotOptions {
   /** Whether the snapshot outlives its connection, if the cluster supports that. */
   readonly isResumable?: boolean;
+  /** Whether the first `unavailable` is thrown, instead of being retried until the timeout. */
+  readonly failsFast?: boolean;
   /** Whether a page's timeout counts from the client's last page; see page-backlog.ts. */
   readonly waitsBehindOwnPages?: boolean;
   /** Present for a backup, whose timeout applies to each answer, and which can start over. */
@@ -82,7 +84,7 @@ export function* openSnapshot(
     streams,
     () => perform(attempt),
     (error) => {
-      if (error.code === 'timeout') return false;
+      if (error.code === 'timeout' || (error.code === 'unavailable' && options.failsFast === true)) return false;
       if (error.code === 'conflict') conflicts += 1;
       else if (!error.retryable) return false;
       backup?.onSetback(error);
