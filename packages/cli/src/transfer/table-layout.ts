@@ -166,7 +166,8 @@ function withHeader(head: string, row: Row, lines: readonly Line[], options: Inp
     width: header.length,
     columns,
     warnings,
-    omissions: lostLifetimes(ignored),
+    // A user who names the column of the values has chosen to omit the others.
+    omissions: options.valueColumn === undefined ? lostLifetimes(ignored) : [],
   };
 }
 

@@ -167,6 +167,11 @@ test.each([
   expect((await parse(text)).omissions).toEqual([expect.stringContaining(`ignored "${name}", so its keys may never`)]);
 });
 
+test('only warns of an ignored expiry if the user has chosen the column of the values', async () => {
+  const parsed = await parse('card,holder,expiry\n4111,Ada,12/30\n', { keyColumn: 'card', valueColumn: 'holder' });
+  expect(parsed).toMatchObject({ omissions: [], warnings: ['ignored the column "expiry"'] });
+});
+
 const ETCD = 'etcdctl get "" --prefix -w json';
 const CONSUL = 'consul kv export';
 const EXPORT = 'kvorum client export';
