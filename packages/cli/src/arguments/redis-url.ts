@@ -20,7 +20,7 @@ const PUBLIC_START = /^["']?(?:[\w+-]+:\/\/(?:[\w.-]*:)?)?/;
 const CUT_LOGIN = /^(["']?[\w+-]+:\/\/[\w.-]*:)(?!\d{1,5}\b|PORT\b)[^\s"']+/;
 const PASSWORD_NAME = /[?&;,][\w.[\]-]*(?:pass|pwd|auth|secret|token|%)[\w%\]]*=|_AUTH=|\s(?:-a|--pass\w*)[\s=](?!\()/i;
 /** What ends a named password, which may itself hold any character: a flag of `import`, or a message's next clause. */
-const AFTER_PASSWORD = /["']?(?:\s--(?:prefix|overwrite|dry-run|all-shards|json)\b|\n|$)|"; |' is invalid/;
+const AFTER_PASSWORD = /["']?(?:\s--(?:prefix|overwrite|dry-run|one-shard|all-shards|json)\b|\n|$)|"; |' is invalid/;
 
 export function isRedisUrl(text: string): boolean {
   return URL_START.test(text);

@@ -282,7 +282,7 @@ export interface Client
    * cluster does not support cluster snapshots, or if none can be taken and `snapshot` is `false`, it saves the
    * partitions one after another and warns.
    *
-   * Keys keep their remaining TTL; leased keys and locks are left out. An admin's backup also holds the tokens' hashes,
+   * Keys keep their deadlines; leased keys and locks are left out. An admin's backup also holds the tokens' hashes,
    * the revocations, and the settings of the history and of keyspace events.
    *
    * @returns The chunks of a backup file, for {@link Client.restore}.

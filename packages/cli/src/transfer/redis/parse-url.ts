@@ -35,7 +35,7 @@ const MALFORMED = 'the URL must be redis://HOST[:PORT][/DATABASE], the same with
 
 export function parseRedisUrl(text: string): RedisUrl {
   if (/[;,](?:redis|valkey)s?:\/\//i.test(text))
-    throw new UsageError('the URL lists several servers; name only one, and add --all-shards for a Redis Cluster');
+    throw new UsageError('the URL lists several servers; name only one, from which the import finds all shards');
   const { scheme, login, address, place, options } = split(text);
   const names = [...new Set(options.keys())];
   if (names.some((name) => /^sentinel(?:s|MasterId)\b/.test(name))) throw new UsageError(SENTINEL_REMEDY);
