@@ -20,9 +20,23 @@ export interface Address {
   readonly port: number;
 }
 
-/** "host:port", with brackets around an IPv6 host. */
+/**
+ * The address that the layout stores for the node of an opened directory, which has no port. Nothing listens there, and
+ * people see {@link EMBEDDED_NAME} instead.
+ */
+export const EMBEDDED_ADDRESS: Address = { host: '127.255.255.254', port: 1 };
+/** No host can have this name. */
+export const EMBEDDED_NAME = '(embedded)';
+
+/** "host:port", with brackets around an IPv6 host; "(embedded)" for the node of an opened directory. */
 export function formatAddress(address: Address): string {
-  return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
+  const isEmbedded = address.port === EMBEDDED_ADDRESS.port && address.host === EMBEDDED_ADDRESS.host;
+  return isEmbedded ? EMBEDDED_NAME : authorityOf(address);
+}
+
+/** The address as a part of a URL. */
+export function authorityOf({ host, port }: Address): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
 /** Compares addresses as text. Two names of one machine count as different. */
@@ -43,8 +57,9 @@ export function isHost(host: string): boolean {
   return /^[0-9A-Za-z._-]{1,253}$/.test(host) || (host.includes(':') && /^[0-9A-Fa-f:.]{2,45}$/.test(host));
 }
 
-/** Parses "host:port" or "[ipv6]:port". Returns undefined when the text is not an address with a port of 1 to 65535. */
+/** Parses what `formatAddress` writes. Returns undefined when the text is not an address with a port of 1 to 65535. */
 export function parseAddress(text: string): Address | undefined {
+  if (text === EMBEDDED_NAME) return EMBEDDED_ADDRESS;
   const match = /^(?:\[([0-9A-Fa-f:.]+)\]|([^\s:/[\]]+)):(\d{1,5})$/.exec(text);
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3]);

@@ -215,11 +215,11 @@ export type {
 export {
   ACCESS_FILE,
   directoryIdOf,
-  EMBEDDED_ADDRESS,
   FIRST_HOLD_DESCRIPTOR,
   LOOPBACK,
   networkId,
   provenText,
   SERVER_SOCKET,
 } from './embedded/embedded-protocol.ts';
+export { authorityOf, EMBEDDED_ADDRESS, EMBEDDED_NAME } from './ids.ts';
 export { readLine, sendLine } from './embedded/json-lines.ts';

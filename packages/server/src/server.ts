@@ -312,7 +312,8 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     node,
     serveRedis: async (port, isPassword) => {
       const late = await serveRedis(port, isPassword);
-      late.attach(node, address);
+      // The node's own address is a placeholder, which must not reach a Sentinel client.
+      late.attach(node, late.address);
       logger.info(`serves the Redis protocol on ${formatAddress(late.address)}`);
       return late;
     },

@@ -30,7 +30,11 @@ export const TIMED_OUT: DialTrouble = { reason: 'timed out', refused: false, sym
 const NO_UPGRADE =
   'a proxy dropped the WebSocket upgrade; configure it to use HTTP/1.1 and to forward the Upgrade and Connection headers';
 
+/** The server of a directory cannot be reached. The message is the reason. @internal */
+export class SocketRefused extends Error {}
+
 export function explainDialError(error: Error, localPort: number | undefined): DialTrouble {
+  if (error instanceof SocketRefused) return { reason: error.message, refused: true };
   // For a name with several addresses, Node.js reports one error for each, and no message of its own.
   if (error instanceof AggregateError) {
     const troubles = (error.errors as Error[]).map((each) => explainDialError(each, localPort));

@@ -28,6 +28,7 @@ import {
   SHORT_MESSAGE_BYTES_MAX,
 } from '@kvorum/common';
 import {
+  authorityOf,
   CLIENT_NAME_HEADER,
   CLIENT_RECORD_POLL_MS,
   PartialRecords,
@@ -68,8 +69,8 @@ export interface WsDialerOptions {
   readonly name?: string;
   /** Keeps the process alive in place of the connections. @internal */
   readonly keepAlive?: KeepAlive | undefined;
-  /** Opens the socket of every connection, whatever its address. Resolves with undefined if that fails. @internal */
-  readonly openSocket?: (() => Promise<Socket | undefined>) | undefined;
+  /** Opens the socket of every connection, whatever its address. Rejects with `SocketRefused`. @internal */
+  readonly openSocket?: (() => Promise<Socket>) | undefined;
   /** Called for each connection, which then uses TLS. Default: plaintext. */
   readonly credentials?: (() => DialCredentials) | undefined;
 }
@@ -235,12 +236,9 @@ function socketOptions({ localPort, closeTimeoutMs, keepAlive, openSocket }: WsD
 }
 
 /** Node.js also takes a socket through a callback, although the types of ws do not say so. */
-function connectingWith(openSocket: () => Promise<Socket | undefined>): typeof createConnection {
+function connectingWith(openSocket: () => Promise<Socket>): typeof createConnection {
   const connect = (_options: unknown, done: (error: Error | null, socket?: Socket) => void): void => {
-    void openSocket().then((socket) => {
-      if (socket === undefined) done(Object.assign(new Error('connection refused'), { code: 'ECONNREFUSED' }));
-      else done(null, socket);
-    });
+    openSocket().then((socket) => done(null, socket), done);
   };
   return connect as unknown as typeof createConnection;
 }
@@ -285,7 +283,7 @@ class WsConnection implements Connection {
       lookup,
       ...(credentials && secureOptions(credentials, headers)),
     };
-    const url = `${credentials === undefined ? 'ws' : 'wss'}://${this.remote}${CLIENT_PATH}`;
+    const url = `${credentials === undefined ? 'ws' : 'wss'}://${authorityOf(address)}${CLIENT_PATH}`;
     const socket = new WebSocket(url, clientProtocols.subprotocols, all);
     this.socket = socket;
     if (isIP(address.host) !== 0) this.#limitHandshake(handshakeTimeoutMs);

@@ -20,7 +20,7 @@ export async function embeddedClient(
 ): Promise<Client> {
   const settings = settingsOf(options);
   await acquire(server, checkSignal(options));
-  const openSocket = () => server.connect({ type: 'client' }, keepAlive !== undefined);
+  const openSocket = () => server.connectClient(keepAlive !== undefined);
   const transport = releasing(server, webSocketTransport({ name: nameOf(options), keepAlive, openSocket }));
   return new NetworkClient(wholeView(new ClientContext({ servers: [EMBEDDED_ADDRESS], transport, ...settings })));
 }

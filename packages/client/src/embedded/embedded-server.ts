@@ -8,6 +8,7 @@
 import { rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import type { Request } from '@kvorum/common/internal';
+import { SocketRefused } from '../adapters/dial-trouble.ts';
 import { backgroundClock } from '../adapters/system-clock.ts';
 import { attach } from './attach.ts';
 import type { Directory } from './directory.ts';
@@ -31,7 +32,7 @@ export class EmbeddedServer {
 
   constructor(directory: Directory, redis: boolean) {
     this.#directory = directory;
-    this.#redis = redis ? new RedisAccess((request) => this.connect(request, true)) : undefined;
+    this.#redis = redis ? new RedisAccess((request) => this.#connect(request, true)) : undefined;
   }
 
   get redisUrl(): string | undefined {
@@ -52,8 +53,15 @@ export class EmbeddedServer {
     }
   }
 
+  /** Opens a connection for the client. Rejects with the cause while the server is down. */
+  async connectClient(allowsExit: boolean): Promise<Socket> {
+    const socket = await this.#connect({ type: 'client' }, allowsExit);
+    if (socket === undefined) throw new SocketRefused(this.#describe(this.#warning ?? 'does not answer'));
+    return socket;
+  }
+
   /** Opens a connection to the server that is held. Resolves with undefined while that server is down. */
-  async connect(request: Request, allowsExit: boolean): Promise<Socket | undefined> {
+  async #connect(request: Request, allowsExit: boolean): Promise<Socket | undefined> {
     if (this.#hold === undefined) return undefined;
     return (await ask(this.#hold.endpoint, request, { allowsExit }))?.socket;
   }
@@ -119,9 +127,10 @@ export class EmbeddedServer {
   #warn(what: string): void {
     if (what === this.#warning) return;
     this.#warning = what;
-    process.emitWarning(`the server of ${this.#directory.path} ${what}`, {
-      type: 'KvorumWarning',
-      code: 'KVORUM_EMBEDDED_SERVER',
-    });
+    process.emitWarning(this.#describe(what), { type: 'KvorumWarning', code: 'KVORUM_EMBEDDED_SERVER' });
+  }
+
+  #describe(what: string): string {
+    return `the server of ${this.#directory.path} ${what}`;
   }
 }

@@ -5,6 +5,7 @@
 import { statSync } from 'node:fs';
 import { KvorumError } from '@kvorum/common';
 import { EMBEDDED_ADDRESS, hideTokens } from '@kvorum/common/internal';
+import { SocketRefused } from '../adapters/dial-trouble.ts';
 import type { Client, ConnectOptions } from '../api/client.ts';
 import { settingsOf } from '../api/connect.ts';
 import type { OpenTransport } from '../api/connections/transport.ts';
@@ -65,7 +66,7 @@ function userOfServer(path: string): Directory['user'] {
 }
 
 function failingWith(failure: KvorumError): OpenTransport {
-  const openTransport = webSocketTransport({ openSocket: () => Promise.resolve(undefined) });
+  const openTransport = webSocketTransport({ openSocket: () => Promise.reject(new SocketRefused(failure.detail)) });
   return (onTrouble, dialMsMax) => ({
     ...openTransport(onTrouble, dialMsMax),
     trouble: () => ({ reason: failure.detail, refused: true, failure }),

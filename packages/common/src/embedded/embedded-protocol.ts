@@ -15,11 +15,8 @@
  * neither answer an opener nor pass its proof on.
  */
 import type { ErrorCode } from '../errors/errors.ts';
-import type { Address } from '../ids.ts';
 
 export const LOOPBACK = '127.0.0.1';
-/** The node's address in the layout. Nothing listens there: its clients connect as described above. */
-export const EMBEDDED_ADDRESS: Address = { host: LOOPBACK, port: 1 };
 
 /** The names in the run folder. */
 export const ACCESS_FILE = 'access';

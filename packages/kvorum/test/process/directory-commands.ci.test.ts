@@ -1,6 +1,6 @@
 /** The commands with a directory in place of a server. */
 import { execFile } from 'node:child_process';
-import { chmodSync, existsSync, lchownSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, lchownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import type { Bench } from '@kvorum/test-support/servers/bench';
@@ -31,10 +31,13 @@ test('commands share the server of an open directory, and start one for a closed
   expect((await db.get('city'))?.text).toBe('Lund');
   expect(await kvorum(bench, ['cluster', 'status'], { KVORUM_URL: './data' })).toMatchObject({ status: 0 });
   expect(ownerOf(directory)).toBe(server);
+  expect((await kvorum(bench, ['cluster', 'clients', '-s', directory])).out).toMatch(/^n1 +- +\(embedded\) /m);
   await db.close();
 
   const { out } = await kvorum(bench, ['cluster', 'status', '-s', directory]);
   expect(out).toContain('13 of 13 with a leader');
+  expect(out).toMatch(/^n1 +\(embedded\) /m);
+  expect(readFileSync(path.join(directory, 'server.log'), 'utf8')).toContain('n1 at (embedded) joined');
   const backup = await kvorum(bench, ['client', '--json', 'backup', 'saved.kvorum'], { KVORUM_URL: 'data' });
   expect(backup).toMatchObject({ status: 0 });
   expect(JSON.parse(backup.out)).toMatchObject({ keys: 1 });

@@ -305,6 +305,7 @@ describe.runIf(isLinux)('restarts', () => {
     rmSync(directory, { recursive: true, maxRetries: 3 });
     await eventually('warning', () => warnings.length > 0);
     expect(warnings).toEqual([expect.stringContaining('its data was removed')]);
+    await expect(client.get('city', { timeoutMs: 3000 })).rejects.toThrow(`${directory} has stopped, because its data`);
     await client.close();
     expect(existsSync(directory)).toBe(false);
   });

@@ -11,7 +11,7 @@ import { parseArgs } from 'node:util';
 import type { ErrorCode } from '@kvorum/common';
 import { InvalidSettings, KvorumError } from '@kvorum/common';
 import type { Ending, Report } from '@kvorum/common/internal';
-import { FIRST_HOLD_DESCRIPTOR, sendLine } from '@kvorum/common/internal';
+import { EMBEDDED_ADDRESS, FIRST_HOLD_DESCRIPTOR, sendLine } from '@kvorum/common/internal';
 import { redirectLog } from '../adapters/logs/log-output.ts';
 import { DirectoryUnusable } from '../adapters/storage/data-directory.ts';
 import { CorruptRecord, UnknownFormat } from '../core/index.ts';
@@ -78,7 +78,7 @@ async function prepare(given: string, isTemporary: boolean): Promise<void> {
   redirectLog(log);
   const port = new SocketPort();
   const flags = ['--data-dir', directory.path, '--cluster-size', '1', '--memory', MEMORY, '--no-http-api'];
-  process.argv = [...process.argv.slice(0, 2), ...flags];
+  process.argv = [...process.argv.slice(0, 2), ...flags, '--advertise', EMBEDDED_ADDRESS.host];
   embed({
     directory,
     port,

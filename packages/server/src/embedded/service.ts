@@ -10,7 +10,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Layout } from '@kvorum/common';
 import { clusterVersionOf, isSameAddress, KvorumError } from '@kvorum/common';
 import type { Grant, RedisLogin, Request } from '@kvorum/common/internal';
-import { EMBEDDED_ADDRESS, networkId, sendLine } from '@kvorum/common/internal';
+import { EMBEDDED_ADDRESS, EMBEDDED_NAME, networkId, sendLine } from '@kvorum/common/internal';
 import { NEWEST_VERSION } from '../core/layout/cluster-version.ts';
 import type { EmbeddedServer } from '../embedding.ts';
 import type { RedisPort } from '../redis-port.ts';
@@ -99,5 +99,6 @@ export class Service {
 function handOver(socket: Socket, accept: (socket: Socket) => void): void {
   if (socket.destroyed || socket.readableEnded) return void socket.destroy();
   sendLine(socket, {});
-  accept(socket);
+  // A Unix socket has no remote address for the lists of clients and for the log.
+  accept(Object.defineProperty(socket, 'remoteAddress', { value: EMBEDDED_NAME }));
 }

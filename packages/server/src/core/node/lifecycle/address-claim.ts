@@ -7,6 +7,7 @@
  */
 import type { Address, ErrorCode, Layout, Logger, NodeId, Timings } from '@kvorum/common';
 import { decodeIdentityReply, encodeIdentityRequest, formatAddress, isSameAddress, nodeName } from '@kvorum/common';
+import { EMBEDDED_ADDRESS } from '@kvorum/common/internal';
 import type { NodeOptions } from '../node-options.ts';
 import type { CallerPorts } from '../../cluster/peers/node-caller.ts';
 import { callNode } from '../../cluster/peers/node-caller.ts';
@@ -57,7 +58,8 @@ export class AddressClaim {
     this.#hasMoved ||= this.#checkedAddress !== undefined;
     this.#checkedAddress = isSameAddress(address, this.#ownAddress) ? undefined : address;
     if (this.#checkedAddress === undefined) return false;
-    if (this.#allowsCopies) {
+    // Nobody can be asked at the address of an opened directory.
+    if (this.#allowsCopies || isSameAddress(address, EMBEDDED_ADDRESS)) {
       this.#cancel = this.#ports.clock.setTimer(0, onVacant);
       return true;
     }
