@@ -101,6 +101,14 @@ describe.each([1, 3])('with %i nodes', (size) => {
     expect([rig.hoursLeft('hour'), rig.countedHours]).toEqual([undefined, 2]);
   });
 
+  it.each([20, -20])('a running clock that is set by %i days does not falsify the next downtime', (days) => {
+    const rig = new Rig(size);
+    for (const port of ALL) rig.cluster.server(port).wallAheadMs += days * DAY_MS;
+    rig.cluster.run(1000);
+    rig.restart(2 * HOUR_MS);
+    expect(rig.countedHours).toBe(2);
+  });
+
   it('one credit is at most 30 days, and the status shows the remainder', () => {
     const rig = new Rig(size);
     rig.restart(400 * DAY_MS);

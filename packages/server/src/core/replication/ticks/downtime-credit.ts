@@ -115,8 +115,9 @@ export class DowntimeCredit<T extends LogTypes> {
   }
 
   /** Whether a leader with deadlines must propose an entry now: for its credit, or so that all members get a stamp. */
-  get needsEntry(): boolean {
-    return this.#awaitsEntry() || (!this.#hasStamp && this.#seat.countsDowntime());
+  needsEntry(nowMs: number): boolean {
+    if (this.#awaitsEntry()) return true;
+    return this.#seat.countsDowntime() && (!this.#hasStamp || this.#clock.hasStepped(nowMs));
   }
 
   #awaitsEntry(): boolean {

@@ -18,6 +18,9 @@ import type { TimeStamp } from '../../storage/time-stamp.ts';
 import { elapsedInAll, entriesAfter } from '../log-view.ts';
 import type { LogSeat } from '../replication-protocol.ts';
 
+/** A smaller difference between the two clocks may be drift, or the duration of a step of the replica. */
+const STEP_MS_MIN = 1000;
+
 export class MemberClock<T extends LogTypes> {
   /** The wall-clock time at which this replica started, or last woke from a suspension. */
   resumedWallMs: number;
@@ -27,6 +30,8 @@ export class MemberClock<T extends LogTypes> {
   /** The estimate minus the monotonic time. */
   #offsetMs = 0;
   #suspendedMs: number;
+  /** The wall-clock time minus the monotonic time, at the last stamp or at the start. */
+  #wallAheadMs: number;
   /** The length of the log whose last entry has the log time `#endMs`. */
   #endIndex = 0;
   #endMs = 0;
@@ -40,6 +45,7 @@ export class MemberClock<T extends LogTypes> {
     this.#state = state;
     this.#suspendedMs = seat.suspendedMs();
     this.resumedWallMs = seat.wallMs();
+    this.#wallAheadMs = this.resumedWallMs - seat.clock.monotonicMs();
     this.#measureEnd();
     // The difference may be negative. It then cancels the error of a clock that was ahead at the previous start.
     const stampedMs = stamp === undefined ? 0 : stamp.logMs + (this.resumedWallMs - stamp.wallMs);
@@ -83,7 +89,14 @@ export class MemberClock<T extends LogTypes> {
   }
 
   stamp(nowMs: number): TimeStamp {
-    return { logMs: this.estimateMs(nowMs), wallMs: Math.max(0, Math.ceil(this.#seat.wallMs())) };
+    const wallMs = this.#seat.wallMs();
+    this.#wallAheadMs = wallMs - nowMs;
+    return { logMs: this.estimateMs(nowMs), wallMs: Math.max(0, Math.ceil(wallMs)) };
+  }
+
+  /** Whether the wall clock was set since the last stamp. A restart would take that step for downtime. */
+  hasStepped(nowMs: number): boolean {
+    return Math.abs(this.#seat.wallMs() - nowMs - this.#wallAheadMs) >= STEP_MS_MIN;
   }
 
   onSnapshot(nowMs: number): void {

@@ -74,7 +74,7 @@ export class TickSchedule<T extends LogTypes> {
 
   /** For a leader that has applied its whole log: the time until it must tick, at most 0 if it must now. */
   tickInMs(nowMs: number): number {
-    if ((this.clock.isUnshared || this.credit.needsEntry) && this.hasDeadlines) return 0;
+    if ((this.clock.isUnshared || this.credit.needsEntry(nowMs)) && this.hasDeadlines) return 0;
     const { machine, coordination, applied } = this.#state;
     const passed = this.clock.peek(nowMs);
     const spareBytes = this.#seat.spareForHistory();
