@@ -187,6 +187,16 @@ describe.runIf(isLinux).each([
     claimed.release();
   });
 
+  it('an owner keeps the directory after its lock file was deleted', () => {
+    const claimed = claimDirectory(directory);
+    rmSync(lock);
+    const before = readdirSync(directory);
+    expect(() => claimDirectory(directory)).toThrow('a process whose file LOCK was deleted');
+    expect(readdirSync(directory)).toEqual(before);
+    claimed.release();
+    claimDirectory(directory).release();
+  });
+
   it('a paused owner keeps the directory, and a killed one loses it with its socket', async () => {
     const runFolder = '.run-abcdef';
     mkdirSync(path.join(directory, runFolder), { recursive: true });
@@ -204,6 +214,14 @@ describe.runIf(isLinux).each([
     claimDirectory(directory).release();
     expect(readdirSync(directory)).toEqual([]);
   });
+});
+
+it.runIf(isLinux)('no umask lets other users write the lock file', () => {
+  const umask = process.umask(0);
+  onTestFinished(() => void process.umask(umask));
+  const claimed = claimDirectory(base);
+  expect(statSync(path.join(base, 'LOCK')).mode & 0o777).toBe(0o644);
+  claimed.release();
 });
 
 it.runIf(isLinux)(

@@ -80,7 +80,10 @@ export function lockDirectory(directory: string): DirectoryLock {
     takeLock(directory, content);
     // An owner that came and went meanwhile has taken the folder for a crashed process's.
     if (!existsSync(runFolder.path)) throw new DirectoryInUse(beingClaimed(directory));
+    // Somebody has deleted the lock file of an owner that is alive.
+    if (runFolder.hasOtherOwner()) throw inUse(directory, 'a process whose file LOCK was deleted');
     runFolder.removeOthers();
+    runFolder.markAsOwner();
     return { runFolder, release };
   } catch (error) {
     release();
@@ -92,7 +95,7 @@ function takeLock(directory: string, content: string): void {
   const lock = path.join(directory, 'LOCK');
   const own = path.join(directory, `LOCK.${process.pid}.${randomUUID()}`);
   try {
-    makingRoom(directory, () => writeFileSync(own, content));
+    makingRoom(directory, () => writeFileSync(own, content, { mode: 0o644 }));
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
       if (link(own, lock)) return;
       const owner = readLock(lock);

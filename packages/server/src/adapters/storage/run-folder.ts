@@ -5,7 +5,7 @@
  *
  * State: the folder's descriptor and its listening sockets.
  */
-import { closeSync, existsSync, mkdtempSync, openSync, readdirSync, rmSync } from 'node:fs';
+import { closeSync, existsSync, mkdtempSync, openSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:net';
 import { createServer } from 'node:net';
 import path from 'node:path';
@@ -13,6 +13,8 @@ import { isRunFolderName, RUN_FOLDER_PREFIX, socketPath } from '@kvorum/common/i
 import { mayBeListening } from './socket-probe.ts';
 
 const LOCK_SOCKET = 'lock';
+/** An empty file, which tells the owner's folder from that of a process that is still claiming the directory. */
+const OWNER_MARK = 'owner';
 
 export class RunFolder {
   readonly path: string;
@@ -51,11 +53,24 @@ export class RunFolder {
     return socket;
   }
 
+  markAsOwner(): void {
+    writeFileSync(path.join(this.path, OWNER_MARK), '', { mode: 0o600 });
+  }
+
+  /** Whether another process owns the directory, whatever the lock file says. */
+  hasOtherOwner(): boolean {
+    return this.#others().some((folder) => existsSync(path.join(folder, OWNER_MARK)) && isOwnerListening(folder));
+  }
+
   /** Removes the folders that crashed processes have left. Only the owner of the directory may call this. */
   removeOthers(): void {
+    for (const folder of this.#others()) removeFolder(folder);
+  }
+
+  #others(): string[] {
     const directory = path.dirname(this.path);
-    const others = readdirSync(directory).filter((name) => isRunFolderName(name) && name !== this.name);
-    for (const name of others) removeFolder(path.join(directory, name));
+    const names = readdirSync(directory).filter((name) => isRunFolderName(name) && name !== this.name);
+    return names.map((name) => path.join(directory, name));
   }
 
   /** Accepted connections stay open. */
