@@ -1,6 +1,15 @@
 /** The commands with a directory in place of a server. */
 import { execFile } from 'node:child_process';
-import { chmodSync, existsSync, lchownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  lchownSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import type { Bench } from '@kvorum/test-support/servers/bench';
@@ -52,6 +61,8 @@ test('commands refuse a directory without a store, and create nothing', async ()
   expect(await kvorum(bench, ['client', '-s', './empty', 'put', 'a', '1'])).toMatchObject(refusal);
   expect(await kvorum(bench, ['client', 'backup', 'saved'], { KVORUM_URL: './absent' })).toMatchObject(refusal);
   expect(await kvorum(bench, ['cluster', 'status', '-s', './file'])).toMatchObject(refusal);
+  const { errors } = await kvorum(bench, ['client', '-s', 'redis://default:swordfish@db:7', 'get', 'a']);
+  expect(errors).toMatch(/^error: a Redis URL is only for Redis clients(?!.*swordfish)/s);
   expect(await kvorum(bench, ['client', 'help'], { KVORUM_URL: './absent' })).toMatchObject({ status: 0 });
   expect(readdirSync(bench.directory('.'), { recursive: true }).sort()).toEqual(['empty', 'file']);
 });

@@ -53,6 +53,8 @@ function checkSeed(text: string): Seed {
   if (seed !== undefined) return seed;
   const address = parseHost(text);
   if (address !== undefined) return { address, scheme: undefined };
+  if (/^rediss?:/i.test(text))
+    throw badRequest(`a Redis URL is only for Redis clients; write HOST:PORT of the node, like ${DEFAULT_SERVER}`);
   const remedy = `write HOST:PORT, like ${DEFAULT_SERVER}, or wss://HOST:PORT for TLS`;
   const limits = /@|\?|#|[^/:]\/./.test(text)
     ? '; an address has no credentials, path or query, unless it is a URL such as kvorums://TOKEN@HOST/NAMESPACE'
