@@ -3,6 +3,7 @@
  *
  * State: the embedding, which is set before server.ts is loaded.
  */
+import type { Logger } from '@kvorum/common';
 import type { PortClaim } from './adapters/http/port-claim.ts';
 import type { DataDirectory } from './adapters/storage/data-directory.ts';
 import type { Node } from './core/index.ts';
@@ -20,6 +21,8 @@ export interface Embedding {
   readonly directory: DataDirectory;
   /** Replaces the node's TCP port. */
   readonly port: PortClaim;
+  /** Called whenever the server has checked that its data is still in the directory. */
+  onDataIntact(logger: Logger): void;
   onStarted(server: EmbeddedServer): Promise<void>;
   onFailure(failure: Failure, cause: unknown): void;
 }

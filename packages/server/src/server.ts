@@ -205,7 +205,9 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     running.storageFailure = error.message;
     fail(describeFailure(error, flags));
   };
-  watchDirectory(directory.path, settings.timings.directoryWatchMs, onDirectoryGone, () => storages.isErasing);
+  const { directoryWatchMs } = settings.timings;
+  const onIntact = (): void => embedding?.onDataIntact(logger);
+  watchDirectory(directory.path, directoryWatchMs, onDirectoryGone, () => storages.isErasing, onIntact);
   // Check that the node may run without security. The node checks this too, but only after the port has opened.
   if (security === undefined) checkMayRunOpen(storages.records);
 

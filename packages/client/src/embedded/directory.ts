@@ -1,5 +1,5 @@
 /** A directory that an opener asks for. */
-import { readdirSync } from 'node:fs';
+import { readdirSync, realpathSync, statSync } from 'node:fs';
 import path from 'node:path';
 
 export interface Directory {
@@ -8,11 +8,36 @@ export interface Directory {
   readonly isTemporary: boolean;
   /** Whom a new server runs as. Default: the user of this process. */
   readonly user?: { readonly uid: number; readonly gid: number } | undefined;
+  /** Whether root runs the server itself if `user` cannot, as when that user may not run root's Node.js. */
+  readonly mayRunAsRoot?: boolean;
+}
+
+/** Returns the path itself if it cannot be resolved. */
+export function realPathOf(directory: string): string {
+  try {
+    return realpathSync.native(directory);
+  } catch {
+    return directory;
+  }
 }
 
 /** The folder with the node's own records. Every store has it. */
-export function recordsOf(directory: string): string {
+function recordsOf(directory: string): string {
   return path.join(directory, 'records');
+}
+
+/**
+ * Whom root must start a store's server as, if the store is another user's. A server that runs as root would lock that
+ * user's application out, and leave files that it cannot read.
+ */
+export function ownerToActAs(directory: string): Directory['user'] {
+  if (process.getuid?.() !== 0) return undefined;
+  try {
+    const { uid, gid } = statSync(recordsOf(directory));
+    return uid === 0 ? undefined : { uid, gid };
+  } catch {
+    return undefined;
+  }
 }
 
 /** Throws the system's error if the directory exists, but cannot be read. */

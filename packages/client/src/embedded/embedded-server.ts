@@ -12,7 +12,7 @@ import { SocketRefused } from '../adapters/dial-trouble.ts';
 import { backgroundClock } from '../adapters/system-clock.ts';
 import { attach } from './attach.ts';
 import type { Directory } from './directory.ts';
-import { holdsStore } from './directory.ts';
+import { holdsStore, realPathOf } from './directory.ts';
 import { ask } from './endpoint.ts';
 import type { Hold } from './hold.ts';
 import { RedisAccess } from './redis-access.ts';
@@ -23,6 +23,8 @@ const RESTART_PAUSE_MS = 5000;
 export class EmbeddedServer {
   readonly #directory: Directory;
   readonly #redis: RedisAccess | undefined;
+  /** Has no links once the server is held. A deployment may remove a link, and a restart must still find the store. */
+  #realPath: string;
   #hold: Hold | undefined;
   #attaching: Promise<void> | undefined;
   #cancelRestart: (() => void) | undefined;
@@ -32,6 +34,7 @@ export class EmbeddedServer {
 
   constructor(directory: Directory, redis: boolean) {
     this.#directory = directory;
+    this.#realPath = directory.path;
     this.#redis = redis ? new RedisAccess((request) => this.#connect(request, true)) : undefined;
   }
 
@@ -82,8 +85,15 @@ export class EmbeddedServer {
     await rm(this.#directory.path, { recursive: true, force: true, maxRetries: 3 }).catch(() => undefined);
   }
 
-  #attach(): Promise<Hold> {
-    return attach(this.#directory, this.#redis !== undefined);
+  async #attach(): Promise<Hold> {
+    const directory = { ...this.#directory, path: this.#realPath };
+    const hasRedis = this.#redis !== undefined;
+    try {
+      return await attach(directory, hasRedis);
+    } catch (error) {
+      if (directory.user === undefined || directory.mayRunAsRoot !== true) throw error;
+      return attach({ ...directory, user: undefined }, hasRedis);
+    }
   }
 
   async #keep(hold: Hold): Promise<void> {
@@ -95,6 +105,7 @@ export class EmbeddedServer {
       throw error;
     }
     this.#hold = hold;
+    this.#realPath = realPathOf(this.#realPath);
     this.#warning = undefined;
     void hold.closed.then(() => this.#restart(hold.grant.clusterId));
   }
@@ -111,7 +122,7 @@ export class EmbeddedServer {
   async #attachAgain(clusterId: string): Promise<void> {
     const gone =
       'has stopped, because its data was removed or replaced; close this client, and open the directory again';
-    if (!holdsStore(this.#directory.path)) return this.#warn(gone);
+    if (!holdsStore(this.#realPath)) return this.#warn(gone);
     const hold = await this.#attach();
     if (hold.grant.clusterId !== clusterId) {
       await hold.release();

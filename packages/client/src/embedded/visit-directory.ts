@@ -2,7 +2,6 @@
  * Gives Kvorum's commands a client of a directory. Unlike `open`, this never creates a store, and never finalizes one,
  * so the application's release can still open it.
  */
-import { statSync } from 'node:fs';
 import { KvorumError } from '@kvorum/common';
 import { EMBEDDED_ADDRESS, hideTokens } from '@kvorum/common/internal';
 import { SocketRefused } from '../adapters/dial-trouble.ts';
@@ -15,7 +14,7 @@ import { NetworkClient } from '../api/network-client.ts';
 import { badRequest } from '../api/options/arguments.ts';
 import { wholeView } from '../api/view.ts';
 import type { Directory } from './directory.ts';
-import { holdsStore, recordsOf } from './directory.ts';
+import { holdsStore, ownerToActAs } from './directory.ts';
 import { embeddedClient } from './embedded-client.ts';
 import { EmbeddedServer } from './embedded-server.ts';
 
@@ -48,7 +47,7 @@ async function awaitLeaders(client: Client, signal: AbortSignal | undefined): Pr
 function existingDirectory(path: string): Directory {
   const shown = hideTokens(path);
   try {
-    if (holdsStore(path)) return { path, isTemporary: false, user: userOfServer(path) };
+    if (holdsStore(path)) return { path, isTemporary: false, user: ownerToActAs(path) };
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     throw badRequest(`${shown} cannot be read (${code}); run the command as the user who owns that directory`);
@@ -57,12 +56,6 @@ function existingDirectory(path: string): Directory {
     `${shown} holds no store, and no command creates one; name the directory that your program passes to open(), ` +
       'or a server as kvorum://HOST:PORT',
   );
-}
-
-/** A server that runs as root would lock the application out, and leave files that the application cannot read. */
-function userOfServer(path: string): Directory['user'] {
-  const { uid, gid } = statSync(recordsOf(path));
-  return process.getuid?.() === 0 && uid !== 0 ? { uid, gid } : undefined;
 }
 
 function failingWith(failure: KvorumError): OpenTransport {

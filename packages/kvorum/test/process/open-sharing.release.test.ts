@@ -1,4 +1,5 @@
 /** The life of an embedded server: who shares it, and what it survives. */
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
   cpSync,
@@ -308,6 +309,54 @@ describe.runIf(isLinux)('restarts', () => {
     await expect(client.get('city', { timeoutMs: 3000 })).rejects.toThrow(`${directory} has stopped, because its data`);
     await client.close();
     expect(existsSync(directory)).toBe(false);
+  });
+
+  test.each(['LOCK', 'RUN', 'RUN/server', 'RUN/access'])('openers carry on after %s was removed', async (name) => {
+    const { bench, directory } = setUp();
+    const first = await openIn(bench, directory, { redis: true });
+    const { redisUrl } = first;
+    await first.put('city', 'Lund');
+    const runFolder = String(readJson(directory, 'LOCK').runFolder);
+    rmSync(path.join(directory, name.replace('RUN', runFolder)), { recursive: true });
+    const second = await openIn(bench, directory, { redis: true });
+    await second.cas('city', { expected: 'Lund' }, 'Oslo');
+    expect((await first.get('city'))?.text).toBe('Oslo');
+    expect([first.redisUrl, second.redisUrl]).toEqual([redisUrl, redisUrl]);
+    expect(readFileSync(path.join(directory, 'server.log'), 'utf8')).toContain('was removed, so no new client');
+  });
+
+  test('a restart finds the store after the link to it was removed', async () => {
+    const { bench, directory } = setUp();
+    mkdirSync(directory);
+    symlinkSync(directory, bench.directory('link'));
+    const client = await openIn(bench, bench.directory('link'));
+    await client.put('city', 'Lund');
+    rmSync(bench.directory('link'));
+    process.kill(ownerOf(directory), 'SIGKILL');
+    expect((await client.get('city'))?.text).toBe('Lund');
+  });
+
+  test("the server keeps no descriptor of its starter's shell", async () => {
+    const { bench, directory } = setUp();
+    const jobLock = bench.directory('job.lock');
+    const words = ['-c', 'exec "$@" 200>"$0"', jobLock, process.execPath, OPENER, 'a/', directory];
+    const starter = spawn('bash', words);
+    const ended = once(starter, 'close');
+    await once(starter.stdout, 'data');
+    await openIn(bench, directory);
+    const isOpenIn = (pid: number | undefined) => existsSync(`/proc/${pid}/fd/200`);
+    const found = [isOpenIn(starter.pid), isOpenIn(ownerOf(directory))];
+    starter.stdin.end();
+    await ended;
+    expect(found).toEqual([true, false]);
+  });
+
+  test('an opener that cannot reach the running server says so', async () => {
+    const { bench, directory } = setUp();
+    await openIn(bench, directory);
+    const access = path.join(directory, String(readJson(directory, 'LOCK').runFolder), 'access');
+    writeFileSync(access, '');
+    await expect(open(directory)).rejects.toThrow('which open() has started, but which does not answer');
   });
 
   test('a restart that fails is repeated', async () => {

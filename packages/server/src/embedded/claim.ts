@@ -5,7 +5,7 @@
 import { readFileSync, realpathSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { KvorumError } from '@kvorum/common';
-import { directoryIdOf } from '@kvorum/common/internal';
+import { ACCESS_FILE, directoryIdOf, isRunFolderName } from '@kvorum/common/internal';
 import type { DataDirectory } from '../adapters/storage/data-directory.ts';
 import { claimIgnoredDirectory, DirectoryInUse, runningOwner } from '../adapters/storage/data-directory.ts';
 import { namesIn } from '../adapters/storage/data-parts.ts';
@@ -78,26 +78,50 @@ function unusable(directory: string, causeAndRemedy: string): KvorumError {
 function inUse(directory: string): KvorumError {
   const pid = runningOwner(directory);
   const owner = pid === undefined ? 'a process in another container' : `process ${pid}`;
-  if (isOpenedByRelease07(directory)) {
+  const lock = readLockFile(directory);
+  if ('holdPort' in lock) {
     return new KvorumError(
       'unavailable',
       `${directory} is in use by ${owner}, a server of release 0.7 that every user of the machine can reach; stop all ` +
         'programs that have opened the directory with that release, and then open it again',
     );
   }
+  const access = isRunFolderName(lock.runFolder)
+    ? errorOf(path.join(directory, lock.runFolder, ACCESS_FILE))
+    : 'ENOENT';
+  if (access === 'EACCES') {
+    return new KvorumError(
+      'unavailable',
+      `${directory} is in use by ${owner}, which runs as another user; stop it, or run this program as that user`,
+    );
+  }
+  const cause =
+    access === undefined
+      ? 'which open() has started, but which does not answer; if it is paused or its disk hangs, resume or stop it'
+      : 'which does not share it; if that is "kvorum server" or "kvorum local", stop it or open its kvorum:// URL';
   // Only Linux tells a crashed server from a later process with its pid.
   const ifReused = process.platform === 'linux' ? '' : '. If that process is no Kvorum server, delete the file LOCK';
   return new KvorumError(
     'unavailable',
-    `${directory} is in use by ${owner}, which does not share it; if that is "kvorum server" or "kvorum local", stop it ` +
-      `or open its kvorum:// URL. If the directory was copied while it was open, close the original and copy it again${ifReused}`,
+    `${directory} is in use by ${owner}, ${cause}. ` +
+      `If the directory was copied while it was open, close the original and copy it again${ifReused}`,
   );
 }
 
-function isOpenedByRelease07(directory: string): boolean {
+function readLockFile(directory: string): { readonly runFolder?: unknown } {
   try {
-    return 'holdPort' in (JSON.parse(readFileSync(path.join(directory, 'LOCK'), 'utf8')) as object);
+    return { ...(JSON.parse(readFileSync(path.join(directory, 'LOCK'), 'utf8')) as object) };
   } catch {
-    return false;
+    return {};
+  }
+}
+
+/** Returns the error code if this user cannot reach the file. */
+function errorOf(file: string): string | undefined {
+  try {
+    statSync(file);
+    return undefined;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code;
   }
 }

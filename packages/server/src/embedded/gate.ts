@@ -29,13 +29,14 @@ export class Gate {
     this.#onRequest = onRequest;
   }
 
-  /** Listens, and then tells openers where. */
-  async open(folder: Pick<RunFolder, 'path' | 'listen'>): Promise<void> {
+  /** Listens, and then tells openers where. Resolves with the files that they need. */
+  async open(folder: Pick<RunFolder, 'path' | 'listen'>): Promise<string[]> {
     const socket = folder.listen(this.#newServer(), SERVER_SOCKET);
     const hasSocket = socket !== undefined && (await isReachable(socket));
     const access: Access = { secret: this.#secret, ...(!hasSocket && { fallback: await this.#listenOutside() }) };
     const file = path.join(folder.path, ACCESS_FILE);
     writeFileSync(file, JSON.stringify(access), { mode: 0o600 });
+    return hasSocket ? [file, path.join(folder.path, SERVER_SOCKET)] : [file];
   }
 
   async #listenOutside(): Promise<NonNullable<Access['fallback']>> {

@@ -7,6 +7,7 @@
  */
 import { rmSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
+import path from 'node:path';
 import { parseArgs } from 'node:util';
 import type { ErrorCode } from '@kvorum/common';
 import { InvalidSettings, KvorumError } from '@kvorum/common';
@@ -20,7 +21,9 @@ import { ignoreSignals, signalActions } from '../signals.ts';
 import { claimForEmbedding } from './claim.ts';
 import { Gate } from './gate.ts';
 import { Holds } from './holds.ts';
+import { closeInheritedDescriptors } from './inherited-descriptors.ts';
 import { LogFile } from './log-file.ts';
+import { findLost } from './lost-files.ts';
 import { checkIsOneNode } from './one-node.ts';
 import { makeDataPrivate } from './private-files.ts';
 import { Service } from './service.ts';
@@ -31,6 +34,7 @@ const MEMORY = '256MiB';
 const NO_PERMISSION = ['EACCES', 'EPERM', 'EROFS'];
 /** A process manager may send these to all processes of an application, whose shutdown handler needs the server. */
 const APPLICATION_SIGNALS = ['SIGINT', 'SIGUSR2'] as const;
+const CHANGE_OWNER = '; give this user every file in the directory, as with "chown -R"';
 const STANDARD_OUTPUT = 1;
 const OPTIONS = { 'data-dir': { type: 'string' }, temporary: { type: 'boolean' } } as const;
 
@@ -38,6 +42,7 @@ const OPTIONS = { 'data-dir': { type: 'string' }, temporary: { type: 'boolean' }
 export async function prepareEmbedding(args: string[]): Promise<void> {
   ignoreSignals(APPLICATION_SIGNALS);
   try {
+    closeInheritedDescriptors();
     const { 'data-dir': directory, temporary = false } = parseArgs({ args, options: OPTIONS }).values;
     if (directory === undefined) throw new Error('only open() from kvorum/local starts an embedded server');
     await prepare(directory, temporary);
@@ -51,6 +56,7 @@ async function prepare(given: string, isTemporary: boolean): Promise<void> {
   let onServing: (service: Service) => void;
   const serving = new Promise<Service>((resolve) => (onServing = resolve));
   let hasStarted = false;
+  let isRestarting = false;
   // A start is not interrupted, because its storage thread could create a removed directory again.
   const stopIfReleased = (): void => {
     if (hasStarted && holds.areReleased) signalActions.stop('SIGTERM');
@@ -67,7 +73,7 @@ async function prepare(given: string, isTemporary: boolean): Promise<void> {
     if (request.type === 'hold' && !holds.add(socket)) sendLine(socket, { isEnding: true } satisfies Ending);
     else void serving.then((service) => service.serve(socket, request));
   });
-  await gate.open(directory.runFolder);
+  const filesForOpeners = [path.join(directory.path, 'LOCK'), ...(await gate.open(directory.runFolder))];
   await checkIsOneNode(directory.path);
   makeDataPrivate(directory.path);
   report({ type: 'claimed' });
@@ -82,6 +88,13 @@ async function prepare(given: string, isTemporary: boolean): Promise<void> {
   embed({
     directory,
     port,
+    onDataIntact: (logger) => {
+      const lost = hasStarted && !isRestarting ? findLost(filesForOpeners) : undefined;
+      if (lost === undefined) return;
+      isRestarting = true;
+      logger.warn(`${lost} was removed, so no new client can connect; the server stops, and a client restarts it`);
+      signalActions.stop('SIGTERM');
+    },
     onStarted: async (server) => {
       hasStarted = true;
       log.open();
@@ -103,8 +116,10 @@ function firstHold(): Socket {
 
 function reportFailure(message: string, cause: unknown): void {
   if (cause instanceof KvorumError) return report({ type: 'failed', code: cause.code, message: cause.message });
+  const remedy = (cause as NodeJS.ErrnoException | undefined)?.code === 'EACCES' ? CHANGE_OWNER : '';
   // The caller of `open` has no flags.
-  report({ type: 'failed', code: codeOf(cause), message: message.replace('another --data-dir', 'another directory') });
+  const told = message.replace('another --data-dir', 'another directory') + remedy;
+  report({ type: 'failed', code: codeOf(cause), message: told });
 }
 
 function codeOf(cause: unknown): ErrorCode {

@@ -23,13 +23,14 @@ const APPENDED_NAME = /^(?:segment|journal)-/;
 
 /**
  * Watches for the removal of the data directory. Call this once the storage is open. It calls `onGone` at most once.
- * `isErasing` tells whether the server itself is emptying the parts.
+ * `isErasing` tells whether the server itself is emptying the parts. `onIntact` is called after every other check.
  */
 export function watchDirectory(
   directory: string,
   intervalMs: number,
   onGone: (error: DirectoryUnusable) => void,
   isErasing = (): boolean => false,
+  onIntact = (): void => undefined,
 ): void {
   const parts = DATA_PARTS.map((name) => path.join(directory, name));
   const inodes = parts.map((part) => statSync(part, { bigint: true }).ino);
@@ -45,6 +46,7 @@ export function watchDirectory(
         ),
       );
     }
+    onIntact();
     timer.refresh();
   };
   const timer = setTimeout(() => void check(), intervalMs).unref();
