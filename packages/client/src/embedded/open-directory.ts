@@ -3,6 +3,7 @@ import { KeepAlive } from '../adapters/keep-alive.ts';
 import { callError } from '../api/calls/call-error.ts';
 import type { Client, ConnectOptions } from '../api/client.ts';
 import type { Directory } from './directory.ts';
+import { ownerToActAs } from './directory.ts';
 import { embeddedClient } from './embedded-client.ts';
 import { EmbeddedServer } from './embedded-server.ts';
 
@@ -11,7 +12,7 @@ const FINALIZE_TIMEOUT_MS = 30_000;
 
 /** With `redis`, the client has the property `redisUrl`. */
 export async function openDirectory(directory: Directory, redis: boolean, options: ConnectOptions): Promise<Client> {
-  const server = new EmbeddedServer(directory, redis);
+  const server = new EmbeddedServer({ ...directory, user: ownerToActAs(directory.path), mayRunAsRoot: true }, redis);
   const { signal } = options;
   let client: Client | undefined;
   try {
@@ -23,5 +24,6 @@ export async function openDirectory(directory: Directory, redis: boolean, option
     await client?.close();
     throw callError(error, 'open');
   }
-  return redis ? Object.defineProperty(client, 'redisUrl', { get: () => server.redisUrl, enumerable: true }) : client;
+  // The property is not enumerable, so that a log of the client does not show the password.
+  return redis ? Object.defineProperty(client, 'redisUrl', { get: () => server.redisUrl }) : client;
 }

@@ -15,6 +15,8 @@ import { findServerProgram } from './server-program.ts';
 
 /** The variables that configure the application, its Node.js and its tools. Windows ignores the case of names. */
 const APPLICATION_VARIABLE = /^(?:KVORUM_|NODE_|UV_|WATCH_REPORT_DEPENDENCIES$)/i;
+/** The variables of a server that runs as another user. That user can read them, and root's may hold secrets. */
+const SYSTEM_VARIABLES = ['PATH', 'LD_LIBRARY_PATH', 'TZ'];
 const LAST_OUTPUT_LENGTH = 1000;
 const SHELL = '/bin/sh';
 const NODE_LAUNCHER = `
@@ -35,7 +37,9 @@ export class ServerLaunch {
   constructor({ path: directory, isTemporary, user }: Directory) {
     const flags = ['--data-dir', directory, ...(isTemporary ? ['--temporary'] : [])];
     const [program = '', ...args] = [...launcher(), process.execPath, findServerProgram(), 'embedded', ...flags];
-    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !APPLICATION_VARIABLE.test(name)));
+    const isPassed = (name: string): boolean =>
+      user === undefined ? !APPLICATION_VARIABLE.test(name) : SYSTEM_VARIABLES.includes(name);
+    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => isPassed(name)));
     // The application's working directory may be removed while the server runs.
     const cwd = path.parse(process.execPath).root;
     const options = { cwd, env, detached: true, windowsHide: true, ...user };

@@ -1,10 +1,10 @@
 /** What a second Unix user gets from an opened directory. Only the sockets of the test's own server are contacted. */
 import { execFile } from 'node:child_process';
-import { chmodSync, mkdirSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { chmodSync, lchownSync, mkdirSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { HOST, isLinux } from '@kvorum/test-support/servers/platform';
 import { openIn, ownerOf } from './support/openers.ts';
@@ -55,6 +55,7 @@ test('another user reaches neither the server, nor its Redis port, nor its files
   const db = await openIn(bench, directory, { redis: true });
   const url = new URL(db.redisUrl as string);
   expect(url.password, 'a password that was readable').not.toBe(new URL(earlier.redisUrl as string).password);
+  expect(JSON.stringify(db)).not.toContain(url.password);
   expect(tcpPortsOf(ownerOf(directory))).toEqual([Number(url.port)]);
 
   const files = entries().flatMap(({ entry, file }) => (entry.isFile() ? file : []));
@@ -70,4 +71,29 @@ test('another user reaches neither the server, nor its Redis port, nor its files
   const own = new Redis(url.href);
   bench.atEnd(() => own.disconnect());
   expect(await own.mget('secret', 'planted')).toEqual(['swordfish', null]);
+  expect(await own.call('sentinel', 'get-master-addr-by-name', 'kvorum')).toEqual([HOST, url.port]);
+});
+
+test("root's open leaves another user's store to that user", { tags: 'release' }, async ({ skip }) => {
+  skip(!isLinux || process.getuid?.() !== 0, 'only root on Linux can act as a second user');
+  const bench = testBench();
+  const directory = bench.directory('data');
+  await (await openIn(bench, directory)).close();
+  const files = () =>
+    ['.', ...readdirSync(directory, { recursive: true, encoding: 'utf8' })].map((name) => path.join(directory, name));
+  chmodSync(bench.directory('.'), 0o755);
+  for (const file of files()) lchownSync(file, NOBODY.uid, NOBODY.gid);
+
+  vi.stubEnv('ROOT_SECRET', 'swordfish');
+  bench.atEnd(() => void vi.unstubAllEnvs());
+  const db = await openIn(bench, directory, { redis: true });
+  await db.put('city', 'Lund');
+  const variables = await promisify(execFile)('cat', [`/proc/${ownerOf(directory)}/environ`], { ...NOBODY, cwd: '/' });
+  expect(variables.stdout).not.toContain('swordfish');
+  await db.close();
+  expect(files().filter((file) => statSync(file).uid !== NOBODY.uid)).toEqual([]);
+
+  // The owner can no longer reach the directory, but root still opens it.
+  chmodSync(bench.directory('.'), 0o700);
+  expect((await (await openIn(bench, directory)).get('city'))?.text).toBe('Lund');
 });
