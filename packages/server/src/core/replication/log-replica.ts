@@ -41,6 +41,7 @@ import type { ReplicaEvent, ReplicaInput, ReplicaSeat } from './replication-prot
 import type { DowntimeCredit } from './ticks/downtime-credit.ts';
 import type { TickNeed } from './ticks/ticker.ts';
 import { TickSchedule } from './ticks/tick-schedule.ts';
+import { UpgradeDowntime } from './ticks/upgrade-downtime.ts';
 
 /** The usual reason for an unknown outcome. */
 const LEADER_CHANGED = 'the leader changed';
@@ -62,6 +63,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   readonly #writeOf: OpenedLog<T>['writeOf'];
   readonly #state: GroupState;
   readonly #time: TickSchedule<T>;
+  readonly #upgradeDowntime: UpgradeDowntime<T>;
   readonly deferral: Deferral<T>;
   readonly #rounds: RedundantRounds;
   readonly #proposals: Proposals;
@@ -101,7 +103,9 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const { log, stamp, writeOf } = openLog(protocol, seat, this.#state);
     this.#log = log;
     this.#writeOf = writeOf;
-    this.#time = new TickSchedule(seat, this.#log, this.#state, stamp);
+    this.#upgradeDowntime = new UpgradeDowntime(seat, log, this.#state);
+    const suspendedMs = (): number => seat.suspendedMs() + this.#upgradeDowntime.countedMs;
+    this.#time = new TickSchedule(extended(seat, { suspendedMs }), this.#log, this.#state, stamp);
     this.credit = this.#time.credit;
     this.#proposals = new Proposals(settings.limits, metrics, this.#arena, this.#time.expiryPacer);
     this.deferral = new Deferral(this.#log, this.#codec, () => this.#hasWaiters() || this.#time.hasImminentDeadline);
@@ -244,6 +248,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const effects = checkedStep(this.#log, this.#inputs, this.#state);
     this.#inputs = [];
     this.#time.onEffects(effects, nowMs);
+    this.#upgradeDowntime.onEffects(effects);
     this.#onProposalOutcomes(effects);
     for (const event of effects.events) this.#onEvent(event);
     this.#onReadOutcomes(effects);
