@@ -69,8 +69,13 @@ export interface WsDialerOptions {
   readonly name?: string;
   /** Keeps the process alive in place of the connections. @internal */
   readonly keepAlive?: KeepAlive | undefined;
-  /** Opens the socket of every connection, whatever its address. Rejects with `SocketRefused`. @internal */
-  readonly openSocket?: (() => Promise<Socket>) | undefined;
+  /**
+   * Opens the `net.Socket` of every connection, whatever its address. Rejects with `SocketRefused`. The declared type
+   * is wider, because the published declarations must compile without the types of Node.js.
+   *
+   * @internal
+   */
+  readonly openSocket?: (() => Promise<object>) | undefined;
   /** Called for each connection, which then uses TLS. Default: plaintext. */
   readonly credentials?: (() => DialCredentials) | undefined;
 }
@@ -236,8 +241,8 @@ function socketOptions({ localPort, closeTimeoutMs, keepAlive, openSocket }: WsD
 }
 
 /** Node.js also takes a socket through a callback, although the types of ws do not say so. */
-function connectingWith(openSocket: () => Promise<Socket>): typeof createConnection {
-  const connect = (_options: unknown, done: (error: Error | null, socket?: Socket) => void): void => {
+function connectingWith(openSocket: () => Promise<object>): typeof createConnection {
+  const connect = (_options: unknown, done: (error: Error | null, socket?: object) => void): void => {
     openSocket().then((socket) => done(null, socket), done);
   };
   return connect as unknown as typeof createConnection;

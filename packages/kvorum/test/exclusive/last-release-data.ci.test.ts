@@ -33,7 +33,7 @@ async function keysOf(entries): Promise<string[]> {
     .toArray();
 }
 
-/** Of 40 users, every tenth was deleted, the next changed its address and team, and the one after that has no address. */
+/** Of 40 users, every tenth was deleted, the next has a new address and team, and the one after has no address. */
 async function expectUsers(db: Namespace, prefix: string): Promise<void> {
   const users = db.bucket('users', {
     indexes: {
