@@ -1,6 +1,7 @@
 /**
  * Closes the descriptors that the server has inherited by accident. Node.js passes the higher ones of its own parent on
- * to every child, such as that of a shell's `200>job.lock`. The server may outlive its starter, and would keep that lock.
+ * to every child, such as that of a shell's `200>job.lock`. The server may outlive its starter, and would keep
+ * that lock.
  */
 import { closeSync, readdirSync, readFileSync } from 'node:fs';
 import { FIRST_HOLD_DESCRIPTOR } from '@kvorum/common/internal';
