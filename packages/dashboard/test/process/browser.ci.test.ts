@@ -181,6 +181,16 @@ describePage('the dashboard', () => {
     await expectAccessible();
   });
 
+  it('marks a large Redis value, and offers no edit of its link', async () => {
+    await client.put('large', Buffer.from('\xff\0kvorum:a{0123456789abcdef}redis-2:list', 'latin1'));
+    await shows('.keys tbody', 'a large Redis value, which only the Redis port can read');
+    await press('large');
+    await shows('dialog', 'The key holds a large Redis value');
+    expect(await texts('dialog textarea')).toEqual([]);
+    await page.keyboard.press('Escape');
+    await client.delete('large');
+  });
+
   it('writes nothing after a conflict until the user has seen the other value', async () => {
     await press('shop/total');
     await fill('dialog textarea', 'mine');
