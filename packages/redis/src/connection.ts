@@ -12,6 +12,7 @@ import type { Step } from './commands/request.ts';
 import { isRequest } from './commands/request.ts';
 import type { Replies } from './execution/failures.ts';
 import { isRetryable } from './execution/failures.ts';
+import { Inbox } from './inbox.ts';
 import { InputSlot } from './input-slot.ts';
 import {
   ANONYMOUS_REQUEST_BYTES_MAX,
@@ -23,10 +24,9 @@ import {
   STALL_MS_MAX,
 } from './limits.ts';
 import { Outbox } from './outbox.ts';
+import { DEPTH_MAX } from './pipeline-depths.ts';
 import type { Recipient } from './reply-room.ts';
 import { ReplyError } from './resp/reply.ts';
-import type { Received } from './resp/request-parser.ts';
-import { bytesOf, RequestParser } from './resp/request-parser.ts';
 import { SMALL_BACKLOG_BYTES } from './services/pubsub/message-hub.ts';
 import type { RunningJob } from './services/orphaned-jobs.ts';
 import { joinableCommands } from './session/joinable-commands.ts';
@@ -34,7 +34,6 @@ import type { Session, Task } from './session/session.ts';
 import type { Outlet } from './session/subscriptions.ts';
 import type { Holder } from './shared.ts';
 
-const STEPS_MAX = 512;
 /** The input below which a connection is never paused for the sake of others. */
 const SMALL_INPUT_BYTES = 16 * 1024;
 
@@ -44,15 +43,13 @@ export class Connection implements Holder, Outlet, Recipient {
   readonly #outbox: Outbox;
   readonly #slot: InputSlot;
   readonly #closed: Promise<unknown>;
-  readonly #parser: RequestParser;
+  readonly #inbox: Inbox;
   #receivedBytes = 0;
-  #inbox: Received[] = [];
-  #inboxBytes = 0;
   #steps: Step[] = [];
   #stepBytes = 0;
   #task: Task | undefined;
   /** The most steps in a job. It shrinks when the executor has split one. */
-  #window = STEPS_MAX;
+  #window = DEPTH_MAX;
   #isWorking = false;
   /** Further input is ignored, and the connection ends after the last reply. */
   #isEnding = false;
@@ -64,10 +61,7 @@ export class Connection implements Holder, Outlet, Recipient {
     this.#session = session;
     session.outlet = this;
     this.#outbox = new Outbox(socket);
-    this.#parser = new RequestParser(
-      (received) => this.#receive(received),
-      session.shared.large.limits.requestBytesMax,
-    );
+    this.#inbox = new Inbox(session.shared.large.limits.requestBytesMax);
     const gates = {
       crowded: session.shared.inputGate,
       long: session.shared.longInputGate,
@@ -180,52 +174,51 @@ export class Connection implements Holder, Outlet, Recipient {
     this.account?.onTraffic(chunk.length);
     this.#receivedBytes += chunk.length;
     if (this.#isEnding) return;
-    try {
-      this.#parser.push(chunk);
-    } catch (cause) {
-      if (!(cause instanceof ReplyError)) throw cause;
-      this.#refuse(cause);
-    }
+    this.#inbox.add(chunk);
     this.#advance();
   }
 
-  #receive(received: Received): void {
-    this.#inbox.push(received);
-    this.#inboxBytes += bytesOf(received);
+  #parse(): void {
+    const { depths } = this.#session.shared;
+    const error = this.#inbox.parse(depths.allowedFor(this) - this.#steps.length);
+    if (error !== undefined) this.#refuse(error);
+    depths.record(this, this.#inbox.commands.length + this.#steps.length);
   }
 
   #refuse(error: ReplyError): void {
     this.#session.shared.metrics.onEvicted('protocol');
-    this.#receive(error);
+    this.#inbox.refuse(error);
     this.#isEnding = true;
   }
 
   #dropCommands(): void {
-    [this.#inbox, this.#steps, this.#task] = [[], [], undefined];
-    [this.#inboxBytes, this.#stepBytes, this.#isEnding] = [0, 0, true];
+    this.#inbox.clear();
+    [this.#steps, this.#task] = [[], undefined];
+    [this.#stepBytes, this.#isEnding] = [0, true];
   }
 
   /** Called after every event. */
   #advance(): void {
     const [socket, session] = [this.#socket, this.#session];
     if (socket.destroyed) return this.destroy();
-    const isIdle = !this.#isWorking && this.#inbox.length + this.#steps.length === 0 && this.#task === undefined;
+    this.#parse();
+    const hasCommands = this.#inbox.commands.length + this.#steps.length > 0 || this.#task !== undefined;
+    const isIdle = !this.#isWorking && !hasCommands;
     if (
       isIdle &&
       !this.#isEnding &&
       !session.isAuthenticated &&
-      this.#parser.bufferedBytes > ANONYMOUS_REQUEST_BYTES_MAX
+      this.#inbox.parser.bufferedBytes > ANONYMOUS_REQUEST_BYTES_MAX
     ) {
       this.#refuse(new ReplyError('ERR Protocol error: unauthenticated request is too large'));
       return this.#advance();
     }
-    // Some clients send a whole pipeline before they read.
-    const isBlocked = this.#outbox.bytes >= session.shared.limits.redisResultBytesMax;
+    const isBlocked = this.#isBlockedByReplies(hasCommands);
     if (!isIdle && !this.#isWorking && !isBlocked) this.#work();
     const hasEnded = isIdle && this.#isEnding;
     // Input is still read then, because closing a socket with unread bytes can discard the replies.
     if (hasEnded && this.#outbox.bytes === 0 && socket.writable) socket.end();
-    const isFull = session.isAuthenticated ? this.#inboxBytes >= INPUT_BYTES_MAX : !isIdle;
+    const isFull = session.isAuthenticated ? this.#inbox.bytes >= INPUT_BYTES_MAX : !isIdle;
     if ((this.#isSlowed(this.#inputBytes() + session.multi.heldBytes, isIdle) || isFull) && !this.#isEnding)
       socket.pause();
     else if (socket.isPaused()) socket.resume();
@@ -233,8 +226,19 @@ export class Connection implements Holder, Outlet, Recipient {
     this.#account();
   }
 
+  /**
+   * Whether the client must read before its commands go on. Some clients send a whole pipeline before they read, so one
+   * whose input may be paused gets as many replies as a connection can hold.
+   */
+  #isBlockedByReplies(hasCommands: boolean): boolean {
+    const { limits, replyRoom } = this.#session.shared;
+    if (this.#outbox.bytes >= limits.redisResultBytesMax) return true;
+    const canWait = hasCommands && this.#socket.writableNeedDrain && this.#inputBytes() <= SMALL_INPUT_BYTES;
+    return canWait && replyRoom.mustReadFirst(this);
+  }
+
   #inputBytes(): number {
-    return this.#parser.bufferedBytes + this.#inboxBytes + this.#stepBytes;
+    return this.#inbox.parser.bufferedBytes + this.#inbox.bytes + this.#stepBytes;
   }
 
   #account(): void {
@@ -270,7 +274,7 @@ export class Connection implements Holder, Outlet, Recipient {
   #slotBySize(inputBytes: number): 'long' | 'large' | undefined {
     if (inputBytes <= SMALL_INPUT_BYTES || !this.#session.isAuthenticated) return undefined;
     if (this.#slot.has('large')) return inputBytes > REQUEST_BYTES_MAX ? 'large' : undefined;
-    const { bufferedBytes, awaitedBytes } = this.#parser;
+    const { bufferedBytes, awaitedBytes } = this.#inbox.parser;
     const unfinishedBytes = bufferedBytes + this.#session.multi.heldBytes;
     const isLong = (awaitedBytes > 0 || this.#slot.has('long')) && inputBytes + awaitedBytes > REQUEST_BYTES_MAX;
     if (isLong && this.#session.shared.hasLongSlots && unfinishedBytes + awaitedBytes <= PLAIN_BYTES_MIN) return 'long';
@@ -307,7 +311,7 @@ export class Connection implements Holder, Outlet, Recipient {
       if (this.#session.closesOnFailure && replies.failure !== undefined)
         return this.#onReplies(lastReplies(job, replies), true);
       const isSplit = replies.length < job.length;
-      this.#window = isSplit ? replies.length : Math.min(2 * this.#window, STEPS_MAX);
+      this.#window = isSplit ? replies.length : Math.min(2 * this.#window, DEPTH_MAX);
       for (const step of this.#steps.splice(0, replies.length)) this.#stepBytes -= isRequest(step) ? step.bytes : 0;
       // A MULTI keeps the slot until its EXEC.
       if (job.some(isRequest)) this.#slot.end('crowded');
@@ -319,26 +323,22 @@ export class Connection implements Holder, Outlet, Recipient {
 
   #acceptCommands(): void {
     let taken = 0;
-    for (const received of this.#inbox) {
-      if (this.#task !== undefined || this.#steps.length >= STEPS_MAX || this.#stepBytes >= BATCH_BYTES_MAX) break;
+    for (const received of this.#inbox.commands) {
+      if (this.#task !== undefined || this.#stepBytes >= BATCH_BYTES_MAX) break;
       this.#task = this.#session.prepare(received);
       if (this.#task !== undefined) break;
       taken += 1;
-      this.#inboxBytes -= bytesOf(received);
       const next = this.#session.accept(received);
       if (typeof next === 'function') {
-        const joined = joinableCommands(this.#inbox, taken - 1);
+        const joined = joinableCommands(this.#inbox.commands, taken - 1);
         this.#task = joined === undefined ? next : this.#session.join(next, joined);
-        for (const words of joined?.slice(1) ?? []) {
-          taken += 1;
-          this.#inboxBytes -= bytesOf(words);
-        }
+        if (joined !== undefined) taken += joined.length - 1;
       } else {
         this.#steps.push(next);
         this.#stepBytes += isRequest(next) ? next.bytes : 0;
       }
     }
-    this.#inbox.splice(0, taken);
+    this.#inbox.remove(taken);
   }
 
   #nextJob(): Step[] {

@@ -5,6 +5,7 @@
  * 1. While little is unread, there is room for a reply of any size.
  * 2. While a request waits for room, no other large one passes it.
  * 3. While a request waits for room, a connection that has not read for `congestedStallMsMax` is closed.
+ * 4. While others have more than a little unread, a connection reads its own replies before it gets more.
  *
  * State: each connection's unread replies, the replies on their way to a connection, and the waiting requests.
  * Invariant: there is a timer only while a request waits.
@@ -26,7 +27,7 @@ interface Waiter {
 
 /** The fraction of `redisBufferedBytesMax` for replies. The rest is for commands. */
 const REPLY_SHARE = 3 / 4;
-/** The fraction of the room that counts as little (rule 1). */
+/** The fraction of the room that counts as little (rules 1 and 4). */
 const LITTLE_SHARE = 1 / 8;
 
 export class ReplyRoom {
@@ -47,10 +48,13 @@ export class ReplyRoom {
   }
 
   fits(bytes: number): boolean {
-    // The limit falls while memory is short.
-    const bytesMax = REPLY_SHARE * this.#settings.limits.redisBufferedBytesMax;
     const usedBytes = this.#unreadBytes + this.#expectedBytes;
-    return usedBytes <= LITTLE_SHARE * bytesMax || usedBytes + bytes <= bytesMax;
+    return usedBytes <= LITTLE_SHARE * this.#bytesMax || usedBytes + bytes <= this.#bytesMax;
+  }
+
+  /** Whether rule 4 holds back the connection's commands. */
+  mustReadFirst(recipient: Recipient): boolean {
+    return this.#unreadBytes - (this.#unread.get(recipient) ?? 0) > LITTLE_SHARE * this.#bytesMax;
   }
 
   /** Counts a reply that is being built. Its connection counts it from the next turn on. */
@@ -80,6 +84,11 @@ export class ReplyRoom {
       this.#check();
     });
     if (!hasRoom) throw new KvorumError('busy', 'other connections to this node have not read their replies yet');
+  }
+
+  /** The limit falls while memory is short. */
+  get #bytesMax(): number {
+    return REPLY_SHARE * this.#settings.limits.redisBufferedBytesMax;
   }
 
   #wake(): void {

@@ -21,6 +21,7 @@ import { Residents } from './execution/transaction/residents.ts';
 import type { CommandAnswerer } from './execution/transaction/store.ts';
 import { Store } from './execution/transaction/store.ts';
 import { largeLimits, ordinaryLimits, PLAIN_BYTES_MIN, REQUEST_BYTES_MAX } from './limits.ts';
+import { PipelineDepths } from './pipeline-depths.ts';
 import { RedisMetrics } from './redis-metrics.ts';
 import { ReplyRoom } from './reply-room.ts';
 import type { RunningJob } from './services/orphaned-jobs.ts';
@@ -93,6 +94,7 @@ export class Shared {
   readonly hasLongSlots: boolean;
   readonly large: LargeRequests;
   readonly replyRoom: ReplyRoom;
+  readonly depths: PipelineDepths;
   readonly #pool: ClientPool;
   readonly #runners: Runners;
   readonly #executors = new WeakMap<Client, Executor>();
@@ -116,6 +118,7 @@ export class Shared {
     const { redisResultBytesMax } = settings.limits;
     this.services = new Services(node, settings, onError, sentinelName);
     this.replyRoom = new ReplyRoom(settings);
+    this.depths = new PipelineDepths(redisResultBytesMax);
     this.#budget = new ReadBudget(redisResultBytesMax, this.replyRoom);
     this.#residents = new Residents(redisResultBytesMax);
     this.inputGate = new Gate(Math.max(1, Math.floor(this.crowdedBytes / REQUEST_BYTES_MAX)), 'large commands');
@@ -181,6 +184,7 @@ export class Shared {
   remove(holder: Holder): void {
     this.#bufferedBytes -= this.connections.get(holder) ?? 0;
     this.connections.delete(holder);
+    this.depths.remove(holder);
     this.metrics.connections.set(this.connections.size);
   }
 

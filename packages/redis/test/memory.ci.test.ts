@@ -83,6 +83,15 @@ it('releases a delivered reply while the rest of its split batch still runs', as
   expect(await third).toEqual(['third', '']);
 });
 
-it('has fewer reads in flight with a smaller budget', () => {
-  expect([4, 32].map((mib) => new ReadBudget(mib * MIB).readsAtOnce)).toEqual([64, 512]);
+it('has fewer reads in flight with a smaller budget, and beside many other transactions', () => {
+  const keys = Array.from({ length: 1000 }, String);
+  const firstRounds = (mib: number, transactions: number): number[] => {
+    const budget = new ReadBudget(mib * MIB);
+    const sizes: number[] = [];
+    for (let count = 0; count < transactions; count += 1)
+      void budget.readInRounds(keys, (round) => new Promise(() => sizes.push(round.length)));
+    return sizes;
+  };
+  expect([firstRounds(4, 1), firstRounds(32, 1)]).toEqual([[64], [512]]);
+  expect(firstRounds(4, 18).slice(-3)).toEqual([64, 2, 2]);
 });

@@ -47,3 +47,34 @@ it("runs a new token's read before the queued reads of a token that was already 
   await Promise.all([...'aaaaab'].map(large));
   expect(order).toBe('aabaaa');
 });
+
+it('queues small reads too once they hold the budget twice, but no tiny one', async () => {
+  const budget = new ReadBudget(READ_BYTES_MAX);
+  let started = 0;
+  const holding = (bytes: number) =>
+    budget.run(SHOP, Infinity, async (hold) => {
+      hold(bytes);
+      started += 1;
+      await turn();
+    });
+  const reads = [...Array.from({ length: 100 }, () => holding(READ_BYTES_MAX / 16)), holding(1000)];
+  expect(started).toBe(32 + 1);
+  await Promise.all(reads);
+});
+
+it('ends the wait of a read whose connection has closed', async () => {
+  const budget = new ReadBudget(READ_BYTES_MAX);
+  const closing = new AbortController();
+  let finish = (): void => undefined;
+  const finished = new Promise<void>((resolve) => (finish = resolve));
+  const work = async (hold: (bytes: number) => void) => {
+    hold(READ_BYTES_MAX);
+    await finished;
+  };
+  const [first, second, queued] = [1, 2, 3].map(() => budget.run(SHOP, Infinity, work, closing.signal));
+  await turn();
+  closing.abort();
+  await expect(queued).rejects.toMatchObject({ code: 'busy', outcome: 'not-applied' });
+  finish();
+  await Promise.all([first, second]);
+});

@@ -1,12 +1,15 @@
 /** Large replies wait for room in the gateway's buffers. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { settingsWith } from '@kvorum/common';
+import { KvorumError, settingsWith } from '@kvorum/common';
 import { unlistedAccount } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { frame } from '@kvorum/test-support/redis/resp-client';
+import { runBatch } from '../src/execution/run-batch.ts';
+import { createPageCache } from '../src/execution/threads/page-cache.ts';
 import { ReadBudget } from '../src/execution/transaction/read-budget.ts';
+import { ordinaryLimits } from '../src/limits.ts';
 import { Outbox } from '../src/outbox.ts';
 import { ReplyRoom } from '../src/reply-room.ts';
 
@@ -56,6 +59,24 @@ it('closes a client that reads nothing, but only when a reply needs its room', a
   expect(client.evict).not.toHaveBeenCalled();
   await reply(2 * MIB);
   expect(client.evict).toHaveBeenCalledWith('stalled');
+});
+
+it('holds back a client with unread replies only while others have some too', () => {
+  const { room, client } = crowdedRoom();
+  expect(room.mustReadFirst(client)).toBe(false);
+  room.record({ ...client }, MIB);
+  expect(room.mustReadFirst(client)).toBe(true);
+});
+
+it('stops building the replies of a batch as soon as they find no room', () => {
+  const busy = new KvorumError('busy', 'no room');
+  const batch = { ...ordinaryLimits(4 * MIB), steps: Array.from({ length: 10 }, () => '+OK\r\n'), reads: new Map() };
+  const holdReplies = vi.fn((bytes: number) => {
+    if (bytes > 10) throw busy;
+  });
+  const runner = { pageCache: createPageCache(MIB), hasTime: () => true, holdReplies };
+  expect(() => runBatch(batch as never, runner)).toThrow(busy);
+  expect(holdReplies.mock.calls).toEqual([[5], [10], [15]]);
 });
 
 it('refuses a reply that finds no room by its deadline', async () => {

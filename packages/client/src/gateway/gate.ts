@@ -45,27 +45,35 @@ export class Gate {
     return this.#waiting.size > 0;
   }
 
-  /** Runs `work` in a slot. Rejects with `busy` if it gets none within `waitMs`. */
+  /** Runs `work` in a slot. Rejects with `busy` if it gets none within `waitMs`, or `signal` aborts first. */
   async run<Result>(
     account: Pick<ClientAccount, 'holder' | 'onRefused'>,
     waitMs: number,
     work: () => Result | Promise<Result>,
+    signal?: AbortSignal,
   ): Promise<Result> {
     let slot: Slot | undefined;
     let timer: NodeJS.Timeout | undefined;
+    let refuse = (): void => undefined;
+    const endWait = (): void => {
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', refuse);
+    };
     try {
       await new Promise<void>((resolve, reject) => {
-        const refuse = (): void => {
+        refuse = (): void => {
           account.onRefused('bytes');
           reject(new KvorumError('busy', `this node is serving too many ${this.#subject}; retry later`));
         };
-        if (waitMs <= 0) return refuse();
+        if (waitMs <= 0 || signal?.aborted === true) return refuse();
+        signal?.addEventListener('abort', refuse);
         slot = this.enter(account.holder, resolve);
         if (slot.startMs === undefined && waitMs < Infinity) timer = setTimeout(refuse, waitMs);
       });
-      clearTimeout(timer);
+      endWait();
       return await work();
     } finally {
+      endWait();
       if (slot !== undefined) this.leave(slot);
     }
   }

@@ -56,6 +56,8 @@ export interface Runner {
   hasTime(index: number): boolean;
   /** Blocks until `needs` have been added to the batch's reads. Returns false to end the batch. */
   read?(needs: readonly string[]): boolean;
+  /** Called after each step, with the size of the replies so far. A retryable error that it throws ends the run. */
+  holdReplies?(bytes: number): void;
   evaluate?(draft: Draft, script: Script, args: Arguments): Reply;
 }
 
@@ -105,6 +107,7 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
     if (reply === undefined) return false;
     replyBytes += reply.length;
     checkResultBytes(replyBytes, replyBytesMax);
+    runner.holdReplies?.(replyBytes);
     replies[index] = reply;
     return true;
   };
@@ -131,6 +134,7 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
       hasReportedOverdue,
     };
   } catch (error) {
+    if (error instanceof KvorumError && error.retryable) throw error;
     if (unread.size > 0) return { type: 'unread', needs: [...unread] };
     if (error === TOO_SLOW) return { type: 'out-of-time' };
     if (!(error instanceof KvorumError)) throw error;

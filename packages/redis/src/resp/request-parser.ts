@@ -62,18 +62,25 @@ export class RequestParser {
     return isLong ? Math.max(0, this.#bulkBytes - this.#kept.length) : 0;
   }
 
-  /** Throws a `ReplyError` for malformed input, after which the connection must be closed. */
-  push(chunk: Buffer): void {
+  /**
+   * Parses the chunk until `hasEnough` holds, and returns the rest, which must be pushed next. Throws a `ReplyError`
+   * for malformed input, after which the connection must be closed.
+   */
+  push(chunk: Buffer, hasEnough = (): boolean => false): Buffer {
     const input = this.#keptBytes === 0 ? chunk : this.#keep(chunk);
     let at = 0;
-    while (at < input.length) {
+    while (at < input.length && !hasEnough()) {
       const next = this.#parse(input, at);
       if (next === INCOMPLETE) break;
       at = next;
     }
-    if (at === 0 && input !== chunk) return;
+    if (at === 0 && input !== chunk) return NO_BYTES;
     [this.#kept, this.#keptBytes] = [NO_BYTES, 0];
-    if (at < input.length) this.#keep(input.subarray(at));
+    if (at === input.length) return NO_BYTES;
+    // The kept bytes were an incomplete line or word, so the rest lies within the chunk.
+    if (hasEnough()) return chunk.subarray(at - input.length);
+    this.#keep(input.subarray(at));
+    return NO_BYTES;
   }
 
   #keep(bytes: Buffer): Buffer {

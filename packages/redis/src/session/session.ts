@@ -71,6 +71,7 @@ export class Session implements SessionContext {
    * shutting down.
    */
   closesOnFailure = false;
+  readonly #closing = new AbortController();
   readonly #blocking: Blocking;
   readonly #scripts: SessionScripts;
   #name = '';
@@ -182,6 +183,7 @@ export class Session implements SessionContext {
 
   onSocketClosed(): void {
     this.isClosed = true;
+    this.#closing.abort();
     this.outageWait.onClientLeft();
     this.interrupt();
   }
@@ -223,10 +225,9 @@ export class Session implements SessionContext {
       this.account?.onRefused('bytes');
       return failureReplies(steps, ABANDONED);
     }
-    if (!hasCommand(steps, (name) => name === 'keys')) return executor.execute(steps, extend);
-    return this.list('keys', () => executor.execute(steps, extend)).catch((cause: unknown) =>
-      failureReplies(steps, cause),
-    );
+    const execute = (): Promise<Replies> => executor.execute(steps, extend, this.#closing.signal);
+    if (!hasCommand(steps, (name) => name === 'keys')) return execute();
+    return this.list('keys', execute).catch((cause: unknown) => failureReplies(steps, cause));
   }
 
   /** Runs a command that reads many keys, in a slot of its gate. Rejects with `busy` if it gets none in time. */

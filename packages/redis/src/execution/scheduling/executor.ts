@@ -32,6 +32,8 @@ export interface ExecutorHost extends TransactionHost {
 interface Job extends Queued {
   readonly steps: readonly Step[];
   readonly extend: (() => void) | undefined;
+  /** Aborts when the connection closes. Only a job that writes nothing has it, and such a job joins no batch. */
+  readonly closed: AbortSignal | undefined;
   readonly answer: (replies: string[]) => void;
 }
 
@@ -54,15 +56,16 @@ export class Executor {
 
   /**
    * Executes a prefix of the steps, at least one, and resolves with their encoded replies. The remaining steps have had
-   * no effect. While the job waits for a reservation, `extend` is called, and may append to `steps`.
+   * no effect. While the job waits for a reservation, `extend` is called, and may append to `steps`. Steps that
+   * write nothing stop waiting for memory when `closed` aborts.
    */
-  execute(steps: readonly Step[], extend?: () => void): Promise<string[]> {
+  execute(steps: readonly Step[], extend?: () => void, closed?: AbortSignal): Promise<string[]> {
     const [first] = steps as readonly [Step];
-    if (steps.length > 1 || !isRequest(first) || this.#mustQueue(first)) return this.#submit(steps, extend);
+    if (steps.length > 1 || !isRequest(first) || this.#mustQueue(first)) return this.#submit(steps, extend, closed);
     const onReply = (reply: Reply | undefined): Promise<string[]> | string[] =>
-      reply === undefined ? this.#submit(steps, extend) : [encodeReply(reply, first.protocol)];
+      reply === undefined ? this.#submit(steps, extend, closed) : [encodeReply(reply, first.protocol)];
     const nativeCall = callNatively(this.host, first);
-    if (nativeCall === undefined) return this.#submit(steps, extend);
+    if (nativeCall === undefined) return this.#submit(steps, extend, closed);
     return nativeCall.then(onReply, (cause: unknown) => this.#failureReplies(steps, cause));
   }
 
@@ -75,9 +78,10 @@ export class Executor {
     return writes && keys.length === 1 && this.#queues.isTaken(keys[0] as string);
   }
 
-  #submit(steps: readonly Step[], extend: Job['extend']): Promise<string[]> {
+  #submit(steps: readonly Step[], extend: Job['extend'], closed: Job['closed']): Promise<string[]> {
     const requests = steps.filter(isRequest);
     const keys = this.#keysToQueueAt(requests);
+    const writes = requests.some((request) => request.writes);
     const bytes = requests.reduce((sum, request) => sum + request.bytes, 0);
     return new Promise((resolve) => {
       const answer = (replies: string[]): void => {
@@ -86,7 +90,8 @@ export class Executor {
         // promise.
         resolve = () => undefined;
       };
-      const job = { steps, keys, bytes, extend, answer, isUrgent: requests[0]?.isWoken === true };
+      const isUrgent = requests[0]?.isWoken === true;
+      const job = { steps, keys, bytes, extend, answer, isUrgent, closed: writes ? undefined : closed };
       if (requests.length === 0) answer(steps as string[]);
       else if (keys.length === 0) void this.#run([job]);
       // Pipelines of blind writes are batched across connections. They cannot conflict, and the extra writes add little
@@ -136,7 +141,7 @@ export class Executor {
       }
     };
     try {
-      const done = await this.#transact(steps, grow);
+      const done = await this.#transact(steps, grow, jobs[0]?.closed);
       const { blocked } = this.host.store.services;
       blocked.onGroupReads(done.groupReads);
       const served = done.filled.size === 0 ? undefined : blocked.serve(done.filled.keys(), steps);
@@ -169,17 +174,17 @@ export class Executor {
 
   /** Gives each job its replies. A job for which no reply is left has not run, and is submitted again. */
   #answer(jobs: readonly Job[], replies: string[]): void {
-    for (const { steps, extend, answer } of jobs) {
+    for (const { steps, extend, closed, answer } of jobs) {
       const ownReplies = replies.splice(0, steps.length);
       if (ownReplies.length > 0) answer(ownReplies);
-      else void this.#submit(steps, extend).then(answer);
+      else void this.#submit(steps, extend, closed).then(answer);
     }
   }
 
-  async #transact(steps: readonly Step[], grow?: () => void): Promise<Done> {
+  async #transact(steps: readonly Step[], grow: () => void, signal: Job['closed']): Promise<Done> {
     const { large } = this.host;
     try {
-      if (!steps.some((step) => this.#isLarge(step))) return await transact(this.host, steps, grow);
+      if (!steps.some((step) => this.#isLarge(step))) return await transact(this.host, steps, grow, signal);
     } catch (cause) {
       if (!(cause instanceof Oversized)) throw cause;
     }

@@ -15,9 +15,9 @@ import type { Batch, Ending } from '../run-batch.ts';
 import { runBatch } from '../run-batch.ts';
 import type { Reader } from '../transaction/reader.ts';
 import { BatchThread } from './batch-thread.ts';
+import { LoopTurns } from './loop-turns.ts';
 import { createPageCache } from './page-cache.ts';
 
-const TURN_MS_MAX = 20;
 /**
  * The number of runs on the event loop after which a batch moves to the thread. That is enough for a change of a sorted
  * set, which descends two trees.
@@ -33,6 +33,7 @@ export class Runners {
   readonly limits: RunLimits;
   readonly #scriptThread: BatchThread;
   readonly #slowBatchThread: BatchThread;
+  readonly #turns = new LoopTurns();
   readonly #pageCache: DraftHost['pageCache'];
 
   constructor(startThread: () => Worker, limits: RunLimits) {
@@ -51,11 +52,11 @@ export class Runners {
     const batch = extended(input, this.limits);
     const needsThread = batch.isLarge ? !arePlain(batch.steps) : hasScript(batch.steps);
     let thread = needsThread ? this.#scriptThread : undefined;
+    const holdReplies = (bytes: number): void => reader.holdReplies(bytes);
     for (let runs = 1; ; runs += 1) {
-      const endMs = performance.now() + TURN_MS_MAX;
       const outcome =
         thread === undefined
-          ? runBatch(batch, { pageCache: this.#pageCache, hasTime: () => performance.now() < endMs })
+          ? await this.#turns.run((hasTime) => runBatch(batch, { pageCache: this.#pageCache, hasTime, holdReplies }))
           : await thread.run(account, batch, deadlineMs, reader);
       if (outcome.type === 'out-of-time' && thread !== undefined)
         throw new KvorumError('too-large', 'the commands take too long together');

@@ -120,7 +120,7 @@ export class Attempt {
         this.throwIfManyKeys();
       return asFailure(cause);
     });
-    if (ending.type === 'done') this.reader.holdReplies(ending.replies);
+    if (ending.type === 'done') this.reader.holdReplies(ending.replies.reduce((sum, { length }) => sum + length, 0));
     if (ending.type !== 'done' || ending.changes.length === 0) return this.#validate(ending);
     await store.services.cluster.announceCommit(ending.used.length + ending.changes.length);
     const revised = this.#revise(ending);

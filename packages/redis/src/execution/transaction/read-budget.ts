@@ -4,7 +4,7 @@
  * starts again alone, once there is room. The slot for running alone is shared fairly among access tokens, and within a
  * token among the bursts in which its transactions have arrived.
  *
- * State: the bytes that are held, and the transactions that wait.
+ * State: the bytes that are held, the number of reads in flight, and the transactions that wait.
  */
 import { Gate } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
@@ -21,9 +21,15 @@ export type Hold = (bytes: number) => void;
 
 type Work<Result> = (hold: Hold) => Promise<Result>;
 
-/** `readsAtOnce` at the default budget. */
-const READS_AT_ONCE = 512;
+/** The most reads in one round of a transaction, at the default budget. */
+const ROUND_READS_MAX = 512;
+/** The reads in one round while the full rounds of other transactions are in flight. */
+const ROUND_READS_MIN = 2;
+const FULL_ROUNDS_MAX = 16;
+/** Work up to this size does not wait for larger work. */
 const SMALL_BYTES_MAX = 64 * 1024;
+/** Takes the place of `SMALL_BYTES_MAX` while so much small work runs that it holds the budget twice. */
+const TINY_BYTES_MAX = 4 * 1024;
 /** The transactions that begin to wait within this time form a burst. A later one does not wait for all of them. */
 const BURST_MS = 1000;
 const EXCEEDED = new KvorumError('busy', 'large requests of other connections keep this node busy');
@@ -33,6 +39,7 @@ export class ReadBudget {
   readonly room: ReplyRoom | undefined;
   readonly #gate = new Gate(1, 'large requests');
   #heldBytes = 0;
+  #readsInFlight = 0;
 
   /** `bytesMax` bounds all transactions together, and also the one that starts again alone. */
   constructor(bytesMax: number, room?: ReplyRoom) {
@@ -41,11 +48,22 @@ export class ReadBudget {
   }
 
   /**
-   * How many reads a transaction may have in flight. Reads beyond the budget still arrive, and take memory until they
-   * are garbage-collected.
+   * Passes the keys to `read`, one round at a time. Reads beyond the budget still arrive, take memory until they are
+   * garbage-collected, and delay those of other connections. So the rounds shrink while many reads are in flight.
    */
-  get readsAtOnce(): number {
-    return Math.ceil(READS_AT_ONCE * Math.min(1, this.bytesMax / RESULT_BYTES_MAX));
+  async readInRounds<Key>(keys: readonly Key[], read: (round: Key[]) => Promise<unknown>): Promise<void> {
+    const roundMax = Math.ceil(ROUND_READS_MAX * Math.min(1, this.bytesMax / RESULT_BYTES_MAX));
+    for (let at = 0; at < keys.length;) {
+      const freeReads = FULL_ROUNDS_MAX * roundMax - this.#readsInFlight;
+      const round = keys.slice(at, at + Math.max(ROUND_READS_MIN, Math.min(freeReads, roundMax)));
+      at += round.length;
+      this.#readsInFlight += round.length;
+      try {
+        await read(round);
+      } finally {
+        this.#readsInFlight -= round.length;
+      }
+    }
   }
 
   /** Counts a reply that needs no transaction. Returns false if it must be dropped instead. */
@@ -56,8 +74,11 @@ export class ReadBudget {
     return true;
   }
 
-  /** Runs the work within the budget. Rejects with `busy` if the work has to wait beyond `deadlineMs`. */
-  run<Result>(account: ClientAccount, deadlineMs: number, work: Work<Result>): Promise<Result> {
+  /**
+   * Runs the work within the budget. Rejects with `busy` if the work has to wait beyond `deadlineMs`, or `signal`
+   * aborts while it queues.
+   */
+  run<Result>(account: ClientAccount, deadlineMs: number, work: Work<Result>, signal?: AbortSignal): Promise<Result> {
     let neededBytes = 0;
     const fits = (bytes: number): boolean => {
       neededBytes = bytes;
@@ -68,7 +89,7 @@ export class ReadBudget {
       const nowMs = performance.now();
       const holder = [...account.holder, String(Math.floor(nowMs / BURST_MS))];
       const waiter = { holder, onRefused: account.onRefused.bind(account) };
-      return this.#gate.run(waiter, deadlineMs - nowMs, () => this.#runAlone(neededBytes, deadlineMs, work));
+      return this.#gate.run(waiter, deadlineMs - nowMs, () => this.#runAlone(neededBytes, deadlineMs, work), signal);
     });
   }
 
@@ -99,7 +120,8 @@ export class ReadBudget {
         checkResultBytes(bytes, this.bytesMax);
         this.#heldBytes += bytes - ownBytes;
         ownBytes = bytes;
-        if (ownBytes > SMALL_BYTES_MAX && !fits(ownBytes)) throw EXCEEDED;
+        const exemptBytes = this.#heldBytes > 2 * this.bytesMax ? TINY_BYTES_MAX : SMALL_BYTES_MAX;
+        if (ownBytes > exemptBytes && !fits(ownBytes)) throw EXCEEDED;
       });
       if (ownBytes > SMALL_BYTES_MAX) this.room?.expect(ownBytes);
       return result;

@@ -189,9 +189,7 @@ export class Reader {
   }
 
   /** Charges the replies of a run to the budget. They can exceed the reads, as with a cached page or a script. */
-  holdReplies(replies: readonly string[]): void {
-    let bytes = 0;
-    for (const reply of replies) bytes += reply.length;
+  holdReplies(bytes: number): void {
     this.#hold(Math.min(bytes, this.#store.budget.bytesMax));
   }
 
@@ -210,13 +208,11 @@ export class Reader {
     if (pageBytes > 0) this.#hold(Math.min(this.#bytes + pageBytes, this.#store.budget.bytesMax));
   }
 
-  async #readInRounds(needs: readonly string[], read: (need: string) => Promise<void> | undefined): Promise<void> {
-    const { readsAtOnce } = this.#store.budget;
-    for (let at = 0; at < needs.length; at += readsAtOnce) {
-      const round = needs.slice(at, at + readsAtOnce);
+  #readInRounds(needs: readonly string[], read: (need: string) => Promise<void> | undefined): Promise<void> {
+    return this.#store.budget.readInRounds(needs, (round) => {
       const pending = round.map(read).filter((reading) => reading !== undefined);
-      await Promise.all(pending);
-    }
+      return Promise.all(pending);
+    });
   }
 
   #require(need: string): Promise<void> | undefined {

@@ -197,12 +197,11 @@ export class Store {
       hold(bytes);
       return read;
     };
-    while (reads.length < keys.length) {
-      const roundKeys = keys.slice(reads.length, reads.length + this.budget.readsAtOnce);
-      const pending = roundKeys.map((key) => this.parts.read(key, withTtl).then(charge));
+    await this.budget.readInRounds(keys, async (round) => {
+      const pending = round.map((key) => this.parts.read(key, withTtl).then(charge));
       const roundReads = await Promise.all(pending);
       reads.push(...roundReads);
-    }
+    });
     return reads;
   }
 }

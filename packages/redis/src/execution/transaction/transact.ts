@@ -49,17 +49,19 @@ const CONFLICTS_MAX = 4;
 
 /**
  * Resolves with one encoded reply per step that it has run. Rejects with a `KvorumError`. `onWaited` is called while an
- * attempt waits for its keys, and may append to `steps`.
+ * attempt waits for its keys, and may append to `steps`. `signal` ends a wait for memory.
  */
 export function transact(
   host: TransactionHost,
   steps: readonly Step[],
   onWaited = (): void => undefined,
+  signal?: AbortSignal,
 ): Promise<Done> {
-  return host.store.budget.run(host.store.account, performance.now() + RETRY_MS_MAX, (hold) => {
+  const work = (hold: Hold): Promise<Done> => {
     const transaction = new Transaction(host, steps, hold, onWaited);
     return transaction.run().finally(() => transaction.end());
-  });
+  };
+  return host.store.budget.run(host.store.account, performance.now() + RETRY_MS_MAX, work, signal);
 }
 
 class Transaction {
