@@ -439,7 +439,7 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
     time: () => ({
       group,
       body: mutator.pick([
-        { step: 'poll', id: 1 },
+        { step: 'poll', id: 1, lostMs: 1 },
         { step: 'inquiry', id: 1 },
         { step: 'estimate', id: incarnation * 2 ** 28 + 1, logMs: 1 },
         { step: 'credited', id: incarnation * 2 ** 28 + 1, logMs: 1, logLength: 1 },

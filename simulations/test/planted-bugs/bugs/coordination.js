@@ -69,7 +69,7 @@ export const coordinationBugs = [
     bound: 'excessive credit',
     scenario: 'downtime',
     edits: [
-      { at: 'TimePoll.resultMs', find: 'Math.floor(reachedMs + nowMs)', replace: 'Math.floor(descending[0] + nowMs)' },
+      { at: 'TimePoll.result', find: 'Math.floor(reachedMs + nowMs)', replace: 'Math.floor(descending[0] + nowMs)' },
     ],
   },
   {

@@ -375,7 +375,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const hasQueued = this.#hasWritesToPropose();
     if (!hasQueued && !this.#shouldTick(nowMs)) return;
     const passed = this.#time.passed(nowMs);
-    const header = this.#seat.header(this.credit.creditMs);
+    const header = this.#seat.header(this.credit);
     const proposals = hasQueued
       ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, header)
       : [this.#proposals.tick(passed, nowMs, header)];

@@ -23,7 +23,7 @@ export interface NodeServices {
   /** Shares the node's time among the reads of all groups. A replica outside a node creates its own. @internal */
   readonly readScheduler?: ReadScheduler;
   /** The header of the entries that are proposed now. Without headers, the group keeps no history. */
-  readonly header: (creditMs: number) => EntryHeader | undefined;
+  readonly header: (downtime: Pick<EntryHeader, 'creditMs' | 'lostMs'>) => EntryHeader | undefined;
   /** Whether that header can carry a credit, so that the group's TTLs count downtime. */
   readonly countsDowntime: () => boolean;
   /** The node's wall clock, which measures the downtime of a restart. */

@@ -12,7 +12,8 @@
  *   The group's limit on sessions (`uint`) may follow.
  * - Version 6: a `bool` if the cluster routes by whole keys.
  *
- * From version 8, the leader's term and the credit for downtime (`uint` each) come right after the cluster version.
+ * From version 8, the leader's term, the credit for downtime and the lost time (`uint` each) come right after the
+ * cluster version.
  *
  * Before a later field, 2^53 - 1 stands for an absent span or an absent limit on sessions.
  */
@@ -63,10 +64,12 @@ export interface EntryHeader {
   readonly spareBytes: number | undefined;
   /** The cluster version, from 4 on. The history stores neither this field nor the later ones. */
   readonly clusterVersion?: number | undefined;
-  /** The number of the proposer's term. It needs cluster version 8, as does `creditMs`. */
+  /** The number of the proposer's term. It needs cluster version 8, as do `creditMs` and `lostMs`. */
   readonly term?: number | undefined;
   /** The part of the entry's outage that no leader has measured, because the members were down or suspended. */
   readonly creditMs?: number | undefined;
+  /** The total downtime that the group's credits may have left out so far. No applied state depends on it. */
+  readonly lostMs?: number | undefined;
   /** The group's share of memory for kept replies, at its smallest host. It needs `clusterVersion`. */
   readonly keptReplyBytesMax?: number | undefined;
   /**
@@ -160,6 +163,7 @@ function readFullEntryHeader(reader: Reader, outageMs: number): EntryHeader {
   const hasCredit = supports({ clusterVersion }, 'downtimeCredits');
   const term = (hasCredit && reader.uint()) || undefined;
   const creditMs = (hasCredit && reader.uint(outageMs)) || undefined;
+  const lostMs = (hasCredit && reader.uint()) || undefined;
   const replyBytes = reader.remaining === 0 ? NO_REPLY_LIMIT : reader.uint();
   const keptReplyBytesMax = replyBytes === NO_REPLY_LIMIT ? undefined : replyBytes;
   const isBusy = reader.remaining === 0 ? undefined : reader.bool();
@@ -175,6 +179,7 @@ function readFullEntryHeader(reader: Reader, outageMs: number): EntryHeader {
     clusterVersion,
     term,
     creditMs,
+    lostMs,
     keptReplyBytesMax,
     isBusy,
     deferred,
@@ -246,7 +251,11 @@ function writeOptionalFields(writer: Writer, header: EntryHeader): void {
   const { clusterVersion, keptReplyBytesMax, isBusy, deferred, ignoresTags } = header;
   const sessionBytes = header.sessionBytesMax ?? (ignoresTags === true ? NO_SESSION_LIMIT : undefined);
   if (clusterVersion !== undefined) writer.uint(clusterVersion);
-  if (supports(header, 'downtimeCredits')) writer.uint(header.term ?? 0).uint(header.creditMs ?? 0);
+  if (supports(header, 'downtimeCredits'))
+    writer
+      .uint(header.term ?? 0)
+      .uint(header.creditMs ?? 0)
+      .uint(header.lostMs ?? 0);
   if (isBusy === true || deferred !== undefined || sessionBytes !== undefined)
     writer.uint(keptReplyBytesMax ?? NO_REPLY_LIMIT).bool(isBusy === true);
   else if (keptReplyBytesMax !== undefined) writer.uint(keptReplyBytesMax);

@@ -80,7 +80,8 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
     type: type('time'),
     group: fc.nat(12),
     body: fc.oneof(
-      fc.record({ step: fc.constantFrom('poll' as const, 'inquiry' as const), id: uint }),
+      fc.record({ step: fc.constant('poll' as const), id: uint, lostMs: uint }),
+      fc.record({ step: fc.constant('inquiry' as const), id: uint }),
       fc.record({ step: fc.constant('estimate' as const), id: uint, logMs: uint }),
       fc.record({ step: fc.constant('credited' as const), id: uint, logMs: uint, logLength: uint }),
     ),

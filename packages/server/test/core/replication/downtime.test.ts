@@ -158,6 +158,33 @@ it('downtime that a leader has not counted does not shorten a later TTL', () => 
   expect(rig.hoursLeft('later')).toBe(1);
 });
 
+describe.each([
+  { loss: 'the cap has cut', downMs: [40 * DAY_MS, 40 * DAY_MS, 40 * DAY_MS] },
+  { loss: 'a clock that was behind has hidden', downMs: [0, DAY_MS, DAY_MS] },
+])('downtime that $loss', ({ downMs }) => {
+  it.each([
+    [1, 3],
+    [3, 1],
+  ])('does not return through a clock that is ahead and a member that was down (start of %i, %i)', (...started) => {
+    const rig = new Rig();
+    rig.restart(downMs, [1, 2]);
+    rig.run(putWith('later', ttl(3 * HOUR_MS)));
+    rig.cluster.run(300);
+    rig.restart([DAY_MS + HOUR_MS, HOUR_MS, HOUR_MS], started);
+    expect(rig.hoursLeft('later')).toBe(2);
+  });
+});
+
+it('a member that has caught up after a loss of time counts the next downtime in full', () => {
+  const rig = new Rig();
+  rig.restart([DAY_MS, 0, 0], [1, 2]);
+  rig.run(put('plain', 'w'));
+  rig.cluster.start(3);
+  rig.cluster.run(1000);
+  rig.restart(2 * HOUR_MS, [2, 3]);
+  expect(rig.countedHours).toBe(2);
+});
+
 it('a member that lacks the last entry from before the downtime still counts that downtime', () => {
   const rig = new Rig();
   const leader = rig.leader();

@@ -84,7 +84,7 @@ export class ReplicaFactory {
         shouldPaceExpiry: () => diskGuard.shouldPaceDeletes(group),
         spareForHistory: () => diskGuard.spareForHistory(group),
         historyShares: () => historySharesOf(this.#host.layout()),
-        header: (creditMs) => this.#headerOf(replica, creditMs),
+        header: (downtime) => this.#headerOf(replica, downtime),
         countsDowntime: () => supports(this.#host.layout(), 'downtimeCredits'),
         wallMs: () => clock.wallMs(),
         suspendedMs: () => clock.suspendedMs?.() ?? 0,
@@ -112,7 +112,10 @@ export class ReplicaFactory {
     };
   }
 
-  #headerOf({ group, logState, term: { number } }: GroupReplica, creditMs: number): EntryHeader | undefined {
+  #headerOf(
+    { group, logState, term: { number } }: GroupReplica,
+    { creditMs, lostMs }: Pick<EntryHeader, 'creditMs' | 'lostMs'>,
+  ): EntryHeader | undefined {
     const layout = this.#host.layout();
     const shares = historySharesOf(layout);
     if (shares === 0) return undefined;
@@ -131,6 +134,7 @@ export class ReplicaFactory {
       clusterVersion,
       term,
       creditMs,
+      lostMs,
       keptReplyBytesMax,
       deferred,
       sessionBytesMax,

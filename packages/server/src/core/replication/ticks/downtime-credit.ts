@@ -7,6 +7,7 @@
  * 2. A leader polls the members if it is unsure, or if its own estimate is ahead of its log at its election. It
  *    proposes nothing meanwhile. Any other election needs no poll, and takes no longer.
  * 3. The credit is what the log lacks of the poll's result, and at most `CREDIT_MS_MAX`. The next entry carries it.
+ *    What the cap cuts, and what missing members could have added, is lost time (member-clock.ts).
  * 4. If the group has deadlines, the leader proposes that entry at once, and serves reads when it is applied.
  *    Otherwise no read depends on the credit, which waits for the next write.
  * 5. A follower that is unsure, or has lost contact with its leader, asks the leader for the time. It is sure again
@@ -100,6 +101,11 @@ export class DowntimeCredit<T extends LogTypes> {
     return this.#clock.wasSuspended ? this.#seat.wallMs() : this.#clock.resumedWallMs;
   }
 
+  /** The lost time that the next entry names. */
+  get lostMs(): number {
+    return this.#clock.lostMs;
+  }
+
   get isPolling(): boolean {
     return this.#phase.type === 'polling';
   }
@@ -158,7 +164,7 @@ export class DowntimeCredit<T extends LogTypes> {
     this.#countSuspension(nowMs);
     const { id } = message;
     if (message.step === 'poll')
-      this.#seat.sendTime(from, { step: 'estimate', id, logMs: this.#clock.estimateMs(nowMs) });
+      this.#seat.sendTime(from, { step: 'estimate', id, logMs: this.#clock.estimateWithout(message.lostMs, nowMs) });
     else if (message.step === 'inquiry') this.#inquiries.set(from, id);
     else if (id !== this.#requestId) return;
     else if (message.step === 'credited')
@@ -182,7 +188,12 @@ export class DowntimeCredit<T extends LogTypes> {
     this.#noteLeader(leader);
     if (this.#phase.type === 'following') return this.#catchUp(nowMs);
     if (this.isPolling) this.#endPoll(nowMs);
-    if (this.#phase.type === 'polling') this.#ask(this.#phase.poll.missingOf(this.#members()), 'poll');
+    if (this.#phase.type === 'polling')
+      this.#ask(this.#phase.poll.missingOf(this.#members()), {
+        step: 'poll',
+        id: this.#requestId,
+        lostMs: this.lostMs,
+      });
     else if (this.#phase.type === 'crediting' && this.#isCreditApplied(this.#phase.logLength)) this.#serve();
     if (this.#phase.type === 'serving' && this.#inquiries.size > 0) this.#answerInquiries(nowMs);
   }
@@ -212,10 +223,10 @@ export class DowntimeCredit<T extends LogTypes> {
     this.#leaderTime = undefined;
   }
 
-  #ask(peers: readonly NodeId[], step: 'poll' | 'inquiry'): void {
+  #ask(peers: readonly NodeId[], request: TimeMessage): void {
     if (this.#hasAsked) return;
     this.#hasAsked = true;
-    for (const peer of peers) this.#seat.sendTime(peer, { step, id: this.#requestId });
+    for (const peer of peers) this.#seat.sendTime(peer, request);
   }
 
   #members(): readonly NodeId[] {
@@ -249,15 +260,17 @@ export class DowntimeCredit<T extends LogTypes> {
 
   /** Rule 3. */
   #endPoll(nowMs: number): void {
-    const resultMs = this.#phase.type === 'polling' ? this.#phase.poll.resultMs(this.#members(), nowMs) : undefined;
-    if (resultMs === undefined) return;
+    const result = this.#phase.type === 'polling' ? this.#phase.poll.result(this.#members(), nowMs) : undefined;
+    if (result === undefined) return;
     const measuredMs = this.#measuredMs(nowMs);
-    const downtimeMs = Math.max(0, resultMs - measuredMs);
+    const downtimeMs = Math.max(0, result.logMs - measuredMs);
     this.creditMs = Math.min(downtimeMs, CREDIT_MS_MAX);
     if (downtimeMs >= TOLERANCE_MS) {
       mark('downtime-credited');
       this.uncreditedMs = downtimeMs - this.creditMs;
     }
+    const lostMs = result.logMs + result.doubtMs - (measuredMs + this.creditMs);
+    if (lostMs >= TOLERANCE_MS) this.#clock.addLoss(lostMs);
     this.#clock.set(measuredMs + this.creditMs, nowMs);
     this.#phase = { type: 'crediting' };
   }
@@ -317,7 +330,8 @@ export class DowntimeCredit<T extends LogTypes> {
     if (!this.#seat.countsDowntime()) return this.#becomeSure();
     const told = this.#leaderTime;
     if (told === undefined) {
-      if (this.#leader !== 0 && this.#leader !== this.#seat.self) this.#ask([this.#leader], 'inquiry');
+      if (this.#leader !== 0 && this.#leader !== this.#seat.self)
+        this.#ask([this.#leader], { step: 'inquiry', id: this.#requestId });
     } else if (this.#state.applied.index >= told.logLength) {
       this.#clock.set(told.offsetMs + nowMs, nowMs);
       this.#becomeSure();

@@ -8,11 +8,16 @@
  *    counts no time from before that write as downtime.
  * 3. An entry of an earlier leader may be from before the downtime, and only raises the estimate. The same holds for
  *    the entries of a leader with which the member has lost contact, until that leader has told it the time.
+ * 4. Downtime that a credit may have left out is _lost_, and every entry names the group's total. A member that was
+ *    down meanwhile has still counted that time, and subtracts it once an entry or a poll names it. With one clock that
+ *    is ahead, it would otherwise form a majority that shortens the TTLs which were set after the loss.
  *
- * State: the estimate and when it was set, the log time at the end of the log, and the term that rule 3 doubts.
+ * State: the estimate and when it was set, the lost time, the log time at the end of the log, and the term that rule 3
+ * doubts.
  */
 import type { Effects, Entry, LogTypes, ReplicatedLog } from '@kvorum/consensus';
-import { decodeBatch, isBlank } from '../../state/batch.ts';
+import type { EntryHeader } from '../../state/batch.ts';
+import { decodeBatch, elapsedIn, isBlank } from '../../state/batch.ts';
 import type { GroupState } from '../../state/group-state.ts';
 import type { TimeStamp } from '../../storage/time-stamp.ts';
 import { elapsedInAll, entriesAfter } from '../log-view.ts';
@@ -21,9 +26,19 @@ import type { LogSeat } from '../replication-protocol.ts';
 /** A smaller difference between the two clocks may be drift, or the duration of a step of the replica. */
 const STEP_MS_MIN = 1000;
 
+function tellsTime({ kind, payload }: Entry): boolean {
+  return kind === 'command' && !isBlank(payload);
+}
+
+function tellsOutage(entry: Entry): boolean {
+  return tellsTime(entry) && elapsedIn(entry.payload).outageMs > 0;
+}
+
 export class MemberClock<T extends LogTypes> {
   /** The wall-clock time at which this replica started, or last woke from a suspension. */
   resumedWallMs: number;
+  /** The lost time that the estimate leaves out. */
+  lostMs: number;
   readonly #seat: LogSeat;
   readonly #log: ReplicatedLog<T>;
   readonly #state: GroupState;
@@ -46,6 +61,7 @@ export class MemberClock<T extends LogTypes> {
     this.#suspendedMs = seat.suspendedMs();
     this.resumedWallMs = seat.wallMs();
     this.#wallAheadMs = this.resumedWallMs - seat.clock.monotonicMs();
+    this.lostMs = stamp?.lostMs ?? 0;
     this.#measureEnd();
     // The difference may be negative. It then cancels the error of a clock that was ahead at the previous start.
     const stampedMs = stamp === undefined ? 0 : stamp.logMs + (this.resumedWallMs - stamp.wallMs);
@@ -77,6 +93,16 @@ export class MemberClock<T extends LogTypes> {
     return Math.min(Math.max(this.#endMs, Math.floor(this.#offsetMs + nowMs)), Number.MAX_SAFE_INTEGER);
   }
 
+  /** Rule 4: the estimate for a leader that knows of this much lost time. */
+  estimateWithout(lostMs: number, nowMs: number): number {
+    return Math.max(0, this.estimateMs(nowMs) - this.#unknownPartOf(lostMs));
+  }
+
+  /** Rule 4, at the leader whose credit leaves the time out. */
+  addLoss(addedMs: number): void {
+    this.lostMs = Math.min(this.lostMs + addedMs, Number.MAX_SAFE_INTEGER);
+  }
+
   /** Sets the estimate, though never below the end of the log, and ends the doubt of rule 3. */
   set(logMs: number, nowMs: number): void {
     this.#offsetMs = Math.max(logMs, this.#endMs) - nowMs;
@@ -91,7 +117,7 @@ export class MemberClock<T extends LogTypes> {
   stamp(nowMs: number): TimeStamp {
     const wallMs = this.#seat.wallMs();
     this.#wallAheadMs = wallMs - nowMs;
-    return { logMs: this.estimateMs(nowMs), wallMs: Math.max(0, Math.ceil(wallMs)) };
+    return { logMs: this.estimateMs(nowMs), lostMs: this.lostMs, wallMs: Math.max(0, Math.ceil(wallMs)) };
   }
 
   /** Whether the wall clock was set since the last stamp. A restart would take that step for downtime. */
@@ -100,6 +126,7 @@ export class MemberClock<T extends LogTypes> {
   }
 
   onSnapshot(nowMs: number): void {
+    this.#seenTerm = undefined;
     this.#measureEnd();
     this.#raiseToEnd(nowMs);
   }
@@ -112,22 +139,34 @@ export class MemberClock<T extends LogTypes> {
     } else if (append !== undefined) this.#measureEnd();
     if (this.#endIndex !== this.#log.logLength) this.#measureEnd();
     if (append === undefined) return;
-    const isOwn = proposals.some((outcome) => 'index' in outcome);
-    if (isOwn || this.#isFromPresentLeader(append.entries)) this.set(this.#endMs, nowMs);
+    if (proposals.some((outcome) => 'index' in outcome)) this.set(this.#endMs, nowMs);
+    else this.#onReceived(append.entries, nowMs);
+  }
+
+  #onReceived(entries: readonly Entry[], nowMs: number): void {
+    const last = entries.findLast(tellsTime);
+    if (last === undefined) return this.#raiseToEnd(nowMs);
+    if (!this.#seat.countsDowntime()) return this.set(this.#endMs, nowMs);
+    const { number } = this.#log.term;
+    // Within a term, time is lost only after an outage. So most entries need not be decoded.
+    const isPlain = number === this.#seenTerm && !entries.some(tellsOutage);
+    // An entry that names no term counts as the present leader's, because that leader credits no downtime.
+    const term = isPlain ? number : (this.#adoptHeaderOf(last)?.term ?? number);
+    if (term === number && number !== this.#doubtedTerm && !this.#log.leading) this.set(this.#endMs, nowMs);
     else this.#raiseToEnd(nowMs);
   }
 
-  /** An entry that names no term counts as the present leader's, because that leader credits no downtime. */
-  #isFromPresentLeader(entries: readonly Entry[]): boolean {
-    const last = entries.findLast(({ kind, payload }) => kind === 'command' && !isBlank(payload));
-    if (last === undefined) return false;
-    if (!this.#seat.countsDowntime()) return true;
-    const { number } = this.#log.term;
-    if (number === this.#doubtedTerm || this.#log.leading) return false;
-    if (number === this.#seenTerm) return true;
-    const term = decodeBatch(last.payload).header?.term;
-    if (term === number) this.#seenTerm = number;
-    return term === number || term === undefined;
+  #adoptHeaderOf({ payload }: Entry): EntryHeader | undefined {
+    const { header } = decodeBatch(payload);
+    const lostMs = header?.lostMs ?? 0;
+    this.#offsetMs -= this.#unknownPartOf(lostMs);
+    this.lostMs = lostMs;
+    if (header?.term === this.#log.term.number) this.#seenTerm = header.term;
+    return header;
+  }
+
+  #unknownPartOf(lostMs: number): number {
+    return Math.max(0, lostMs - this.lostMs);
   }
 
   #raiseToEnd(nowMs: number): void {

@@ -14,6 +14,13 @@ export const TOLERANCE_MS = 200;
 /** The first round may end at once, so the others have at least a whole one to answer. */
 const ROUNDS_MAX = 2;
 
+export interface PollResult {
+  /** The present log time by the majority's estimate. */
+  readonly logMs: number;
+  /** How much the missing members could have raised it. */
+  readonly doubtMs: number;
+}
+
 export class TimePoll {
   readonly #offsetsMs = new Map<NodeId, number>();
   #rounds = 0;
@@ -30,15 +37,15 @@ export class TimePoll {
     if (this.missingOf(members).length < members.length / 2) this.#rounds += 1;
   }
 
-  /** The present log time by the majority's estimate; undefined while the poll must wait. */
-  resultMs(members: readonly NodeId[], nowMs: number): number | undefined {
+  /** Returns undefined while the poll must wait. */
+  result(members: readonly NodeId[], nowMs: number): PollResult | undefined {
     const majority = Math.floor(members.length / 2) + 1;
     const descending = members.flatMap((member) => this.#offsetsMs.get(member) ?? []).sort((a, b) => b - a);
     const reachedMs = descending[majority - 1];
     if (reachedMs === undefined) return undefined;
     const missing = members.length - descending.length;
-    const reachableMs = descending[majority - 1 - missing] ?? Infinity;
-    if (reachableMs - reachedMs >= TOLERANCE_MS && this.#rounds < ROUNDS_MAX) return undefined;
-    return Math.floor(reachedMs + nowMs);
+    const doubtMs = Math.floor((descending[majority - 1 - missing] ?? reachedMs) - reachedMs);
+    if (doubtMs >= TOLERANCE_MS && this.#rounds < ROUNDS_MAX) return undefined;
+    return { logMs: Math.floor(reachedMs + nowMs), doubtMs };
   }
 }
