@@ -49,17 +49,23 @@ export function creditComplaints(credits: readonly Credit[]): string[] {
 }
 
 /**
- * Lets each key expire earlier by the credits during its countdown. Amid random faults, a credit may come from several
- * wrong clocks, or return time that the log had lost before the key was written. Leases get no such excuse.
+ * Lets each key expire earlier by the credits during its countdown. With one wrong clock or none, that is at most how
+ * far the members' clocks may have drifted apart before the key was written. Leases get no such excuse.
  */
-export function withExcusedCredits(countdowns: readonly Countdown[], credits: readonly Credit[]): Countdown[] {
+export function withExcusedCredits(
+  countdowns: readonly Countdown[],
+  credits: readonly Credit[],
+  wrongClocks: number,
+): Countdown[] {
   return countdowns.map((countdown) => {
     const { name, started, ended } = countdown;
     if (!name.startsWith('key')) return countdown;
     const during = credits.filter(
       ({ at }) => at.decidedMs >= started.decidedMs && at.decidedMs <= (ended?.decidedMs ?? Infinity),
     );
-    return { ...countdown, excusedMs: during.reduce((sum, { creditMs }) => sum + creditMs, 0) };
+    const creditedMs = during.reduce((sum, { creditMs }) => sum + creditMs, 0);
+    const driftMs = Math.ceil(started.decidedMs * (RATE_MAX - RATE_MIN)) + LOST_MS_MAX;
+    return { ...countdown, excusedMs: wrongClocks > 1 ? creditedMs : Math.min(creditedMs, driftMs) };
   });
 }
 

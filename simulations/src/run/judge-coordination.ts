@@ -45,7 +45,10 @@ export function judgeCoordination(
   calm: readonly CalmPeriod[],
 ): void {
   const models = modelsOf(run, logs);
-  const countdowns = [...models.values()].flatMap((model) => withExcusedCredits(model.countdowns, model.credits));
+  const wrongClocks = wrongClocksOf(run);
+  const countdowns = [...models.values()].flatMap((model) =>
+    withExcusedCredits(model.countdowns, model.credits, wrongClocks),
+  );
   const claims = [...models.values()].flatMap((model) => model.claims);
   const tenures = [...load.leases.holdings, ...load.lock.holdings].map(({ app, lease }) => ({
     lease: formatLeaseId(lease.id),
@@ -59,7 +62,7 @@ export function judgeCoordination(
     ...fencingComplaints(load.lock, claims),
     ...tenureComplaints(tenures),
     ...expiryComplaints(countdowns, calm),
-    ...(wrongClocksOf(run) > 1 ? [] : [...models.values()].flatMap(({ credits }) => creditComplaints(credits))),
+    ...(wrongClocks > 1 ? [] : [...models.values()].flatMap(({ credits }) => creditComplaints(credits))),
     ...load.watchers.flatMap((watcher) => complaintsOf(watcher, models)),
     ...[...models].flatMap(([group, model]) => retentionComplaints(load, group, model)),
   ];

@@ -38,7 +38,13 @@ describe('the downtime checker', () => {
 
   it('excuses a key, and no lease, by the credits during its countdown', () => {
     const credits = [-5, 5].map((ms) => ({ creditMs: 300, logMs: 0, at: at(ms) }));
-    const excused = withExcusedCredits([countdown, { ...countdown, name: 'lease l' }], credits);
+    const excused = withExcusedCredits([countdown, { ...countdown, name: 'lease l' }], credits, 1);
     expect(excused.map(({ excusedMs }) => excusedMs)).toEqual([300, undefined]);
+  });
+
+  it('excuses a credit beyond drift only after several wrong clocks', () => {
+    const credits = [{ creditMs: 9000, logMs: 0, at: at(5) }];
+    const excusedMs = (wrongClocks: number) => withExcusedCredits([countdown], credits, wrongClocks)[0]?.excusedMs;
+    expect([excusedMs(1), excusedMs(2)]).toEqual([600, 9000]);
   });
 });
