@@ -6,7 +6,10 @@ const DAY_MS = 86_400_000;
 
 export function describeUncredited(groups: readonly ReplicaFigures[]): string | undefined {
   const uncreditedMs = Math.max(0, ...groups.map((group) => group.uncreditedMs ?? 0));
-  if (uncreditedMs === 0) return undefined;
+  return uncreditedMs === 0 ? undefined : uncreditedWarning(uncreditedMs);
+}
+
+export function uncreditedWarning(uncreditedMs: number): string {
   const days = (ms: number): number => Math.round((10 * ms) / DAY_MS) / 10;
   return (
     `the clocks show ${days(CREDIT_MS_MAX + uncreditedMs)} days of downtime, and TTLs have counted only ` +

@@ -31,6 +31,8 @@ export interface NodeServices {
   /** The total time for which the machine was suspended, which the monotonic clock does not count. */
   readonly suspendedMs: () => number;
   readonly sendTime: (to: NodeId, message: TimeMessage) => void;
+  /** Logs the downtime that the cap has cut from a credit, because a restart clears the status. */
+  readonly logUncredited: (uncreditedMs: number) => void;
   /** The `spareBytes` of that header. */
   readonly spareForHistory: () => number | undefined;
   /** The `shares` of that header; 0 if there is none. */
@@ -66,6 +68,7 @@ export const noServices: NodeServices = {
   wallMs: () => 0,
   suspendedMs: () => 0,
   sendTime: () => undefined,
+  logUncredited: () => undefined,
   spareForHistory: () => undefined,
   historyShares: () => 0,
   shouldPaceExpiry: () => false,

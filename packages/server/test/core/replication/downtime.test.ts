@@ -109,12 +109,13 @@ describe.each([1, 3])('with %i nodes', (size) => {
     expect(rig.countedHours).toBe(2);
   });
 
-  it('one credit is at most 30 days, and the status shows the remainder', () => {
+  it('one credit is at most 30 days, and the status and the log show the remainder', () => {
     const rig = new Rig(size);
     rig.restart(400 * DAY_MS);
     expect(rig.countedHours).toBe(30 * 24);
     const { warnings, groups } = rig.cluster.server(rig.leader()).node.report();
     expect(warnings).toEqual([expect.stringContaining('expire 370 days late')]);
+    expect(rig.cluster.server(rig.leader()).log).toContain('expire 370 days late');
     expect((groups[GROUP]?.uncreditedMs ?? 0) / DAY_MS).toBeCloseTo(370);
     rig.restart(0);
     expect(rig.countedHours).toBe(30 * 24);

@@ -23,6 +23,7 @@ import type { ReadScheduler } from '../../replication/reads/read-scheduler.ts';
 import { UnknownProtocol } from '../../replication/replication-protocol.ts';
 import type { WorkBudget } from '../../replication/work-budget.ts';
 import type { EntryHeader } from '../../state/batch.ts';
+import { uncreditedWarning } from '../uncredited-warning.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import type { NodeLoop } from './node-loop.ts';
 import type { ReplicaEvents } from './replica-events.ts';
@@ -59,7 +60,7 @@ export class ReplicaFactory {
   /** Throws CorruptRecord, UnknownFormat or UnknownProtocol if the group's log or state is unusable. */
   create(layout: GroupLayout): GroupReplica {
     const { self, settings, protocols, incarnation, createMachine, measures } = this.#options;
-    const { logStorage, stateStorage, clock } = this.#ports;
+    const { logStorage, stateStorage, clock, logger } = this.#ports;
     const { loop, events, liveness, learning, watches, diskGuard, balancer } = this.#host;
     const { metrics } = measures;
     const protocol = protocols.get(layout.protocol);
@@ -89,6 +90,7 @@ export class ReplicaFactory {
         wallMs: () => clock.wallMs(),
         suspendedMs: () => clock.suspendedMs?.() ?? 0,
         sendTime: (to, body) => loop.send(to, { type: 'time', group, body }),
+        logUncredited: (ms) => logger.warn(uncreditedWarning(ms), { event: 'downtime.uncredited', group }),
       });
     const replica: GroupReplica = group === METADATA_GROUP ? open(budgets) : watches.openGroup(group, openDataGroup);
     balancer.onOpened(replica);

@@ -268,6 +268,7 @@ export class DowntimeCredit<T extends LogTypes> {
     if (downtimeMs >= TOLERANCE_MS) {
       mark('downtime-credited');
       this.uncreditedMs = downtimeMs - this.creditMs;
+      if (this.uncreditedMs > 0) this.#seat.logUncredited(this.uncreditedMs);
     }
     const lostMs = result.logMs + result.doubtMs - (measuredMs + this.creditMs);
     if (lostMs >= TOLERANCE_MS) this.#clock.addLoss(lostMs);
