@@ -78,3 +78,13 @@ it('ends the wait of a read whose connection has closed', async () => {
   finish();
   await Promise.all([first, second]);
 });
+
+it('refuses the values that arrive after their transaction has failed', async () => {
+  let lateHold = (_bytes: number): void => undefined;
+  const failed = new ReadBudget(READ_BYTES_MAX).run(SHOP, Infinity, async (hold) => {
+    lateHold = hold;
+    hold(READ_BYTES_MAX + 1);
+  });
+  await expect(failed).rejects.toMatchObject({ code: 'too-large' });
+  expect(() => lateHold(1)).toThrow('busy');
+});

@@ -264,6 +264,8 @@ export class Reader {
     const record = resident ? undefined : (direct ?? (await this.#readKeyOrHead(need)));
     if (this.values.has(need)) return;
     if (record === 'foreign') return this.#setValue(need, FOREIGN_HEAD);
+    // A value that exceeds the budget is not worth a copy.
+    if (!isGuess) this.#hold(this.#bytes + (record?.found?.value.length ?? 0));
     const stored = record ? this.#storedOf(record) : resident?.stored;
     if (isGuess && this.#exceedsGuessBudget(stored?.value.length ?? 0)) return;
     this.#addKey(need, stored, record);
