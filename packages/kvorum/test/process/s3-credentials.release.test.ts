@@ -26,11 +26,11 @@ test.each<[string, (aws: MockCredentials) => Variables]>([
 ])('verify signs with the key %s, and the SDK prints nothing', { timeout: 60_000 }, async (signer, variablesOf) => {
   const s3 = await MockS3.start();
   const aws = await MockCredentials.start(s3);
-  s3.objects.set('file', readFileSync(fixturePath('during-restore.backup')));
+  s3.objects.set('file', readFileSync(fixturePath('backup-3.kvorum')));
   const words = [kvorum, 'client', 'verify', 's3://bucket/file', '--instance-role'];
   const { stdout, stderr } = await promisify(execFile)(process.execPath, words, {
     env: { ...aws.env, ...variablesOf(aws) },
   });
   expect([stdout, s3.signers[0]]).toEqual([expect.stringMatching(/^OK /), signer]);
-  expect(stderr).toMatch(/^[^\n]*unfinished restore[^\n]*\n$/);
+  expect(stderr).toBe('');
 });

@@ -1,5 +1,5 @@
 /** `npm run check:compatibility`: runs the last release's tests against this build. See docs/testing/tests.md. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { print } from '../step.ts';
 import { EXPECTED_DIFFERENCES, LAST_RELEASE, LEFT_OUT } from './last-release.ts';
@@ -54,6 +54,8 @@ async function main(filters: readonly string[]): Promise<number> {
   }
   mkdirSync('.kvorum', { recursive: true });
   const root = mkdtempSync(path.resolve('.kvorum', 'compatibility-'));
+  // A test that runs as root starts a program as another user.
+  chmodSync(root, 0o755);
   try {
     return (await check(root, filters)) ? 0 : 1;
   } finally {

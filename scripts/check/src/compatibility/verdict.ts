@@ -12,6 +12,7 @@ export interface Difference {
     | 'corrected wrong result'
     | 'refusal became a success'
     | 'added field'
+    | 'replaced default'
     | 'intended change that breaks no program';
   /** What this build does instead. */
   readonly change: string;
