@@ -122,7 +122,7 @@ it('gives a token with prefixes only its own events and shard channels, and no C
   const { cluster, ports } = await formRedisCluster(testBench(), 1, { mode: 'secured', partitions: 1 });
   const admin = await cluster.connectWith(cluster.security.adminToken);
   const logIn = async (name: string, role: string, prefixes?: string[]) => {
-    const { token } = await admin.tokens.create({ name, role, prefixes });
+    const { token } = await admin.tokens.create({ name, role, prefixes, allowOverlap: true });
     const socket = connect({ host: HOST, port: ports[0], ca: cluster.security.read('ca.crt') });
     await once(socket, 'secureConnect');
     const redis = new RespClient(socket);
