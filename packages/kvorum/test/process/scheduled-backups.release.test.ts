@@ -81,8 +81,8 @@ it('an encrypted backup in several parts is opened by age, and restored from the
   writeFileSync(sealed, Buffer.from(await (await seaweed.fetch(urlPathOf(file))).arrayBuffer()));
   execFileSync('age', ['--decrypt', '-i', key, '-o', plain, sealed]);
   execFileSync('age', ['-r', recipient, '-o', sealed, plain]);
-  for (const source of [plain, sealed, file])
-    expect(await run('verify', source, '--identity', key)).toMatch(/^OK 900 keys/);
+  expect(await run('verify', plain)).toMatch(/^OK 900 keys/);
+  for (const source of [sealed, file]) expect(await run('verify', source, '--identity', key)).toMatch(/^OK 900 keys/);
   await serve('restored');
   expect(await run('restore', place, '--identity', key)).toMatch(/^OK 900 keys/);
   expect(await run('get', 'k899')).toBe(`${entries[899].value}\n`);

@@ -11,6 +11,11 @@ function replaced(change: string, ...failures: readonly Failures[]): Difference[
 }
 
 export const REPLACED_DEFAULTS: readonly Difference[] = [
+  ...replaced('--identity refuses an unencrypted backup.', [
+    'kvorum/test/process/scheduled-backups.release.test.ts',
+    'the backup is not encrypted',
+    'an encrypted backup in several parts is opened by age, and restored from the bucket',
+  ]),
   ...replaced(
     'The backup of an unfinished restore gives the exit status 3.',
     [
