@@ -67,7 +67,7 @@ const foreignMessageReaders = [
   'packages/client/src/{deprecated-cli,adapters/dial-trouble,adapters/tls-trouble}.ts',
   'packages/kvorum/src/syntax-errors.ts',
   'packages/redis/src/execution/threads/batch-thread.ts',
-  'packages/server/src/{start-failure,adapters/tls/tls-errors,config/config-file}.ts',
+  'packages/server/src/{process/start-failure,adapters/tls/tls-errors,config/config-file}.ts',
   'packages/testing/src/acceptance/replicated-log-storage.ts',
 ];
 
@@ -191,7 +191,7 @@ export default tseslint.config(
   },
   {
     files: ['packages/server/src/adapters/**/*.ts'],
-    rules: forbidImports('@kvorum/*', '!@kvorum/common', '../../server.ts'),
+    rules: forbidImports('@kvorum/*', '!@kvorum/common', '../../wiring/*'),
   },
   {
     files: ['packages/server/src/**/*.ts', 'packages/local/src/**/*.ts'],

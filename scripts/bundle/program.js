@@ -54,6 +54,7 @@ export async function bundleProgram(dir) {
     {
       input: fromRoot('packages/server/dist/main.js'),
       plugins: [
+        relocate('../../package.json', '../package.json'),
         includePage(dashboard, dir),
         includeThread(TREE_THREAD, '../../..', dir),
         includeThread(REDIS_THREAD, '..', dir),

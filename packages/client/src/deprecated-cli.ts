@@ -4,7 +4,7 @@
  * first use. That package is compiled against this one, so the types are declared here instead of being imported.
  */
 import type { Readable, Writable } from 'node:stream';
-import type { Client } from './api/client.ts';
+import type { Client } from './client/client.ts';
 
 /** @deprecated Import `SessionOptions` from `@kvorum/cli`, which documents the options. */
 export interface SessionOptions {

@@ -22,13 +22,13 @@ export type {
   ServedBy,
   Servers,
   TlsOptions,
-} from './api/client.ts';
-export { catchUpWith, connect, createClient, createClientOver } from './api/connect.ts';
-export { formatToken, parseToken } from './api/options/session-token.ts';
-export type { ExpiryOptions, Guard, GuardOptions, IdempotencyOptions, WriteOptions } from './api/key-value.ts';
-export { createIdempotencyKey, idempotencyKeyFrom } from './api/writes/idempotency-key.ts';
-export type { KeyExpiry, TouchResult, TtlResult } from './api/writes/key-expiry.ts';
-export type { DeletePrefixOptions, DeletePrefixResult, PrefixDeletion } from './api/writes/prefix-deletion.ts';
+} from './client/client.ts';
+export { catchUpWith, connect, createClient, createClientOver } from './client/connect.ts';
+export { formatToken, parseToken } from './calls/options/session-token.ts';
+export type { ExpiryOptions, Guard, GuardOptions, IdempotencyOptions, WriteOptions } from './calls/key-value.ts';
+export { createIdempotencyKey, idempotencyKeyFrom } from './keys/writes/idempotency-key.ts';
+export type { KeyExpiry, TouchResult, TtlResult } from './keys/writes/key-expiry.ts';
+export type { DeletePrefixOptions, DeletePrefixResult, PrefixDeletion } from './keys/writes/prefix-deletion.ts';
 export type {
   Atomic,
   AtomicOperationResult,
@@ -44,7 +44,7 @@ export type {
   TransactionOptions,
   TransactionRead,
   Transactions,
-} from './api/transactions/transactions.ts';
+} from './records/transactions/transactions.ts';
 export type {
   Bucket,
   BucketCasResult,
@@ -62,8 +62,8 @@ export type {
   BucketWatchOptions,
   SchemaBucketOptions,
   UpdateOptions,
-} from './api/buckets/buckets.ts';
-export type { Buckets } from './api/open-bucket.ts';
+} from './records/buckets/buckets.ts';
+export type { Buckets } from './records/open-bucket.ts';
 export type {
   BucketIndex,
   IndexBound,
@@ -81,14 +81,14 @@ export type {
   TransactionIndex,
   UniqueBucketIndex,
   UniqueIndexName,
-} from './api/indexes/indexes.ts';
-export type { IndexDuplicate } from './api/indexes/unique-violation-error.ts';
-export { UniqueViolationError } from './api/indexes/unique-violation-error.ts';
-export type { Codec } from './api/buckets/codecs.ts';
-export { bytes, json, richJson, text } from './api/buckets/codecs.ts';
-export { DELETE, type Deletion } from './api/buckets/deletion.ts';
-export { InvalidValueError } from './api/buckets/invalid-value-error.ts';
-export type { SchemaIssue, SchemaResult, StandardSchema } from './api/buckets/standard-schema.ts';
+} from './records/indexes/indexes.ts';
+export type { IndexDuplicate } from './records/indexes/unique-violation-error.ts';
+export { UniqueViolationError } from './records/indexes/unique-violation-error.ts';
+export type { Codec } from './records/buckets/codecs.ts';
+export { bytes, json, richJson, text } from './records/buckets/codecs.ts';
+export { DELETE, type Deletion } from './records/buckets/deletion.ts';
+export { InvalidValueError } from './records/buckets/invalid-value-error.ts';
+export type { SchemaIssue, SchemaResult, StandardSchema } from './records/buckets/standard-schema.ts';
 export type {
   CreatedToken,
   EnforceResult,
@@ -96,7 +96,7 @@ export type {
   TokenReport,
   TokenRequest,
   Tokens,
-} from './api/access/access.ts';
+} from './cluster/access/access.ts';
 export type {
   History,
   HistoryEntry,
@@ -107,7 +107,7 @@ export type {
   RevertPrefixResult,
   RevertProgress,
   RevertResult,
-} from './api/history-calls.ts';
+} from './calls/history-calls.ts';
 export type {
   QuotaAdministration,
   QuotaLimits,
@@ -116,12 +116,12 @@ export type {
   UsageEntry,
   UsageOptions,
   UsageReport,
-} from './api/usage/usage.ts';
-export type { HistoryAdministration, HistoryChange, HistorySettings, PurgeResult } from './api/history/history.ts';
-export { handOverLease } from './api/leases/lease-handle.ts';
-export { hideTokens } from './api/options/secret.ts';
-export type { BackupKind } from './api/backup/check-backup.ts';
-export type { BackupOptions, BackupTokenOptions, RestoreOptions, TakeBackupOptions } from './api/backup/backup.ts';
+} from './cluster/usage/usage.ts';
+export type { HistoryAdministration, HistoryChange, HistorySettings, PurgeResult } from './history/history.ts';
+export { handOverLease } from './coordination/leases/lease-handle.ts';
+export { hideTokens } from './calls/options/secret.ts';
+export type { BackupKind } from './backup/check-backup.ts';
+export type { BackupOptions, BackupTokenOptions, RestoreOptions, TakeBackupOptions } from './backup/backup.ts';
 export type {
   ChangeOptions,
   ChangePlan,
@@ -136,17 +136,17 @@ export type {
   RecoveryPlan,
   StopBlocker,
   StopVerdict,
-} from './api/cluster/cluster.ts';
-export type { PurgeHolder, PurgeOptions } from './api/cluster/purge.ts';
-export type { GroupState, GroupView } from './api/cluster/group-views.ts';
-export { viewGroups } from './api/cluster/group-views.ts';
-export type { NodeAnswer } from './api/cluster/survey.ts';
-export { askNode } from './api/cluster/survey.ts';
-export type { CallTrace } from './api/calls/tracing.ts';
-export { IncompleteRestoreError, type RestoreOmission } from './api/backup/omissions.ts';
-export { type BackupSource, type BackupSummary, verifyBackup } from './api/backup/verify-backup.ts';
-export type { Difference, Verification } from './api/backup/verify.ts';
-export type { FinalizeResult } from './api/cluster/cluster.ts';
+} from './cluster/cluster.ts';
+export type { PurgeHolder, PurgeOptions } from './history/purge.ts';
+export type { GroupState, GroupView } from './cluster/status/group-views.ts';
+export { viewGroups } from './cluster/status/group-views.ts';
+export type { NodeAnswer } from './cluster/status/survey.ts';
+export { askNode } from './cluster/status/survey.ts';
+export type { CallTrace } from './calls/boundary/tracing.ts';
+export { IncompleteRestoreError, type RestoreOmission } from './backup/omissions.ts';
+export { type BackupSource, type BackupSummary, verifyBackup } from './backup/verify-backup.ts';
+export type { Difference, Verification } from './backup/verify.ts';
+export type { FinalizeResult } from './cluster/cluster.ts';
 export type {
   Mirror,
   MirrorChange,
@@ -167,14 +167,14 @@ export type {
   WatchStartOptions,
   WatchStatusEvent,
   WatchSyncedEvent,
-} from './api/watch/watch.ts';
-export { DEFAULT_TIMEOUT_MS, keyBytes, valueBytes } from './api/options/arguments.ts';
-export { DEFAULT_SERVER, parseSeed } from './api/options/seeds.ts';
-export { EventStream } from './api/connections/event-stream.ts';
+} from './coordination/watch/watch.ts';
+export { DEFAULT_TIMEOUT_MS, keyBytes, valueBytes } from './calls/options/arguments.ts';
+export { DEFAULT_SERVER, parseSeed } from './calls/options/seeds.ts';
+export { EventStream } from './calls/connections/event-stream.ts';
 export type { ConnectionEvent, Fallback, ReadLevel } from './core/index.ts';
 export { fallbacks, levelNames, parseLevel } from './core/index.ts';
-export type { GroupStatus, NodeStatus, RestoreStatus } from './api/cluster/node-status.ts';
-export { parseNodeStatus } from './api/cluster/node-status.ts';
+export type { GroupStatus, NodeStatus, RestoreStatus } from './cluster/status/node-status.ts';
+export { parseNodeStatus } from './cluster/status/node-status.ts';
 export { SystemClock } from './adapters/system-clock.ts';
 export { SystemRandom } from './adapters/system-random.ts';
 export { WsDialer } from './adapters/ws-dialer.ts';
@@ -200,7 +200,7 @@ export type {
   LeaseOptions,
   Leases,
   RequestOptions,
-} from './api/leases/leases.ts';
+} from './coordination/leases/leases.ts';
 export type {
   BreakLockOptions,
   ListLocksOptions,
@@ -208,7 +208,7 @@ export type {
   LockInfo,
   LockPage,
   Locks,
-} from './api/locks/lock-directory.ts';
+} from './coordination/locks/lock-directory.ts';
 export type {
   AcquireOptions,
   Election,
@@ -219,4 +219,4 @@ export type {
   LockHolder,
   LockOptions,
   LockState,
-} from './api/locks/locks.ts';
+} from './coordination/locks/locks.ts';

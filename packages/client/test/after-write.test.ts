@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { KvorumError } from '@kvorum/common';
-import { allWrites } from '../src/api/calls/after-write.ts';
+import { allWrites } from '../src/calls/boundary/after-write.ts';
 
 const writes = {
   applied: () => Promise.resolve(),

@@ -2,9 +2,9 @@
 import { gzipSync } from 'node:zlib';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import type { Block } from '../src/api/backup/backup-file.ts';
-import { ALL_GROUPS, encodeBlock, readBlocks } from '../src/api/backup/backup-file.ts';
-import { checkBackup } from '../src/api/backup/check-backup.ts';
+import type { Block } from '../src/backup/backup-file.ts';
+import { ALL_GROUPS, encodeBlock, readBlocks } from '../src/backup/backup-file.ts';
+import { checkBackup } from '../src/backup/check-backup.ts';
 
 const entries = (names: string): Block => ({
   type: 'entries',

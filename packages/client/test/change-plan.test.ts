@@ -1,8 +1,8 @@
 import type { Layout } from '@kvorum/common';
 import { computeLayout } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import { describePlan } from '../src/api/cluster/change-plan.ts';
-import type { Survey } from '../src/api/cluster/survey.ts';
+import { describePlan } from '../src/cluster/changes/change-plan.ts';
+import type { Survey } from '../src/cluster/status/survey.ts';
 
 const nodes = [1, 2, 3].map((id) => ({ id, address: { host: 'h', port: id }, instance: `i${id}` }));
 const even = computeLayout('c', nodes, { partitions: 2, replication: 3 });

@@ -13,7 +13,7 @@ import {
 } from '@kvorum/common';
 import type { Client, ConnectionEvent, ScanOptions } from '../src/index.ts';
 import { connect, createClient } from '../src/index.ts';
-import { formatToken } from '../src/api/options/session-token.ts';
+import { formatToken } from '../src/calls/options/session-token.ts';
 import { ClientCore, defaultClientTimings } from '../src/core/index.ts';
 
 const cleanups: (() => Promise<void>)[] = [];

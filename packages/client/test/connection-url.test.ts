@@ -3,9 +3,9 @@ import { KvorumError } from '@kvorum/common';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { runsOf } from '@kvorum/test-support/sample';
-import { formatConnectionUrl, isConnectionUrl, parseConnectionUrl } from '../src/api/options/connection-url.ts';
-import { hideTokens } from '../src/api/options/secret.ts';
-import { resolveTarget } from '../src/api/options/target.ts';
+import { formatConnectionUrl, isConnectionUrl, parseConnectionUrl } from '../src/calls/options/connection-url.ts';
+import { hideTokens } from '../src/calls/options/secret.ts';
+import { resolveTarget } from '../src/calls/options/target.ts';
 
 const TOKEN = `kvorum_${'S3cr3t-'.repeat(6)}x`;
 const SEEDED = { seed: 7, numRuns: runsOf(500) };

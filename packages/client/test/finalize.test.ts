@@ -1,8 +1,8 @@
 import type { Layout, ReplyBody } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import type { ClusterContext } from '../src/api/cluster/survey.ts';
-import { finalizeUpgrade } from '../src/api/cluster/finalize.ts';
+import type { ClusterContext } from '../src/cluster/status/survey.ts';
+import { finalizeUpgrade } from '../src/cluster/changes/finalize.ts';
 
 const layout: Layout = {
   clusterId: 'c',

@@ -2,7 +2,7 @@ import type { PastChange } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { HistoryChange, HistoryOptions } from '../src/index.ts';
-import { GroupHistory } from '../src/api/history/read-history.ts';
+import { GroupHistory } from '../src/history/read-history.ts';
 import { collect, refusal, sharedCluster } from './shared-cluster.ts';
 
 const { client } = await sharedCluster();

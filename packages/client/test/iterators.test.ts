@@ -4,8 +4,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { until } from '@kvorum/test-support/until';
 import { SystemClock } from '../src/adapters/system-clock.ts';
-import { encodeBlock, readBlocks } from '../src/api/backup/backup-file.ts';
-import { EventStream } from '../src/api/connections/event-stream.ts';
+import { encodeBlock, readBlocks } from '../src/backup/backup-file.ts';
+import { EventStream } from '../src/calls/connections/event-stream.ts';
 import { collect, sharedCluster } from './shared-cluster.ts';
 
 const cluster = await sharedCluster();

@@ -1,9 +1,9 @@
 /** A purge that races with the finalize of an upgrade. */
 import { KvorumError } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import type { ClientContext } from '../src/api/context.ts';
-import { currentLayout } from '../src/api/current-layout.ts';
-import { historyAdministration } from '../src/api/history/administer-history.ts';
+import type { ClientContext } from '../src/calls/context.ts';
+import { currentLayout } from '../src/calls/current-layout.ts';
+import { historyAdministration } from '../src/history/administer-history.ts';
 import { layout } from './core/model-cluster.ts';
 
 it('does not wait for the erasure of a purge that was sent before cluster version 4', async () => {

@@ -3,7 +3,7 @@ import { startTestCluster } from '@kvorum/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { sampleOf } from '@kvorum/test-support/sample';
 import type { Client, RevertPrefixOptions } from '../src/index.ts';
-import { RevertPlan } from '../src/api/history/revert-plan.ts';
+import { RevertPlan } from '../src/history/revert-plan.ts';
 import { transactionPartsOf } from '../src/internal.ts';
 import { LargeTransaction } from '../src/core/procedures/large-transaction.ts';
 import { collect, refusal, sharedCluster } from './shared-cluster.ts';

@@ -2,8 +2,8 @@ import { createReadStream } from 'node:fs';
 import { decodeAll } from '@kvorum/common';
 import { fixturePath } from '@kvorum/test-support/fixture';
 import { expect, it } from 'vitest';
-import { warningOf } from '../src/api/backup/backup.ts';
-import { checkBackup } from '../src/api/backup/check-backup.ts';
+import { warningOf } from '../src/backup/backup.ts';
+import { checkBackup } from '../src/backup/check-backup.ts';
 import { encodeBlock, HEAD_BYTES, readBlock } from '../src/core/backup-blocks.ts';
 
 it('a stored backup of format 5 names its lost groups', async () => {

@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Page, ScanQuery } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, keysWith } from '@kvorum/common';
-import type { AskForPage } from '../src/api/reads/scan.ts';
-import { countGroups, scanGroups } from '../src/api/reads/scan.ts';
+import type { AskForPage } from '../src/keys/reads/scan.ts';
+import { countGroups, scanGroups } from '../src/keys/reads/scan.ts';
 
 const served = { node: 1, ballot: 1, revision: 1, index: 1, group: 1, level: 'linearizable', ageMs: 0 } as const;
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { stuckIntentText } from '../src/api/cluster/transaction-view.ts';
+import { stuckIntentText } from '../src/cluster/status/transaction-view.ts';
 
 it.each([
   [1, 20_000, 'healthy', false],

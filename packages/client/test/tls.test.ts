@@ -8,10 +8,10 @@ import { createAuthority, issueCertificate } from '@kvorum/security';
 import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { FakeServerOptions } from '@kvorum/test-support/fake-server';
 import { FakeServer } from '@kvorum/test-support/fake-server';
-import { ClientContext } from '../src/api/context.ts';
-import { generateToken } from '../src/api/options/secret.ts';
-import { resolveTarget } from '../src/api/options/target.ts';
-import { variableNotes } from '../src/api/variable-notes.ts';
+import { ClientContext } from '../src/calls/context.ts';
+import { generateToken } from '../src/calls/options/secret.ts';
+import { resolveTarget } from '../src/calls/options/target.ts';
+import { variableNotes } from '../src/client/variable-notes.ts';
 import type { Client, ConnectOptions, TokenRequest } from '../src/index.ts';
 import { connect, createClient } from '../src/index.ts';
 

@@ -3,7 +3,7 @@ import type { ErrorCode, GroupLayout, PageEntry, Version } from '@kvorum/common'
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { SystemClock } from '../src/adapters/system-clock.ts';
-import { verifyGroups } from '../src/api/backup/verify.ts';
+import { verifyGroups } from '../src/backup/verify.ts';
 import type { ClientCore } from '../src/core/index.ts';
 import { defaultClientTimings } from '../src/core/index.ts';
 

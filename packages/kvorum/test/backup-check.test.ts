@@ -10,8 +10,8 @@ import { keyOfId } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { asStored } from '@kvorum/client/internal';
-import { ALL_ATTACHMENTS_SAVED, encodeBlock } from '../../client/src/api/backup/backup-file.ts';
-import { MissingPages } from '../../client/src/api/backup/missing-pages.ts';
+import { ALL_ATTACHMENTS_SAVED, encodeBlock } from '../../client/src/backup/backup-file.ts';
+import { MissingPages } from '../../client/src/backup/missing-pages.ts';
 
 const HEAD = keyOfId('attachment', '{0123456789abcdef}');
 const LINK = Buffer.concat([HEAD, Buffer.from('redis-2:list')]);

@@ -23,7 +23,7 @@ import { loadProgram } from '../../maelstrom/src/programs/index.ts';
 import { parseFlags as parseWorkbenchFlags } from '../../maelstrom/src/workbench/flags.ts';
 import { main as security } from '../../security/src/main.ts';
 import { serverOptions, variableOf } from '../../server/src/config/options.ts';
-import { parseFlags } from '../../server/src/flags.ts';
+import { parseFlags } from '../../server/src/config/flags.ts';
 import { parseDelay } from '../src/cluster-file.ts';
 
 const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];

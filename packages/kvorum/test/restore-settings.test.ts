@@ -8,7 +8,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { objectsOf, start } from '@kvorum/test-support/cli/cluster-session';
 import { fixturePath } from '@kvorum/test-support/fixture';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
-import { encodeBlock, readBlocks } from '../../client/src/api/backup/backup-file.ts';
+import { encodeBlock, readBlocks } from '../../client/src/backup/backup-file.ts';
 import { SETTINGS } from '../../client/src/core/backup-settings.ts';
 import { fileOf, items, startRig } from './partial-restore/rig.ts';
 

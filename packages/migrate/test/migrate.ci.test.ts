@@ -7,7 +7,7 @@ import type { Contents } from '@kvorum/test-support/fixture';
 import { fingerprint, hex, unpack } from '@kvorum/test-support/fixture';
 import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { sampleOf } from '@kvorum/test-support/sample';
-import { readBlocks } from '../../client/src/api/backup/backup-file.ts';
+import { readBlocks } from '../../client/src/backup/backup-file.ts';
 import { migrate, MigrationError } from '../src/index.ts';
 import type { StoppedNode } from '../src/stopped-cluster.ts';
 import { assembleCluster } from '../src/stopped-cluster.ts';

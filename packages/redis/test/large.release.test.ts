@@ -4,7 +4,7 @@ import { KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
-import { ClientContext } from '../../client/src/api/context.ts';
+import { ClientContext } from '../../client/src/calls/context.ts';
 import { Reader } from '../src/execution/transaction/reader.ts';
 import { LargeRequests } from '../src/execution/scheduling/large-requests.ts';
 import { Store } from '../src/execution/transaction/store.ts';

@@ -5,7 +5,7 @@ import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { skippableTime } from '@kvorum/test-support/skippable-time';
-import { ClientContext } from '../../client/src/api/context.ts';
+import { ClientContext } from '../../client/src/calls/context.ts';
 import { Store } from '../src/execution/transaction/store.ts';
 import { ORPHAN_MS_MAX, OrphanedJobs } from '../src/services/orphaned-jobs.ts';
 import { OwnCluster } from '../src/services/cluster/own-cluster.ts';

@@ -5,7 +5,7 @@ import { hiddenKinds } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
-import type { NetworkClient } from '../../client/src/api/network-client.ts';
+import type { NetworkClient } from '../../client/src/client/network-client.ts';
 import { Services } from '../src/services/services.ts';
 
 const NO_HISTORY = { bytes: 0, ageMs: 1000, sinceMs: 0 };

@@ -2,18 +2,18 @@
  * The server's entry point. It parses the flags before it loads the rest, so that --help and errors in flags are fast.
  */
 import { startStorageThreadEarly } from './adapters/process/storage-thread.ts';
-import { catchSignals } from './signals.ts';
+import { catchSignals } from './process/signals.ts';
 
 export async function main(): Promise<void> {
   const subcommand = process.argv[2];
   if (subcommand === 'inspect') {
-    const inspect = await import('./inspect.ts');
+    const inspect = await import('./tools/inspect.ts');
     await inspect.main();
   } else if (subcommand === 'repair') {
-    const repair = await import('./repair.ts');
+    const repair = await import('./tools/repair.ts');
     await repair.main();
   } else if (subcommand === 'salvage') {
-    const salvage = await import('./salvage/main.ts');
+    const salvage = await import('./tools/salvage/main.ts');
     await salvage.main();
   } else {
     catchSignals();
@@ -22,8 +22,8 @@ export async function main(): Promise<void> {
       await prepareEmbedding(process.argv.slice(3));
     }
     // Importing server-start.ts parses the flags, and importing server.ts starts the server.
-    await import('./server-start.ts');
+    await import('./process/server-start.ts');
     startStorageThreadEarly();
-    await import('./server.ts');
+    await import('./wiring/server.ts');
   }
 }

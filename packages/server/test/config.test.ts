@@ -9,7 +9,7 @@ import fc from 'fast-check';
 import { stringify } from 'smol-toml';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { configOption, serverOptions, variableOf } from '../src/config/options.ts';
-import { parseFlags } from '../src/flags.ts';
+import { parseFlags } from '../src/config/flags.ts';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-config-'));
 const pathOf = (...names: string[]): string => path.join(directory, ...names);

@@ -3,7 +3,7 @@
  * server can refuse.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { exposureWarning, parseFlags } from '../src/flags.ts';
+import { exposureWarning, parseFlags } from '../src/config/flags.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();

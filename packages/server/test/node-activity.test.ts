@@ -3,7 +3,7 @@ import { MetricsRegistry } from '@kvorum/common';
 import { expect, test } from 'vitest';
 import { refusal } from '../src/core/messages/replies.ts';
 import { RequestMetrics } from '../src/core/requests/request-metrics.ts';
-import { NodeActivity } from '../src/node-activity.ts';
+import { NodeActivity } from '../src/wiring/node-activity.ts';
 
 function rig() {
   const time = { nowMs: 0 };

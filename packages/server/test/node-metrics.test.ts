@@ -1,7 +1,7 @@
 /** The metrics that the server samples from its node, in addition to those that the core records. */
 import { declareMarks, MetricsRegistry } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import { NodeMetrics } from '../src/node-metrics.ts';
+import { NodeMetrics } from '../src/wiring/node-metrics.ts';
 
 it('marks_total counts the coverage marks that were passed, and only if it is enabled', () => {
   const mark = declareMarks('this test', ['here', 'there']);

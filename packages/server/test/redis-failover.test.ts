@@ -1,6 +1,6 @@
 /** When `--redis-failover` closes and reopens the Redis port. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { RedisFailover } from '../src/redis-failover.ts';
+import { RedisFailover } from '../src/wiring/redis-failover.ts';
 
 function start() {
   vi.useFakeTimers();

@@ -1,15 +1,15 @@
 /** Creates the client of a directory's server. Its connections have no TLS and no token. */
 import { EMBEDDED_ADDRESS } from '@kvorum/common/internal';
 import type { KeepAlive } from '../adapters/keep-alive.ts';
-import { cancelled, onAbort, throwIfAborted } from '../api/calls/bridge.ts';
-import type { Client, ConnectOptions } from '../api/client.ts';
-import { nameOf, settingsOf } from '../api/connect.ts';
-import type { OpenTransport } from '../api/connections/transport.ts';
-import { webSocketTransport } from '../api/connections/transport.ts';
-import { ClientContext } from '../api/context.ts';
-import { NetworkClient } from '../api/network-client.ts';
-import { checkSignal } from '../api/options/arguments.ts';
-import { wholeView } from '../api/view.ts';
+import { cancelled, onAbort, throwIfAborted } from '../calls/boundary/bridge.ts';
+import type { Client, ConnectOptions } from '../client/client.ts';
+import { nameOf, settingsOf } from '../client/connect.ts';
+import type { OpenTransport } from '../calls/connections/transport.ts';
+import { webSocketTransport } from '../calls/connections/transport.ts';
+import { ClientContext } from '../calls/context.ts';
+import { NetworkClient } from '../client/network-client.ts';
+import { checkSignal } from '../calls/options/arguments.ts';
+import { wholeScope } from '../calls/client-scope.ts';
 import type { EmbeddedServer } from './embedded-server.ts';
 
 /** Checks the options, and acquires the server. Closing the client releases the server. */
@@ -22,7 +22,7 @@ export async function embeddedClient(
   await acquire(server, checkSignal(options));
   const openSocket = () => server.connectClient(keepAlive !== undefined);
   const transport = releasing(server, webSocketTransport({ name: nameOf(options), keepAlive, openSocket }));
-  return new NetworkClient(wholeView(new ClientContext({ servers: [EMBEDDED_ADDRESS], transport, ...settings })));
+  return new NetworkClient(wholeScope(new ClientContext({ servers: [EMBEDDED_ADDRESS], transport, ...settings })));
 }
 
 function acquire(server: EmbeddedServer, signal: AbortSignal | undefined): Promise<void> {

@@ -1,7 +1,7 @@
 /** Opens a directory for an application, for `open` of `kvorum/local`. */
 import { KeepAlive } from '../adapters/keep-alive.ts';
-import { callError } from '../api/calls/call-error.ts';
-import type { Client, ConnectOptions } from '../api/client.ts';
+import { callError } from '../calls/boundary/call-error.ts';
+import type { Client, ConnectOptions } from '../client/client.ts';
 import type { Directory } from './directory.ts';
 import { ownerToActAs } from './directory.ts';
 import { embeddedClient } from './embedded-client.ts';

@@ -5,14 +5,14 @@
 import { KvorumError } from '@kvorum/common';
 import { EMBEDDED_ADDRESS, hideTokens } from '@kvorum/common/internal';
 import { SocketRefused } from '../adapters/dial-trouble.ts';
-import type { Client, ConnectOptions } from '../api/client.ts';
-import { settingsOf } from '../api/connect.ts';
-import type { OpenTransport } from '../api/connections/transport.ts';
-import { webSocketTransport } from '../api/connections/transport.ts';
-import { ClientContext } from '../api/context.ts';
-import { NetworkClient } from '../api/network-client.ts';
-import { badRequest } from '../api/options/arguments.ts';
-import { wholeView } from '../api/view.ts';
+import type { Client, ConnectOptions } from '../client/client.ts';
+import { settingsOf } from '../client/connect.ts';
+import type { OpenTransport } from '../calls/connections/transport.ts';
+import { webSocketTransport } from '../calls/connections/transport.ts';
+import { ClientContext } from '../calls/context.ts';
+import { NetworkClient } from '../client/network-client.ts';
+import { badRequest } from '../calls/options/arguments.ts';
+import { wholeScope } from '../calls/client-scope.ts';
 import type { Directory } from './directory.ts';
 import { holdsStore, ownerToActAs } from './directory.ts';
 import { embeddedClient } from './embedded-client.ts';
@@ -31,7 +31,7 @@ export async function visitDirectory(path: string, options: ConnectOptions): Pro
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     const context = new ClientContext({ servers: [EMBEDDED_ADDRESS], transport: failingWith(error), ...settings });
-    return new NetworkClient(wholeView(context));
+    return new NetworkClient(wholeScope(context));
   }
 }
 

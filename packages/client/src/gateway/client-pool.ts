@@ -6,7 +6,7 @@
  */
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import type { Client } from '../api/client.ts';
+import type { Client } from '../client/client.ts';
 
 /** An authenticated caller. @internal */
 export interface Caller {

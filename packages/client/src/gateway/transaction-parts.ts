@@ -23,27 +23,27 @@ import { Reservation } from '../core/procedures/reservation.ts';
 import type { KeyRead, ReadHost } from '../core/procedures/snapshot-read.ts';
 import { readSnapshot, steadyBetween } from '../core/procedures/snapshot-read.ts';
 import { extensionCheck, formOf } from '../core/procedures/transaction-form.ts';
-import { awaiting } from '../api/calls/bridge.ts';
-import type { Client } from '../api/client.ts';
-import type { ClientContext } from '../api/context.ts';
-import { currentLayout } from '../api/current-layout.ts';
-import type { Lease } from '../api/leases/leases.ts';
-import type { NetworkClient } from '../api/network-client.ts';
-import { sourceOf } from '../api/reads/range-reads.ts';
-import { PageStore } from '../api/pages/page-store.ts';
-import { filterOf } from '../api/history/read-history.ts';
-import { resultIn, unexpected } from '../api/calls/results.ts';
-import type { Scanned } from '../api/reads/scan.ts';
-import { countGroups, countWithTtls, scanGroups } from '../api/reads/scan.ts';
-import { runReads } from '../api/reads/snapshot-reads.ts';
-import { readVersions } from '../api/reads/versions.ts';
-import type { Verdict } from '../api/writes/commit.ts';
-import { atomicCommand, commit } from '../api/writes/commit.ts';
-import { commitLarge } from '../api/writes/commit-large.ts';
-import { reserve } from '../api/transactions/reserve.ts';
-import { OpenWatch } from '../api/watch/open-watch.ts';
-import type { Watch, WatchStartOptions } from '../api/watch/watch.ts';
-import { wholeView } from '../api/view.ts';
+import { awaiting } from '../calls/boundary/bridge.ts';
+import type { Client } from '../client/client.ts';
+import type { ClientContext } from '../calls/context.ts';
+import { currentLayout } from '../calls/current-layout.ts';
+import type { Lease } from '../coordination/leases/leases.ts';
+import type { NetworkClient } from '../client/network-client.ts';
+import { sourceOf } from '../keys/reads/range-reads.ts';
+import { PageStore } from '../history/pages/page-store.ts';
+import { filterOf } from '../history/read-history.ts';
+import { resultIn, unexpected } from '../calls/boundary/results.ts';
+import type { Scanned } from '../keys/reads/scan.ts';
+import { countGroups, countWithTtls, scanGroups } from '../keys/reads/scan.ts';
+import { runReads } from '../keys/reads/snapshot-reads.ts';
+import { readVersions } from '../keys/reads/versions.ts';
+import type { Verdict } from '../keys/writes/commit.ts';
+import { atomicCommand, commit } from '../keys/writes/commit.ts';
+import { commitLarge } from '../keys/writes/commit-large.ts';
+import { reserve } from '../records/transactions/reserve.ts';
+import { OpenWatch } from '../coordination/watch/open-watch.ts';
+import type { Watch, WatchStartOptions } from '../coordination/watch/watch.ts';
+import { wholeScope } from '../calls/client-scope.ts';
 
 export interface RecordRead extends KeyRead {
   /** Undefined if the key never expires, or if its TTL was not read. */
@@ -167,12 +167,12 @@ export class TransactionParts {
 
   /** Watches a prefix only in the group of the key `beside`. */
   watchBeside(prefix: Uint8Array, beside: Uint8Array): Watch {
-    return new OpenWatch(wholeView(this.#context), { prefix }, { beside });
+    return new OpenWatch(wholeScope(this.#context), { prefix }, { beside });
   }
 
   /** Follows the expiry feed of all partitions. The caller must close the watch at a reset, which loads all keys. */
   watchExpiries(options: Omit<WatchStartOptions, 'start'>): Watch {
-    return new OpenWatch(wholeView(this.#context), { ...options, prefix: NO_KEY }, { isExpiryFeed: true });
+    return new OpenWatch(wholeScope(this.#context), { ...options, prefix: NO_KEY }, { isExpiryFeed: true });
   }
 
   /** Like `Client.lease`, with a chosen home group. */

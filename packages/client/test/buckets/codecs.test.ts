@@ -4,7 +4,7 @@ import { inspect } from 'node:util';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { inexactNumbersIn } from '../../src/api/buckets/rounded-numbers.ts';
+import { inexactNumbersIn } from '../../src/records/buckets/rounded-numbers.ts';
 import { bytes, json, richJson, text, valueBytes } from '../../src/index.ts';
 
 const roundTrip = (value: unknown): unknown => json().decode(valueBytes(json().encode(value)));

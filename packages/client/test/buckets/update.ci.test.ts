@@ -1,7 +1,7 @@
 /** The queue of `update` calls, and the TTL of a key that `update` creates. */
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, vi } from 'vitest';
-import { WAITING_UPDATES_MAX } from '../../src/api/transactions/update-queue.ts';
+import { WAITING_UPDATES_MAX } from '../../src/records/transactions/update-queue.ts';
 import { refusal, sharedCluster } from '../shared-cluster.ts';
 
 const cluster = await sharedCluster();

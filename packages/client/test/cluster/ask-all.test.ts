@@ -1,7 +1,7 @@
 import type { NodeId } from '@kvorum/common';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { askAll } from '../../src/api/cluster/ask-all.ts';
-import type { NodeStatus } from '../../src/api/cluster/node-status.ts';
+import { askAll } from '../../src/cluster/status/ask-all.ts';
+import type { NodeStatus } from '../../src/cluster/status/node-status.ts';
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'Date'] });

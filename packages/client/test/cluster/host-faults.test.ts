@@ -1,7 +1,7 @@
 /** The faults of three hosts with two nodes each: n1 and n2 on host a, n3 and n4 on b, n5 and n6 on c. */
 import { expect, it } from 'vitest';
-import { nodeFaults } from '../../src/api/cluster/node-faults.ts';
-import { parseNodeStatus } from '../../src/api/cluster/node-status.ts';
+import { nodeFaults } from '../../src/cluster/status/node-faults.ts';
+import { parseNodeStatus } from '../../src/cluster/status/node-status.ts';
 
 const IDS = [1, 2, 3, 4, 5, 6];
 const suspected = { suspected: true };

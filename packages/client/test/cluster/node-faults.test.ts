@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { nodeFaults } from '../../src/api/cluster/node-faults.ts';
-import { parseNodeStatus } from '../../src/api/cluster/node-status.ts';
+import { nodeFaults } from '../../src/cluster/status/node-faults.ts';
+import { parseNodeStatus } from '../../src/cluster/status/node-status.ts';
 
 const IDS = [1, 2, 3];
 const suspected = { suspected: true };

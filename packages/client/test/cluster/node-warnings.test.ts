@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { clockSkewText, foreseenFaults } from '../../src/api/cluster/node-warnings.ts';
-import { parseNodeStatus } from '../../src/api/cluster/node-status.ts';
+import { clockSkewText, foreseenFaults } from '../../src/cluster/status/node-warnings.ts';
+import { parseNodeStatus } from '../../src/cluster/status/node-status.ts';
 
 const answersOf = (...statuses: object[]) =>
   statuses.map((fields, place) => ({ id: place + 1, status: parseNodeStatus(JSON.stringify({ node: 1, ...fields })) }));

@@ -3,7 +3,7 @@
  */
 import type { Address, ClusterChange, Layout, NodeId, ReplyBody, RequestBody } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { clusterChanges } from '../../src/api/cluster/cluster-changes.ts';
+import { clusterChanges } from '../../src/cluster/changes/cluster-changes.ts';
 import type { Done, Operation } from '../../src/core/index.ts';
 import type { GroupStatus } from '../../src/index.ts';
 

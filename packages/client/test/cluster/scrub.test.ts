@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { parseNodeStatus } from '../../src/api/cluster/node-status.ts';
-import { outcomeOf } from '../../src/api/cluster/scrub.ts';
+import { parseNodeStatus } from '../../src/cluster/status/node-status.ts';
+import { outcomeOf } from '../../src/cluster/scrub.ts';
 
 const damage = [{ part: 'state', finding: 'table-1 is corrupt' }];
 const lastRebuild = { atMs: 5, damage };

@@ -1,8 +1,8 @@
 import type { Layout, Move } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import { describeProgress } from '../../src/api/cluster/change-progress.ts';
+import { describeProgress } from '../../src/cluster/changes/change-progress.ts';
 import type { NodeStatus } from '../../src/index.ts';
-import { parseNodeStatus } from '../../src/api/cluster/node-status.ts';
+import { parseNodeStatus } from '../../src/cluster/status/node-status.ts';
 import { layoutOf } from './scripted-cluster.ts';
 
 const start = layoutOf(2, [1, 2, 3, 4], [[1], [1, 2, 3]]);

@@ -1,7 +1,7 @@
 import { runsOf } from '@kvorum/test-support/sample';
 import fc from 'fast-check';
 import { describe, it } from 'vitest';
-import { encodePrefix, encodeText, encodeValue } from '../../src/api/indexes/index-encoding.ts';
+import { encodePrefix, encodeText, encodeValue } from '../../src/records/indexes/index-encoding.ts';
 import { compareValues } from './support.ts';
 
 const awkward = ['\0', ' ', ',', '.', '/', '0', 'z', '{', '}', '~', '\x7f', 'é', '\ud800', '\udfff', '\uffff', '😀'];

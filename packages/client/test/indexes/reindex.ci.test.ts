@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { KeySource } from '../../src/api/indexes/key-source.ts';
+import { KeySource } from '../../src/records/indexes/key-source.ts';
 import { richJson } from '../../src/index.ts';
 import { collect, refusal, sharedCluster } from '../shared-cluster.ts';
 import { entriesOf, indexes, keysOf, schema } from './support.ts';

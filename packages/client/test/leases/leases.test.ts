@@ -4,8 +4,8 @@ import { KvorumError } from '@kvorum/common';
 import type { TestCluster } from '@kvorum/testing';
 import { ManualClock, startTestCluster } from '@kvorum/testing';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { Calls } from '../../src/api/calls/calls.ts';
-import { lossSignal } from '../../src/api/leases/loss-signal.ts';
+import { Calls } from '../../src/calls/boundary/calls.ts';
+import { lossSignal } from '../../src/coordination/leases/loss-signal.ts';
 import { KeptLease } from '../../src/core/leases/kept-lease.ts';
 import type { Client } from '../../src/index.ts';
 

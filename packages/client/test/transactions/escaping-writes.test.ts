@@ -128,7 +128,7 @@ it("starts no attempt for the library's own transactions", async () => {
 
 it('stops tracking the asynchronous context when the last attempt ends', async () => {
   // Test files share their modules, and another file may have left a function hanging.
-  const { outsideAttempts, runAsAttempt } = await import('../../src/api/calls/enclosing-attempts.ts?unshared');
+  const { outsideAttempts, runAsAttempt } = await import('../../src/calls/boundary/enclosing-attempts.ts?unshared');
   const [run, disable] = (['run', 'disable'] as const).map((name) => vi.spyOn(AsyncLocalStorage.prototype, name));
   onTestFinished(() => void vi.restoreAllMocks());
   const mayEnd = signal();

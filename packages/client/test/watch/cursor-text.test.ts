@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { encodeUtf8 } from '@kvorum/common';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { formatCursor, parseCursor } from '../../src/api/watch/cursor-text.ts';
+import { formatCursor, parseCursor } from '../../src/coordination/watch/cursor-text.ts';
 import type { Cursor } from '../../src/core/index.ts';
 
 const KEYS = { type: 'prefix', bytes: encodeUtf8('config/') } as const;

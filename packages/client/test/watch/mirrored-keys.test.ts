@@ -1,6 +1,6 @@
 import { encodeUtf8 } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { MirroredKeys } from '../../src/api/watch/mirrored-keys.ts';
+import { MirroredKeys } from '../../src/coordination/watch/mirrored-keys.ts';
 import type { WatchEvent } from '../../src/index.ts';
 
 const SYNCED = { type: 'synced', cursor: '' } as const;

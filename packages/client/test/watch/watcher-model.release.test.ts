@@ -1,6 +1,6 @@
 import type { Change, GroupId, Version } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { formatCursor, parseCursor } from '../../src/api/watch/cursor-text.ts';
+import { formatCursor, parseCursor } from '../../src/coordination/watch/cursor-text.ts';
 import type { Cursor, Watcher, WatchItem, WatchSpec } from '../../src/core/index.ts';
 import { Watches } from '../../src/core/watch/watches.ts';
 import { applyChange, GROUPS, ModelServers, NODES } from './model-servers.ts';

@@ -16,8 +16,8 @@ import { EMBEDDED_ADDRESS, FIRST_HOLD_DESCRIPTOR, sendLine } from '@kvorum/commo
 import { redirectLog } from '../adapters/logs/log-output.ts';
 import { DirectoryUnusable } from '../adapters/storage/data-directory.ts';
 import { CorruptRecord, UnknownFormat } from '../core/index.ts';
-import { embed } from '../embedding.ts';
-import { ignoreSignals, signalActions } from '../signals.ts';
+import { embed } from '../process/embedding.ts';
+import { ignoreSignals, signalActions } from '../process/signals.ts';
 import { claimForEmbedding } from './claim.ts';
 import { Gate } from './gate.ts';
 import { Holds } from './holds.ts';

@@ -9,7 +9,7 @@ import { systemError } from '@kvorum/test-support/system-error';
 import { asNoRoom, NoRoom } from '../../src/adapters/storage/disk-room.ts';
 import { errorToSend, receivedError } from '../../src/adapters/storage/tree-thread/sent-error.ts';
 import { CorruptRecord } from '../../src/core/index.ts';
-import { describeFailure, describeStorageFailure } from '../../src/start-failure.ts';
+import { describeFailure, describeStorageFailure } from '../../src/process/start-failure.ts';
 
 const where = { host: '127.0.0.1', port: 80, dataDir: '/data' };
 

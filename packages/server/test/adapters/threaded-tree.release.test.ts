@@ -29,7 +29,7 @@ import { ThreadDied } from '../../src/adapters/storage/tree-thread/thread-died.t
 import { ThreadedTree } from '../../src/adapters/storage/tree-thread/threaded-tree.ts';
 import type { TreeSpace } from '../../src/adapters/storage/volume.ts';
 import { CorruptRecord, spansOf } from '../../src/core/index.ts';
-import { describeStorageFailure } from '../../src/start-failure.ts';
+import { describeStorageFailure } from '../../src/process/start-failure.ts';
 import { keyOf, KIB, MIB, numbers } from './lsm-tree/counted-tree.ts';
 
 const KEYS = numbers(0, 2000);

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 
 /** The layers of each folder, from the bottom up. A layer imports only those below it. */
 const LAYERS = {
+  'server/src': ['core', 'adapters', 'config', 'process', 'wiring', 'tools', 'embedded'],
   'server/src/core': [
     'support',
     'storage',
@@ -58,33 +59,25 @@ const LAYERS = {
     'index.ts',
     'main.ts',
   ],
-  'client/src': ['core', 'adapters', 'api', 'embedded', 'gateway'],
-  'client/src/api': [
-    'options',
+  'client/src': [
+    'core',
+    'adapters',
     'calls',
-    'connections',
+    'keys',
+    'coordination',
+    'records',
     'cluster',
-    'access',
-    'backup',
-    'context.ts',
-    'view.ts',
-    'reads',
-    'writes',
-    'watch',
-    'buckets',
-    'indexes',
-    'transactions',
-    'leases',
-    'locks',
-    'pages',
     'history',
-    'usage',
-    'client.ts',
-    'client-bucket.ts',
-    'key-calls.ts',
-    'network-client.ts',
-    'connect.ts',
+    'backup',
+    'client',
+    'embedded',
+    'gateway',
   ],
+  'client/src/calls': ['key-value.ts', 'options', 'boundary', 'connections', 'context.ts', 'client-scope.ts'],
+  'client/src/keys': ['reads', 'writes', 'key-calls.ts'],
+  'client/src/coordination': ['watch', 'leases', 'locks'],
+  'client/src/records': ['buckets', 'indexes', 'transactions'],
+  'client/src/cluster': ['cluster.ts', 'status', 'changes', 'access', 'usage'],
   'client/src/core': [
     'steps',
     'links',
@@ -135,6 +128,14 @@ function importsIn(root: string): Map<string, Set<string>> {
   }
   return imports;
 }
+
+it.each([
+  ['client', ['deprecated-cli.ts', 'index.ts', 'internal.ts']],
+  ['server', ['index.ts', 'internal.ts', 'main.ts']],
+])('the %s has only its entry points outside the folders', (name, entryPoints) => {
+  const loose = readdirSync(new URL(`../../../${name}/src`, import.meta.url)).filter((file) => file.endsWith('.ts'));
+  expect(loose.sort()).toEqual(entryPoints);
+});
 
 describe("the server's core", () => {
   const root = fileURLToPath(new URL('../../src/core', import.meta.url));

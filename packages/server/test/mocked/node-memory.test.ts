@@ -3,7 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { heapUse } from '../../src/adapters/process/heap.ts';
 import { systemClock } from '../../src/adapters/process/system-clock.ts';
 import { ceilingOf, limitsWithin, MEMORY_BYTES_MIN } from '../../src/config/memory-shares.ts';
-import { watchMemory } from '../../src/node-memory.ts';
+import { watchMemory } from '../../src/wiring/node-memory.ts';
 
 vi.mock('../../src/adapters/process/heap.ts');
 vi.mock('node:perf_hooks');

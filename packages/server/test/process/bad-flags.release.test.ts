@@ -11,7 +11,7 @@ import { freePort, testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster, expectServing } from '@kvorum/test-support/servers/cluster';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { mockServerDns } from '@kvorum/test-support/servers/host-names';
-import { packageVersion } from '../../src/flags.ts';
+import { packageVersion } from '../../src/config/flags.ts';
 
 describe('exits with status 1 and an explanation for', () => {
   it('an unknown flag', async () => {

@@ -4,9 +4,9 @@ import { isStrictMode } from '@kvorum/consensus/internal';
 import { extract, fixturePath } from '@kvorum/test-support/fixture';
 import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { expect, it, onTestFinished } from 'vitest';
-import { Damage } from '../../src/salvage/damage.ts';
-import { replay } from '../../src/salvage/replay.ts';
-import { Survivor } from '../../src/salvage/survivor.ts';
+import { Damage } from '../../src/tools/salvage/damage.ts';
+import { replay } from '../../src/tools/salvage/replay.ts';
+import { Survivor } from '../../src/tools/salvage/survivor.ts';
 
 /** The server cannot open the LMDB directories of 0.0, and a series is a folder of backups. */
 const WITHOUT_REPLICAS = ['lmdb.tar.gz', 'b1ecd312-series.tar.gz'];

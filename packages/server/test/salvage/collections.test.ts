@@ -3,7 +3,7 @@ import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds, linkOf } from '@kvorum/common/internal';
 import { fixturePath } from '@kvorum/test-support/fixture';
 import { expect, it } from 'vitest';
-import { checkCollections } from '../../src/salvage/collections.ts';
+import { checkCollections } from '../../src/tools/salvage/collections.ts';
 
 const stored: Record<string, string> = JSON.parse(readFileSync(fixturePath('redis-values-2.json'), 'utf8'));
 const idOf = (key: string) => linkOf(mapKeyToBytes(stored[key]));

@@ -16,7 +16,7 @@ import { attachmentIdOf, linkOf } from '@kvorum/common/internal';
 import { extract, fingerprint, hex, unpack } from '@kvorum/test-support/fixture';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { expect, it } from 'vitest';
-import { readBlocks } from '../../../client/src/api/backup/backup-file.ts';
+import { readBlocks } from '../../../client/src/backup/backup-file.ts';
 import { claimDirectory } from '../../src/adapters/storage/data-directory.ts';
 import { viewFiles } from '../../src/adapters/storage/storage-files.ts';
 import { recoverLog, segmentName } from '../../src/adapters/storage/write-ahead-log/recovery.ts';
@@ -24,8 +24,8 @@ import { openRecords } from '../../src/adapters/storage/databases.ts';
 import { optionsForPeople } from '../../src/adapters/storage/inspection.ts';
 import { readLogRecord } from '../../src/adapters/storage/storages.ts';
 import { HEADER_BYTES } from '../../src/adapters/storage/write-ahead-log/segment-format.ts';
-import { gapsOf, reportJson, reportLines } from '../../src/salvage/report.ts';
-import { salvage } from '../../src/salvage/salvage.ts';
+import { gapsOf, reportJson, reportLines } from '../../src/tools/salvage/report.ts';
+import { salvage } from '../../src/tools/salvage/salvage.ts';
 
 function open(fixture: string) {
   const root = testBench().directory('.');

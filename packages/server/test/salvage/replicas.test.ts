@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Replica } from '../../src/salvage/replicas.ts';
-import { areComplete, caughtUp, newestOf } from '../../src/salvage/replicas.ts';
+import type { Replica } from '../../src/tools/salvage/replicas.ts';
+import { areComplete, caughtUp, newestOf } from '../../src/tools/salvage/replicas.ts';
 
 const group = { id: 1, members: [1, 2, 3], protocol: 'sequence-paxos' };
 

@@ -11,7 +11,7 @@ import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { Release } from '@kvorum/test-support/servers/release';
 import { Workers } from '@kvorum/test-support/servers/workers';
-import { readBlocks } from '../../../client/src/api/backup/backup-file.ts';
+import { readBlocks } from '../../../client/src/backup/backup-file.ts';
 
 /** Every transaction across partitions adds 1 to each of them. */
 const KEYS = ['{pair}/a', '{pair}/b', ...Array.from({ length: 10 }, (_, place) => `key/${place}`)];

@@ -1,5 +1,5 @@
 /**
- * The position of a watch. api/watch/cursor-text.ts turns it into text.
+ * The position of a watch. coordination/watch/cursor-text.ts turns it into text.
  */
 import type { GroupId, Version } from '@kvorum/common';
 

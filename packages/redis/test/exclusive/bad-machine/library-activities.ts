@@ -4,7 +4,7 @@ import { EventEmitter, once } from 'node:events';
 import { Readable } from 'node:stream';
 import type { Client } from '@kvorum/client';
 import { verifyBackup } from '@kvorum/client';
-import { readBlocks } from '../../../../client/src/api/backup/backup-file.ts';
+import { readBlocks } from '../../../../client/src/backup/backup-file.ts';
 import type { Activity } from './activity.ts';
 import type { Site } from './machine.ts';
 

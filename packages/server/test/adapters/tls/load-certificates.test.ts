@@ -13,7 +13,7 @@ import { CertificateStore } from '../../../src/adapters/tls/certificate-store.ts
 import type { CertificateFiles } from '../../../src/adapters/tls/load-certificates.ts';
 import { loadCertificates } from '../../../src/adapters/tls/load-certificates.ts';
 import { readAdminHash } from '../../../src/adapters/tls/security-file.ts';
-import { describeFailure } from '../../../src/start-failure.ts';
+import { describeFailure } from '../../../src/process/start-failure.ts';
 import type { TestHost } from '../../support/certificates.ts';
 import { inDays } from '../../support/certificates.ts';
 import { HOST, sharedAuthority } from './secured-end.ts';

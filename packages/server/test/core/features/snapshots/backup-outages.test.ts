@@ -1,6 +1,6 @@
 /** How backups and snapshot scans outlast outages, in virtual time. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { readBlocks } from '../../../../../client/src/api/backup/backup-file.ts';
+import { readBlocks } from '../../../../../client/src/backup/backup-file.ts';
 import { refusal } from '../../../../src/core/messages/replies.ts';
 import { PinReads } from '../../../../src/core/features/snapshots/pin-reads.ts';
 import { BackupRig, CLIENT, KEYS } from './backup-rig.ts';

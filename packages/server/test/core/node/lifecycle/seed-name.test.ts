@@ -15,7 +15,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { runsOf } from '@kvorum/test-support/sample';
 import { Node } from '../../../../src/core/index.ts';
-import { nearestHost } from '../../../../src/seed-name-port.ts';
+import { nearestHost } from '../../../../src/wiring/seed-name-port.ts';
 
 const NAME = { host: 'peers', port: 1 };
 const A = '10.0.0.1';

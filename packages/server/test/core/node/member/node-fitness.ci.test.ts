@@ -6,7 +6,7 @@ import type { Check } from '../../../../src/adapters/http/probes.ts';
 import { catchUpCheck, servingChecks } from '../../../../src/adapters/http/probes.ts';
 import type { ProcessMetrics } from '../../../../src/adapters/process/process-metrics.ts';
 import { CatchUp } from '../../../../src/core/replication/catch-up.ts';
-import { nodeProbes } from '../../../../src/node-probes.ts';
+import { nodeProbes } from '../../../../src/wiring/node-probes.ts';
 
 function setUp(size = 3) {
   const cluster = MemoryCluster.form(size, { partitions: size });

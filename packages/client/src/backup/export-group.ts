@@ -1,0 +1,88 @@
+/**
+ * Streams the keys of a group as of one revision, at the pace of the consumer. Backup and verify share this code and
+ * its retry policy.
+ */
+import type { Clock, GroupId, NodeId, Version } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import type { ClientCore, ClientTimings } from '../core/index.ts';
+import type { RetryPolicy } from '../core/steps/retry.ts';
+import { errorOf } from '../core/procedures/snapshot-attachment.ts';
+import { setStallDeadline } from '../core/steps/steps.ts';
+import type { BackupEntry, Block } from './backup-file.ts';
+import { cancelled, onAbort } from '../calls/boundary/bridge.ts';
+import { timeSlice } from '../calls/boundary/time-slices.ts';
+
+export interface ExportSettings {
+  readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>;
+  readonly timings: ClientTimings;
+  /** The longest time that the member may stay silent. */
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** All parts of an export have the same revision. */
+export type Part =
+  | (Extract<Block, { type: 'entries' }> & { readonly revision: Version })
+  | Extract<Block, { type: 'group-end' }>;
+
+export function exportRetries({ timings }: ExportSettings): RetryPolicy {
+  const { backupPauseMsMin: pauseMsMin, backupPauseMsMax: pauseMsMax, backupAttemptsMax } = timings;
+  return { pauseMsMin, pauseMsMax, mayRetry: ({ retryable }, attempt) => retryable && attempt < backupAttemptsMax };
+}
+
+/**
+ * Yields the group's entries in key order, from `member` or else from any member. Throws a retryable error if that
+ * member is lost.
+ */
+export async function* exportGroup(
+  core: ClientCore,
+  group: GroupId,
+  { timeoutMs, signal, timings, clock }: ExportSettings,
+  member?: NodeId,
+): AsyncGenerator<Part, void, undefined> {
+  const came: { readonly part: Part | KvorumError; readonly bytes: number }[] = [];
+  let wake = (): void => undefined;
+  const add = (part: Part | KvorumError, bytes = 0): void => {
+    came.push({ part, bytes });
+    wake();
+  };
+  let keys = 0;
+  const stream = core.export(
+    group,
+    timings.backupCreditBytes,
+    (body, bytes) => {
+      if (body.type !== 'page') return;
+      keys += body.count;
+      const { revision } = body.served;
+      add({ type: 'entries', entries: body.entries as readonly BackupEntry[], revision }, bytes);
+    },
+    (answer) => {
+      if (answer.type !== 'reply' || answer.body.type !== 'revision') add(errorOf(answer));
+      else add({ type: 'group-end', revision: answer.body.served.revision, keys });
+    },
+    member,
+  );
+  const removeListener = onAbort(signal, () => add(cancelled(signal)));
+  try {
+    for (;;) {
+      if (came.length === 0) {
+        const advancedMs = () => stream.advancedMs?.();
+        const cancelTimer = setStallDeadline(clock, timeoutMs, advancedMs, () =>
+          add(new KvorumError('unavailable', `group ${group}: no data received for ${timeoutMs} ms`)),
+        );
+        await new Promise<void>((resolve) => (wake = resolve));
+        cancelTimer();
+      }
+      for (const { part, bytes } of came.splice(0)) {
+        if (part instanceof KvorumError) throw part;
+        await timeSlice();
+        yield part;
+        if (part.type === 'group-end') return;
+        stream.grant(bytes);
+      }
+    }
+  } finally {
+    removeListener();
+    stream.cancel();
+  }
+}

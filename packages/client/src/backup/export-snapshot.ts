@@ -1,0 +1,83 @@
+/**
+ * Streams all keys of a new cluster snapshot, at the pace of the consumer. Large groups are read side by side, one page
+ * of each at a time, so that their disks and round trips overlap.
+ *
+ * Invariants: a group's pages come in key order, its hidden keys last; no read outlives the export.
+ */
+import type { GroupId, KeyRange, ScanQuery } from '@kvorum/common';
+import { ANY_PAGE, NO_KEY, PAGE_KEYS_MAX } from '@kvorum/common';
+import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import type { ClientCore } from '../core/index.ts';
+import { submitting } from '../core/procedures/requests.ts';
+import type { ClusterSnapshot, SnapshotOptions } from '../core/procedures/snapshot.ts';
+import { openSnapshot } from '../core/procedures/snapshot.ts';
+import { COORDINATING_GROUP } from '../core/routing/streams.ts';
+import type { Action } from '../core/steps/steps.ts';
+import { run } from '../core/steps/steps.ts';
+import { onAbort, toPromise } from '../calls/boundary/bridge.ts';
+import { timeSlice } from '../calls/boundary/time-slices.ts';
+import type { BackupEntry } from './backup-file.ts';
+import type { ExportSettings, Part } from './export-group.ts';
+
+const CONCURRENT_GROUPS_MAX = 4;
+const VISIBLE_KEYS: KeyRange = { start: NO_KEY, end: undefined };
+
+export async function* exportSnapshot(
+  core: ClientCore,
+  { clock, signal, timeoutMs, timings }: ExportSettings,
+  backup: NonNullable<SnapshotOptions['backup']>,
+  hasHiddenKeys: boolean,
+): AsyncGenerator<Part, void, undefined> {
+  // This read only finds the preferred coordinator. If it fails, opening the snapshot gives the better reason.
+  const findLeader = submitting(core, ANY_PAGE, { group: COORDINATING_GROUP, hasOwnTimeout: true });
+  await toPromise(findLeader, signal, undefined, Math.min(timeoutMs, timings.attemptTimeoutMs)).catch(() => undefined);
+  const steps = openSnapshot(core, { isResumable: true, waitsBehindOwnPages: true, backup });
+  const opening: Action<ClusterSnapshot> = (ms, done) => run(steps, () => clock.monotonicMs(), ms, done);
+  const snapshot = await toPromise(opening, signal, undefined, timeoutMs);
+  const reads = new AbortController();
+  const removeListener = onAbort(signal, () => {
+    reads.abort(signal?.reason);
+    // A consumer that has gone never resumes this generator.
+    snapshot.release();
+  });
+  try {
+    yield* readGroups(snapshot, hasHiddenKeys, timeoutMs, reads.signal);
+  } finally {
+    removeListener();
+    reads.abort();
+    snapshot.release();
+  }
+}
+
+async function* readGroups(
+  snapshot: ClusterSnapshot,
+  hasHiddenKeys: boolean,
+  timeoutMs: number,
+  signal: AbortSignal,
+): AsyncGenerator<Part, void, undefined> {
+  const read = (group: GroupId, { start: key, end }: KeyRange) => {
+    const query: ScanQuery = { type: 'scan', key, end, reverse: false, detail: 'values', keysMax: PAGE_KEYS_MAX };
+    const page = toPromise(snapshot.page(group, query), signal, undefined, timeoutMs);
+    // The consumer may never await this page, so its rejection must not be unhandled.
+    page.catch(() => undefined);
+    return { group, end, page };
+  };
+  const unread = [...snapshot.groups];
+  const reading: ReturnType<typeof read>[] = [];
+  const beginGroup = (): void => {
+    const group = unread.shift();
+    if (group !== undefined) reading.push(read(group, VISIBLE_KEYS));
+  };
+  beginGroup();
+  for (let oldest = reading.shift(); oldest !== undefined; oldest = reading.shift()) {
+    const { group, end } = oldest;
+    const { entries, next, served } = await oldest.page;
+    if (next !== undefined) {
+      reading.push(read(group, { start: next, end }));
+      if (reading.length < CONCURRENT_GROUPS_MAX) beginGroup();
+    } else if (hasHiddenKeys && end === VISIBLE_KEYS.end) reading.push(read(group, SAVED_HIDDEN_KEYS));
+    else beginGroup();
+    await timeSlice();
+    yield { type: 'entries', entries: entries as readonly BackupEntry[], revision: served.revision };
+  }
+}

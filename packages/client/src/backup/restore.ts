@@ -1,0 +1,212 @@
+/**
+ * Writes a backup into an empty cluster, or completes an unfinished restore of the same backup.
+ *
+ * A new restore first fences every group. A key gets its TTL in the same command as its value.
+ *
+ * Every write is conditional, so a rerun simply sends all keys again. Below cluster version 2 there are no fences, TTLs
+ * or markers: a write expects its key to be absent, and a restore cannot be resumed, because a deleted key looks like
+ * one that was never written.
+ */
+import type { Command, GroupId, Layout, RestoreMarker, Version } from '@kvorum/common';
+import { groupOfKey, KvorumError } from '@kvorum/common';
+import { dataGroups } from '@kvorum/common/internal';
+import { withOutcome } from '../core/steps/errors.ts';
+import { badRequest } from '../calls/options/arguments.ts';
+import type { BackupEntry } from './backup-file.ts';
+import { isAmong } from './missing-pages.ts';
+import type { VerifiedBackup } from './open-backup.ts';
+import { savedEntriesOf } from './open-backup.ts';
+import type { Execute } from '../calls/boundary/command-scope.ts';
+import type { MarkedGroups } from '../cluster/restore-markers.ts';
+import { FIRST_GROUP, RestoreMarkers } from '../cluster/restore-markers.ts';
+import type { RestoredTtls } from './restored-ttls.ts';
+import { hasExpired, ttlAfter, UNCHANGED_TTLS } from './restored-ttls.ts';
+import { countUserKeys } from './key-counts.ts';
+
+export interface RestoreTarget {
+  readonly layout: Layout;
+  readonly execute: Execute;
+  countKeys(): Promise<number>;
+  /** Counts the hidden keys that backups carry. */
+  countHiddenKeys?(): Promise<number>;
+  /** Frees the pages of deleted collections, if the cluster holds nothing else. */
+  freeDeleted?(): Promise<void>;
+  fence(groups: readonly GroupId[]): Promise<void>;
+  /** Restores the settings that govern how keys are written. Runs before the first key, also in a rerun. */
+  prepareSettings?(): Promise<void>;
+  /**
+   * Restores the quotas and tokens. Runs after the last key and before the markers are cleared, so that a rerun repeats
+   * it.
+   */
+  mergeSettings?(): Promise<void>;
+}
+
+const START_OVER = 'restore into a new cluster, or delete all keys first';
+
+/** Returns the number of keys that it has left out as expired. */
+export async function restoreInto(
+  target: RestoreTarget,
+  backup: VerifiedBackup,
+  onProgress: (keys: number) => void,
+  ttls = UNCHANGED_TTLS,
+): Promise<number> {
+  const groups = dataGroups(target.layout);
+  const markers = new RestoreMarkers(groups, target.execute);
+  const found = await admit(target, markers, backup).catch((error: unknown) => {
+    throw error instanceof KvorumError && error.outcome === 'unknown' ? withOutcome(error, 'not-applied') : error;
+  });
+  let done = 0;
+  let remedy =
+    found === undefined
+      ? `resuming needs cluster version 2 (kvorum cluster finalize), so ${START_OVER}`
+      : 'run the restore again with the same backup to complete it';
+  let expired = 0;
+  // An earlier run may have written an expired key, which can still be alive and then needs all its pages.
+  const ttlsOfRun = found !== undefined && found.size > 0 ? { ...ttls, isPageOfExpired: () => false } : ttls;
+  const write = async (marked?: MarkedGroups): Promise<void> => {
+    await target.prepareSettings?.();
+    await writeKeys(target, backup, marked, ttlsOfRun, (entries, expiredEntries) => {
+      done += entries.length;
+      expired += countUserKeys(expiredEntries);
+      onProgress(done);
+    });
+  };
+  const finish = async (marked?: MarkedGroups): Promise<number> => {
+    await target.mergeSettings?.();
+    if (marked !== undefined) await markers.finish(marked);
+    return expired;
+  };
+  try {
+    if (found === undefined) {
+      await write();
+      return await finish();
+    }
+    if (found.size > 0 && !found.has(FIRST_GROUP)) return await finish(found);
+    // Markers are set only after all groups are fenced, so a resumed restore ends no lease that was granted since.
+    if (found.size === 0) await target.fence(groups);
+    const { digest, clusterId, madeMs, keys } = backup;
+    const marked = await markers.set({ digest, clusterId, madeMs, keys, restored: 0, resumable: true }, found);
+    // The run that this one resumes may still have been writing.
+    let obstacle = found.size > 0 ? whyIncomplete(marked, await markers.read()) : undefined;
+    if (obstacle === undefined) {
+      await write(marked);
+      obstacle = whyIncomplete(marked, await markers.read());
+    }
+    if (obstacle === undefined) return await finish(marked);
+    remedy = '"status" shows whether a restore is unfinished';
+    throw badRequest(obstacle);
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    const message = `${error.message}; ${done} of ${backup.keys} keys were processed: ${remedy}`;
+    const cause = error.code === 'cancelled' ? error.cause : error;
+    throw new KvorumError(error.code, message, { cause, outcome: 'unknown' });
+  }
+}
+
+/**
+ * Rejects unless the cluster is empty or can resume this backup. Returns the markers to resume from; undefined if it
+ * supports none.
+ */
+async function admit(
+  target: RestoreTarget,
+  markers: RestoreMarkers,
+  { digest, hasTtls }: VerifiedBackup,
+): Promise<MarkedGroups | undefined> {
+  await target.freeDeleted?.();
+  const hidden = (await target.countHiddenKeys?.()) ?? 0;
+  const present = hidden + (await target.countKeys());
+  const marked = await markers.read();
+  if (marked === undefined && hasTtls === true) {
+    const remedy = 'upgrade every member, then run "kvorum cluster finalize"';
+    throw new KvorumError(
+      'unsupported-version',
+      `the backup has keys with a TTL, which needs cluster version 2; ${remedy}`,
+    );
+  }
+  if (present === 0) {
+    if (marked === undefined || marked.size === 0) return marked;
+    await markers.abandon(marked);
+    // The abandoned restore may still have been writing.
+    const late = (await target.countKeys()) + ((await target.countHiddenKeys?.()) ?? 0);
+    if (late > 0) throw notEmpty(late, 'another restore was writing to it');
+    return new Map();
+  }
+  if (marked === undefined)
+    throw notEmpty(present, `below cluster version 2 an interrupted restore cannot be resumed, so ${START_OVER}`);
+  const unfinished = [...marked.values()].map(({ marker }) => marker);
+  if (unfinished.length === 0 && hidden === present)
+    throw notEmpty(present, 'they belong to the Redis port: send FLUSHALL there, or use a new cluster');
+  if (unfinished.length === 0)
+    throw notEmpty(present, 'it has no unfinished restore to complete. "restore --prefix" works on a live cluster');
+  const other = unfinished.find((marker) => marker.digest !== digest);
+  if (other !== undefined)
+    throw notEmpty(present, `its unfinished restore is of ${describe(other)}: rerun that one, or ${START_OVER}`);
+  if (marked.has(FIRST_GROUP) && unfinished.some(({ resumable }) => !resumable))
+    throw notEmpty(present, `too many keys have been deleted since its restore began, so ${START_OVER}`);
+  return marked;
+}
+
+function notEmpty(keys: number, detail: string): KvorumError {
+  const message = `the cluster has ${keys} keys already, but a restore needs an empty cluster. Nothing was changed; ${detail}`;
+  return badRequest(message);
+}
+
+function describe({ clusterId, keys, digest }: RestoreMarker): string {
+  return `another backup (${keys} keys of cluster ${clusterId}, SHA-256 ${digest})`;
+}
+
+/**
+ * Returns why the restore may be incomplete. A fenced write looks like a skipped one, so every marker must have stayed
+ * in place until the end.
+ */
+function whyIncomplete(before: MarkedGroups, after: MarkedGroups | undefined): string | undefined {
+  for (const [group, { version }] of before) {
+    const now = after?.get(group);
+    if (now?.version !== version) return 'another run has completed or replaced this restore';
+    if (!now.marker.resumable) return 'too many keys were deleted during the restore';
+  }
+  return undefined;
+}
+
+/** Keeps two pages in flight. `onPage` gets each page that is done, and its entries that had expired. */
+async function writeKeys(
+  { layout, execute }: RestoreTarget,
+  backup: VerifiedBackup,
+  marked: MarkedGroups | undefined,
+  ttls: RestoredTtls,
+  onPage: (entries: readonly BackupEntry[], expired: readonly BackupEntry[]) => void,
+): Promise<void> {
+  const tokenOf = (group: GroupId): number => marked?.get(group)?.version ?? 0;
+  const isMissing = isAmong(backup.missing ?? []);
+  const writePage = async (entries: readonly BackupEntry[]): Promise<void> => {
+    const elapsedMs = ttls.elapsedMs();
+    const whole = entries.filter(({ key }) => !isMissing(key));
+    const expired = whole.filter(({ expiresInMs }) => hasExpired(expiresInMs, elapsedMs));
+    const writes = whole
+      .filter((entry) => !hasExpired(entry.expiresInMs, elapsedMs) && !ttls.isPageOfExpired(entry))
+      .map((entry) => execute(restoring(entry, tokenOf(groupOfKey(layout, entry.key)), elapsedMs)));
+    await Promise.all(writes);
+    onPage(entries, expired);
+  };
+  let previous: Promise<void> = Promise.resolve();
+  for await (const entries of savedEntriesOf(backup)) {
+    const current = writePage(entries);
+    // It is awaited later, unless an earlier error ends the restore.
+    current.catch(() => undefined);
+    await previous;
+    previous = current;
+  }
+  await previous;
+}
+
+/** Builds the conditional write of one key, by rule 2 of restore-marker.ts. */
+function restoring({ key, value, expiresInMs }: BackupEntry, version: Version, elapsedMs: number): Command {
+  if (expiresInMs === undefined) return { type: 'cas-version', key, expectedVersion: version, next: value };
+  const ttlMs = ttlAfter(expiresInMs, elapsedMs);
+  return {
+    type: 'atomic',
+    key,
+    checks: [{ type: 'version', key, version }],
+    operations: [{ type: 'put', key, value, expiry: { type: 'ttl', ttlMs } }],
+  };
+}

@@ -1,0 +1,246 @@
+/**
+ * Binds the operator's calls to a client: backup, restore, verify, inspect, cluster changes and tokens.
+ */
+import type { Address } from '@kvorum/common';
+import { formatAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
+import { REDIS_FORMAT_3, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import { DEFAULT_SETTINGS } from '../core/backup-settings.ts';
+import { defaultClientTimings } from '../core/index.ts';
+import { asking } from '../core/procedures/requests.ts';
+import { prepareTokenRestore, saveTokens } from '../cluster/access/token-backup.ts';
+import { enforceSecurity } from '../cluster/access/token-management.ts';
+import { badRequest, checkFlag, checkSignal } from '../calls/options/arguments.ts';
+import type { BackupKind } from '../backup/check-backup.ts';
+import type { BackupOptions, RestoreOptions, TakeBackupOptions } from '../backup/backup.ts';
+import { backupOf, TAKEN_DURING_RESTORE, warningOf } from '../backup/backup.ts';
+import type { SettingsOutcome } from '../backup/saved-settings.ts';
+import { readClusterSettings, restoreClusterSettings } from '../backup/saved-settings.ts';
+import { retryAsync, toPromise } from '../calls/boundary/bridge.ts';
+import type { Client } from './client.ts';
+import { clusterChanges } from '../cluster/changes/cluster-changes.ts';
+import type { ClusterOptions } from '../cluster/cluster.ts';
+import type { ClusterContext } from '../cluster/status/survey.ts';
+import { withCommands } from '../calls/boundary/command-scope.ts';
+import type { ClientContext } from '../calls/context.ts';
+import { exportRetries } from '../backup/export-group.ts';
+import { finalizeUpgrade } from '../cluster/changes/finalize.ts';
+import type { CallOptions } from '../calls/key-value.ts';
+import { requireFeature } from '../calls/current-layout.ts';
+import { freeDeletedIfEmpty } from '../history/pages/free-deleted.ts';
+import { historyAdministration } from '../history/administer-history.ts';
+import { reportRestore } from '../backup/report-restore.ts';
+import type { NodeStatus } from '../cluster/status/node-status.ts';
+import { parseNodeStatus } from '../cluster/status/node-status.ts';
+import { countKeys } from '../keys/reads/range-reads.ts';
+import { fenceForRestore } from '../backup/restore-fence.ts';
+import type { RestoreTarget } from '../backup/restore.ts';
+import { openBackup } from '../backup/open-backup.ts';
+import { RestoreNotes } from '../history/restore-notes.ts';
+import { RestoreProbe } from '../backup/restore-probe.ts';
+import { restoreInto } from '../backup/restore.ts';
+import { CollectionTtls, ttlsFromBackup, ttlsFromNow } from '../backup/restored-ttls.ts';
+import type { SummaryOptions } from '../backup/summary.ts';
+import { reportSummary, reportTokens } from '../backup/summary.ts';
+import type { BackupSource } from '../backup/verify-backup.ts';
+import { isMeantAsBackup, refuseNamedBackup } from '../backup/backup-argument.ts';
+import { verifyBackup } from '../backup/verify-backup.ts';
+import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../calls/options/unknown-options.ts';
+import type { Verification } from '../backup/verify.ts';
+import { verifyGroups } from '../backup/verify.ts';
+import { WaitNotices } from '../backup/wait-notices.ts';
+import { layoutWithQuotas, quotaAdministration } from '../cluster/usage/quotas.ts';
+import { NO_QUOTAS, prepareQuotaRestore } from '../backup/restore-quotas.ts';
+import { wholeScope } from '../calls/client-scope.ts';
+import { asStored } from '../calls/boundary/large-redis-values.ts';
+
+const TOKEN_OPTIONS = { ...known.progress, tokens: true, onTokens: true, onKind: true } as const;
+
+const doNothing = (): void => undefined;
+
+export function clusterCalls(context: ClientContext): Client['cluster'] {
+  return {
+    ...clusterChanges((options) => clusterContext(context, options)),
+    ...historyAdministration(context, (options) => clusterContext(context, options)),
+    ...quotaAdministration(context, (options) => clusterContext(context, options)),
+    enforceSecurity: async (options = {}) => {
+      refuseRiskyOptions('cluster.enforceSecurity', options, known.wait, { risks: ['dryRun'] });
+      return enforceSecurity(await clusterContext(context, options));
+    },
+    finalize: async (options = {}) => {
+      refuseRiskyOptions('cluster.finalize', options, known.call, { risks: ['dryRun'] });
+      return finalizeUpgrade(await clusterContext(context, options));
+    },
+  };
+}
+
+export async function clusterContext(context: ClientContext, options: ClusterOptions): Promise<ClusterContext> {
+  const timeoutMs = context.timeoutOf(options);
+  const signal = checkSignal(options);
+  const { core, connections } = context;
+  return { core, seeds: connections.seeds, layout: await context.ready(options), timeoutMs, signal };
+}
+
+export async function* backUp(
+  context: ClientContext,
+  client: Pick<Client, 'get'>,
+  options: TakeBackupOptions & SummaryOptions,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  warnOfUnknownOptions<TakeBackupOptions>('backup', options, { ...TOKEN_OPTIONS, snapshot: true, onWait: true });
+  // Release 0.5 ignored this option, so another value may be one of the application's own settings.
+  const onWait = typeof options.onWait === 'function' ? options.onWait : warnOfWait;
+  const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
+  const needsSnapshot = checkFlag('snapshot', options.snapshot);
+  // A stale layout would leave out quotas, or even the hidden keys.
+  const layout = await layoutWithQuotas(context, options);
+  const { signal, timeoutMs } = options;
+  const readValue = async (key: Uint8Array) => (await client.get(key, asStored({ signal, timeoutMs })))?.value;
+  const settings = {
+    ...backupSettings(context, options),
+    needsSnapshot,
+    readValue,
+    readClusterSettings: () => readClusterSettings(context, layout, { signal, timeoutMs }),
+    restoreProbe: new RestoreProbe({
+      core: context.core,
+      seeds: [],
+      layout,
+      timeoutMs: context.timeoutOf(options),
+      signal,
+    }),
+    notices: new WaitNotices(context.clock, onWait),
+    onKind: options.onKind ?? warnOfKind,
+  };
+  const summary = yield* backupOf(context.core, layout, settings, async () => {
+    const { set, report } = await saveTokens(await clusterContext(context, options), wantsTokens);
+    reportTokens(report, options);
+    return set;
+  });
+  reportSummary(summary, options);
+  if (summary.isDuringRestore === true && options.onKind === undefined)
+    throw new KvorumError(
+      'conflict',
+      `${TAKEN_DURING_RESTORE}; finish the restore, or accept such a backup with onKind`,
+    );
+}
+
+export async function restore(
+  context: ClientContext,
+  read: () => AsyncIterable<Uint8Array>,
+  options: RestoreOptions & SummaryOptions,
+): Promise<number> {
+  refuseRiskyOptions<RestoreOptions>(
+    'restore',
+    options,
+    { ...TOKEN_OPTIONS, restartTtls: true, ttlsFromBackup: true, quotas: true, settings: true },
+    { risks: ['dryRun', 'scope'] },
+  );
+  const { core } = context;
+  const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
+  const wantsQuotas = checkFlag('quotas', options.quotas) ?? true;
+  const wantsSettings = checkFlag('settings', options.settings) ?? true;
+  const restartsTtls = wantsRestartedTtls(options);
+  const settings = backupSettings(context, options);
+  const { timeoutMs, signal, onProgress } = settings;
+  const collections = new CollectionTtls();
+  const backup = await openBackup(read, signal, { onEntries: (entries) => collections.add(entries) });
+  options.onKind?.(backup.kind, warningOf(backup));
+  const layout = core.layout ?? (await context.ready(options));
+  const prepare = async () => prepareTokenRestore(await clusterContext(context, options), backup.tokens, wantsTokens);
+  const tokens = await retryAsync(exportRetries(settings), prepare, signal);
+  core.goBeyond(backup.revision);
+  if (backup.hasHiddenKeys === true)
+    await requireFeature(context, 'hiddenKeys', 'a backup with hidden keys', { timeoutMs, signal });
+  if (backup.needsRedisFormat3 === true)
+    await requireFeature(context, 'redisFormat3', `a backup of ${REDIS_FORMAT_3}`, { timeoutMs, signal });
+  const notes = await RestoreNotes.read(context, options);
+  const quotas = wantsQuotas
+    ? await prepareQuotaRestore(context, await clusterContext(context, options), backup.quotas ?? [], notes)
+    : NO_QUOTAS;
+  const ttls = restartsTtls ? ttlsFromNow(context.clock) : ttlsFromBackup(backup, collections, context.clock);
+  let outcome: SettingsOutcome | undefined;
+  const expired = await withCommands(core, { timeoutMs, signal }, (execute) => {
+    const target: RestoreTarget = {
+      layout,
+      execute,
+      countKeys: () => countKeys(wholeScope(context), { timeoutMs, signal }),
+      countHiddenKeys: () =>
+        countKeys(wholeScope(context), { from: SAVED_HIDDEN_KEYS.start, to: SAVED_HIDDEN_KEYS.end, timeoutMs, signal }),
+      freeDeleted: () => freeDeletedIfEmpty(context, { timeoutMs, signal }),
+      fence: (groups) => fenceForRestore(execute, groups, backup, context.clock.wallMs()),
+      prepareSettings: async () => {
+        const saved = backup.settings ?? DEFAULT_SETTINGS;
+        if (wantsSettings) outcome = await restoreClusterSettings(context, saved, notes, { timeoutMs, signal });
+      },
+      mergeSettings: async () => {
+        await quotas.install?.();
+        await tokens.merge();
+      },
+    };
+    return restoreInto(target, backup, onProgress, ttls);
+  });
+  reportRestore(backup, { expired, tokens: await tokens.finish(), quotas, settings: outcome }, options);
+  return backup.keys;
+}
+
+function wantsRestartedTtls(options: RestoreOptions): boolean {
+  const restarts = checkFlag('restartTtls', options.restartTtls);
+  if (restarts !== undefined && restarts === options.ttlsFromBackup)
+    throw badRequest('restartTtls and ttlsFromBackup contradict each other; pass one of them');
+  return restarts ?? options.ttlsFromBackup === false;
+}
+
+function warnOfKind(kind: BackupKind, warning?: string): void {
+  if (kind !== 'snapshot' && warning !== undefined)
+    process.emitWarning(warning, { type: 'KvorumWarning', code: 'KVORUM_BACKUP_NO_SNAPSHOT' });
+}
+
+function warnOfWait(message: string): void {
+  process.emitWarning(message, { type: 'KvorumWarning', code: 'KVORUM_BACKUP_WAITING' });
+}
+
+/** A caller in JavaScript may pass a backup in place of `options`. Its options are then `afterBackup`. */
+export async function verify(
+  context: ClientContext,
+  options: BackupOptions,
+  afterBackup?: unknown,
+): Promise<Verification> {
+  // Without this check, a caller in JavaScript would take the replicas' result for that of its backup.
+  if (isMeantAsBackup(options)) {
+    // Anything but an object is ignored, such as the index that `Array.map` passes.
+    const given: BackupOptions = typeof afterBackup === 'object' && afterBackup !== null ? afterBackup : {};
+    await verifyBackup(options as BackupSource, { signal: given.signal });
+    return verify(context, given);
+  }
+  warnOfUnknownOptions('verify', options, known.progress);
+  await refuseNamedBackup(options);
+  const { groups } = context.core.layout ?? (await context.ready(options));
+  const ofKeys = groups.filter(({ id }) => id !== METADATA_GROUP);
+  return verifyGroups(context.core, ofKeys, backupSettings(context, options));
+}
+
+function backupSettings(context: ClientContext, options: BackupOptions) {
+  const { signal, onProgress = doNothing } = options;
+  return {
+    timeoutMs: context.timeoutOf(options),
+    signal,
+    onProgress,
+    timings: defaultClientTimings,
+    clock: context.clock,
+  };
+}
+
+export async function inspect(context: ClientContext, address: Address, options: CallOptions): Promise<NodeStatus> {
+  warnOfUnknownOptions('inspect', options, known.call);
+  const { core, connections } = context;
+  const request = asking(core, address, { type: 'status' }, context.timeoutOf(options));
+  const { answer } = await toPromise(request, options.signal, 'the status request');
+  if (answer instanceof KvorumError) {
+    const trouble = connections.transport.trouble(address);
+    const message = trouble === undefined ? answer.message : connections.describeTrouble(address);
+    throw new KvorumError(trouble?.otherVersion ? 'unsupported-version' : answer.code, message);
+  }
+  const name = formatAddress(address);
+  if (answer.type === 'refused') throw new KvorumError(answer.code, `${name}: ${answer.message}`);
+  const status = answer.type === 'status' ? parseNodeStatus(answer.json) : undefined;
+  if (status === undefined) throw new KvorumError('unavailable', `${name}: the server sent a malformed status`);
+  return status;
+}

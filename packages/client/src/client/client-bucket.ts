@@ -1,0 +1,350 @@
+/** Implements a bucket: forwards each call to the client, with keys and values translated by its `BucketFormat`. */
+import type { Version } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import { badArgument, badRequest, checkLimit, checkOptions } from '../calls/options/arguments.ts';
+import type { Client } from './client.ts';
+import type { RevertOptions, RevertResult } from '../calls/history-calls.ts';
+import type { BucketRevertOptions } from '../history/revert.ts';
+import { BUCKET_RULES } from '../history/revert.ts';
+import type {
+  CallOptions,
+  DeleteResult,
+  Expectation,
+  ExpiryOptions,
+  GetManyOptions,
+  GetOptions,
+  GetResult,
+  GuardOptions,
+  PutResult,
+  ScanOptions,
+  WriteOptions,
+} from '../calls/key-value.ts';
+import type { Attempt } from '../records/transactions/attempt.ts';
+import type { UpdateQueue } from '../records/transactions/update-queue.ts';
+import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
+import type { MirrorOptions, Watch } from '../coordination/watch/watch.ts';
+import type { TouchResult, TtlResult } from '../keys/writes/key-expiry.ts';
+import type { DeletePrefixOptions, DeletePrefixResult } from '../keys/writes/prefix-deletion.ts';
+import { checkCounterExpiry, checkExpiry } from '../keys/writes/write-options.ts';
+import type { FormatOptions } from '../records/buckets/bucket-format.ts';
+import { BucketFormat, registerFormat } from '../records/buckets/bucket-format.ts';
+import { decodeChange } from '../records/buckets/bucket-history.ts';
+import { DecodedMirror } from '../records/buckets/bucket-mirror.ts';
+import { BucketWatch } from '../records/buckets/bucket-watch.ts';
+import type {
+  BucketCasResult,
+  BucketEvent,
+  BucketExpectation,
+  BucketHistoryEntry,
+  BucketHistoryOptions,
+  BucketMirror,
+  BucketRangeOptions,
+  BucketResult,
+  BucketScanOptions,
+  BucketWatchOptions,
+  UpdateOptions,
+} from '../records/buckets/buckets.ts';
+import type { Deletion } from '../records/buckets/deletion.ts';
+import { DELETE } from '../records/buckets/deletion.ts';
+import { InvalidValueError } from '../records/buckets/invalid-value-error.ts';
+import { afterWrite } from '../calls/boundary/after-write.ts';
+import { BucketIndexes, indexNamed, registerIndexes } from '../records/indexes/bucket-indexes.ts';
+import { isNestedIndexKey } from '../records/indexes/index-keys.ts';
+import { indexReads } from '../records/indexes/index-reads.ts';
+import type { IndexedBucket, ReindexOptions, ReindexResult, UniqueBucketIndex } from '../records/indexes/indexes.ts';
+import { KeySource } from '../records/indexes/key-source.ts';
+import { Reindex } from '../records/indexes/reindex.ts';
+import { refuseInAttempt, runAsAttempt } from '../calls/boundary/enclosing-attempts.ts';
+import { IndexedWrites } from '../records/transactions/indexed-writes.ts';
+import type { ClientScope } from '../calls/client-scope.ts';
+import { storedValueOf } from '../calls/boundary/large-redis-values.ts';
+
+export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input> {
+  readonly name: string;
+  readonly #client: Client;
+  readonly #updates: UpdateQueue;
+  readonly #format: BucketFormat<Output>;
+  readonly #scope: ClientScope;
+  readonly #indexes: BucketIndexes<Output> | undefined;
+  /** Set if there is an index to maintain. It then takes the writes of single keys in place of the client. */
+  readonly #indexed: IndexedWrites | undefined;
+
+  /** `client` and its `scope` take stored keys. */
+  constructor(client: Client, scope: ClientScope, updates: UpdateQueue, name: string, options: FormatOptions<Output>) {
+    this.name = name;
+    this.#client = client;
+    this.#updates = updates;
+    this.#format = new BucketFormat(name, options, scope.keyScope);
+    this.#scope = scope;
+    registerFormat(this, this.#format);
+    if (options.indexes === undefined) return;
+    this.#indexes = new BucketIndexes(scope.context, this.#format, options.indexes);
+    if (this.#indexes.all.length === 0) return;
+    this.#indexed = new IndexedWrites(scope, updates, this.#indexes);
+    registerIndexes(this, this.#indexes);
+  }
+
+  async get(key: string, options?: GetOptions): Promise<BucketResult<Output> | undefined> {
+    refuseUnknownOptions("a bucket's get", options, known.get);
+    return this.#resultOf(key, await this.#client.get(this.#format.fullKey(key), options));
+  }
+
+  async getMany(keys: readonly string[], options?: GetManyOptions): Promise<(BucketResult<Output> | undefined)[]> {
+    const isList: boolean = Array.isArray(keys);
+    if (!isList) throw badRequest('getMany takes an array of keys');
+    refuseUnknownOptions("a bucket's getMany", options, known.getMany);
+    const names = [...keys];
+    const found = await this.#client.getMany(
+      names.map((key) => this.#format.fullKey(key)),
+      options,
+    );
+    return Promise.all(names.map(async (key, index) => this.#resultOf(key, found[index])));
+  }
+
+  async put(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {
+    refuseInAttempt(this.#scope.context);
+    refuseUnknownOptions("a bucket's put", options, known.write);
+    const { bytes, validation } = this.#format.prepare(key, value);
+    if (validation !== undefined) await validation;
+    return this.#writes.put(this.#format.fullKey(key), bytes, this.#withDefaultTtl(options));
+  }
+
+  async create(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {
+    refuseInAttempt(this.#scope.context);
+    refuseUnknownOptions("a bucket's create", options, known.write);
+    const { bytes, validation } = this.#format.prepare(key, value);
+    if (validation !== undefined) await validation;
+    const fullKey = this.#format.fullKey(key);
+    const result = await this.#writes.cas(fullKey, { expectedVersion: 0 }, bytes, this.#withDefaultTtl(options));
+    if (result.applied) return { version: result.version, served: result.served };
+    throw new KvorumError('already-exists', 'the key exists, so nothing was written; use put or update to replace it');
+  }
+
+  async cas(
+    key: string,
+    expectation: BucketExpectation<Input>,
+    next: Input,
+    options: WriteOptions = {},
+  ): Promise<BucketCasResult<Output>> {
+    refuseInAttempt(this.#scope.context);
+    refuseUnknownOptions("a bucket's cas", options, known.write);
+    const format = this.#format;
+    const { bytes, validation } = format.prepare(key, next);
+    const encoded = this.#encodeExpectation(key, expectation);
+    if (validation !== undefined) await validation;
+    const result = await this.#writes.cas(format.fullKey(key), encoded, bytes, this.#withDefaultTtl(options));
+    if (result.applied) return result;
+    const { version, served } = result;
+    const value = storedValueOf(result);
+    return { applied: false, version, value: value && (await format.entryOf(key, { version, value })).value, served };
+  }
+
+  async update<Next extends Input | Deletion | undefined>(
+    key: string,
+    change: (current: Output | undefined) => Next | Promise<Next>,
+    options: UpdateOptions = {},
+  ): Promise<undefined extends Next ? Output | undefined : Deletion extends Next ? Output | undefined : Output> {
+    refuseInAttempt(this.#scope.context);
+    refuseUnknownOptions('update', options, { ...known.expiry, ...known.transaction });
+    if (typeof change !== 'function') throw badArgument('update takes a function', change);
+    const format = this.#format;
+    const fullKey = format.fullKey(key);
+    checkCounterExpiry(options);
+    const { ttlMs: ownTtlMs, keepTtl, lease, attempts } = options;
+    const { ttlMs } = this.#withDefaultTtl({ ttlMs: ownTtlMs, lease });
+    const keeps = keepTtl ?? (ttlMs === undefined && lease === undefined);
+    const guarded = 'guard' in options && { guard: options.guard };
+    const updated = await this.#updates.run(fullKey, options, (callOptions, supervise) =>
+      this.#client.transaction(
+        async (tx) => {
+          const found = await tx.in(this).get(key);
+          const next = await runAsAttempt(this.#scope.context, () => supervise(() => change(found?.value)));
+          if (next === undefined && found !== undefined) throw returnedNothing();
+          if (next === undefined || Object.is(next, DELETE)) {
+            tx.in(this).delete(key);
+            return undefined;
+          }
+          const value = format.encode(key, next);
+          // Validates the value as a reader will see it, which also yields the schema's output.
+          const output = await format.decode(key, value);
+          const expiry = keeps && found !== undefined ? { keepTtl: true } : { ttlMs, lease };
+          (tx as Attempt<unknown>).putEncoded(this, key, value, expiry);
+          return output.value;
+        },
+        { ...callOptions, attempts, ...guarded },
+      ),
+    );
+    return updated as Output;
+  }
+
+  async delete(key: string, options?: GuardOptions): Promise<DeleteResult> {
+    refuseInAttempt(this.#scope.context);
+    refuseUnknownOptions("a bucket's delete", options, known.guarded);
+    return this.#writes.delete(this.#format.fullKey(key), options);
+  }
+
+  async touch(key: string, ownTtlMs?: number, options?: GuardOptions): Promise<TouchResult> {
+    refuseInAttempt(this.#scope.context);
+    const { expiry } = this.#format;
+    const ttlMs = ownTtlMs === undefined && expiry.type === 'ttl' ? expiry.ttlMs : ownTtlMs;
+    if (ttlMs === undefined) throw badRequest('touch needs ttlMs, because the bucket has none; give one to either');
+    return this.#writes.touch(this.#format.fullKey(key), ttlMs, options);
+  }
+
+  async persist(key: string, options?: GuardOptions): Promise<TouchResult> {
+    refuseInAttempt(this.#scope.context);
+    return this.#writes.persist(this.#format.fullKey(key), options);
+  }
+
+  async ttl(key: string, options?: CallOptions): Promise<TtlResult | undefined> {
+    return this.#client.ttl(this.#format.fullKey(key), options);
+  }
+
+  async *scan(options: BucketScanOptions = {}): AsyncGenerator<BucketResult<Output>, void, undefined> {
+    refuseUnknownOptions("a bucket's scan", options, known.scan);
+    const format = this.#format;
+    const range = this.#rangeOf(options);
+    let left = checkLimit(options.limit);
+    // A skipped value does not count against the limit, so the scan continues after the last key until the limit is
+    // reached. A second scan would be another cluster snapshot, so a snapshot scan is read without a limit.
+    const isOneScan = options.snapshot === true;
+    for (let cursor = range.cursor, hasSkipped = true; hasSkipped && left > 0;) {
+      hasSkipped = false;
+      for await (const found of this.#client.scan({ ...range, cursor, limit: isOneScan ? undefined : left })) {
+        cursor = found.key;
+        const key = format.shortKey(found.keyText);
+        const isRecord = this.#indexed === undefined || !isNestedIndexKey(key);
+        const entry = isRecord ? await format.entryOrError(key, found) : undefined;
+        if (entry === undefined || entry instanceof InvalidValueError) {
+          if (entry !== undefined) format.skip(entry);
+          hasSkipped = left !== Infinity && !isOneScan;
+        } else {
+          left -= 1;
+          yield { ...entry, served: found.served };
+          if (left === 0) return;
+        }
+      }
+    }
+  }
+
+  async *keys(options: BucketScanOptions = {}): AsyncGenerator<Omit<BucketResult<Output>, 'value'>, void, undefined> {
+    refuseUnknownOptions("a bucket's keys", options, known.scan);
+    for await (const { keyText, version, served } of this.#client.keys(this.#rangeOf(options)))
+      yield { key: this.#format.shortKey(keyText), version, served };
+  }
+
+  async count(options: BucketRangeOptions = {}): Promise<number> {
+    refuseUnknownOptions("a bucket's count", options, known.range);
+    return this.#client.count(this.#rangeOf(options));
+  }
+
+  async *history(options: BucketHistoryOptions = {}): AsyncGenerator<BucketHistoryEntry<Output>, void, undefined> {
+    for await (const entry of this.#client.history(this.#withTarget('history', options)))
+      yield await decodeChange(this.#format, entry);
+  }
+
+  async revert(key: string, version: Version, options: RevertOptions = {}): Promise<RevertResult> {
+    checkOptions(options);
+    const format = this.#format;
+    const check = (value: Uint8Array) => format.entryOf(key, { version, value });
+    const commit = this.#indexed?.commitOf(format.fullKey(key));
+    const ruled: BucketRevertOptions = {
+      ...options,
+      [BUCKET_RULES]: { check, ttlMs: this.#withDefaultTtl<ExpiryOptions>({}).ttlMs, commit },
+    };
+    return this.#client.revert(format.fullKey(key), version, ruled);
+  }
+
+  async clear(options: Omit<DeletePrefixOptions, 'all'> = {}): Promise<DeletePrefixResult> {
+    const result = await this.#client.deletePrefix(this.#format.prefix, options);
+    const indexes = this.#indexes;
+    if (indexes === undefined) return result;
+    const progress = 'the records were deleted, and a repeat or reindex() deletes their index entries';
+    await afterWrite(progress, async () => (await this.#repairOf(indexes, options)).sweep());
+    return result;
+  }
+
+  index(name: string): UniqueBucketIndex<Output> {
+    return indexReads(this.#scope.context, indexNamed(this.#indexes, name));
+  }
+
+  async reindex(options: ReindexOptions = {}): Promise<ReindexResult> {
+    refuseInAttempt(this.#scope.context);
+    refuseUnknownOptions('reindex', options, { drop: true, ...known.call });
+    const { drop = [] } = checkOptions(options);
+    if (!Array.isArray(drop) || !Array.from(drop).every((name) => typeof name === 'string'))
+      throw badArgument('drop must be an array of the names of indexes', drop);
+    if (this.#indexes === undefined)
+      throw badRequest('the bucket has no option indexes; declare them, or give indexes: {} if none remains');
+    return (await this.#repairOf(this.#indexes, options)).run(drop);
+  }
+
+  watch(options: BucketWatchOptions = {}): Watch<BucketEvent<Output>> {
+    return new BucketWatch(this.#client.watch(this.#withTarget('watch', options)), this.#format);
+  }
+
+  async mirror(options?: MirrorOptions): Promise<BucketMirror<Output>> {
+    return DecodedMirror.open(await this.#client.mirror(this.#format.prefix, options), this.#format);
+  }
+
+  get #writes(): Pick<IndexedWrites, 'put' | 'cas' | 'delete' | 'touch' | 'persist'> {
+    return this.#indexed ?? this.#client;
+  }
+
+  async #repairOf(indexes: BucketIndexes, { signal, timeoutMs, onServed }: CallOptions): Promise<Reindex> {
+    const options = { signal, timeoutMs, onServed };
+    const source = await KeySource.open(this.#scope.context, options);
+    return new Reindex(source, indexes, (body) => this.#client.transaction(body, options));
+  }
+
+  async #resultOf(key: string, found: GetResult | undefined): Promise<BucketResult<Output> | undefined> {
+    return found && { ...(await this.#format.entryOf(key, found)), served: found.served };
+  }
+
+  #withDefaultTtl<Options extends ExpiryOptions>(options: Options): Options {
+    const { expiry } = this.#format;
+    const isDefault = expiry.type === 'ttl' && checkExpiry(options, expiry) === expiry;
+    return isDefault ? { ...options, ttlMs: expiry.ttlMs } : options;
+  }
+
+  /** The client refuses an expectation of any other shape. */
+  #encodeExpectation(key: string, expectation: BucketExpectation<Input>): Expectation {
+    const { expected } = Object(expectation) as { readonly expected?: Input };
+    return expected === undefined
+      ? (expectation as Expectation)
+      : { ...expectation, expected: this.#format.encode(key, expected) };
+  }
+
+  #withTarget<Options extends Pick<BucketWatchOptions, 'key' | 'prefix'>>(method: string, options: Options) {
+    const format = this.#format;
+    if (typeof options !== 'object' || options === null)
+      throw badArgument(`${method} takes options such as { key } or { prefix }`, options);
+    const { key, prefix, ...rest } = options;
+    if (key !== undefined && prefix !== undefined)
+      throw badRequest(`${method} takes either { key } or { prefix }, or neither for the whole bucket`);
+    const target =
+      key === undefined ? { prefix: format.fullBound(prefix ?? '', 'prefix') } : { key: format.fullKey(key) };
+    return { ...rest, ...target };
+  }
+
+  #rangeOf(options: BucketScanOptions): ScanOptions {
+    const format = this.#format;
+    const { prefix = '', from, to, cursor } = checkOptions(options);
+    const full = (bound: string | undefined, what: string): string | undefined =>
+      bound === undefined ? undefined : format.fullBound(bound, what);
+    return {
+      ...options,
+      prefix: full(prefix, 'prefix'),
+      from: full(from, 'from'),
+      to: full(to, 'to'),
+      cursor: full(cursor, 'cursor'),
+    };
+  }
+}
+
+function returnedNothing(): KvorumError {
+  const remedy = 'return the new value, or return DELETE, which the package exports, to delete the key';
+  return badRequest(
+    `the update's function returned undefined for a key that exists, so nothing was written; ${remedy}`,
+  );
+}

@@ -1,0 +1,189 @@
+/**
+ * Implements `cluster.setHistory` and `cluster.purgeHistory`, which send one command to every data group. Stateless.
+ */
+import type { KeyRange, Layout } from '@kvorum/common';
+import { keysWith, KvorumError, NO_KEY, operationProblem, defaultLimits } from '@kvorum/common';
+import type { HistoryPolicyResult, HistorySetCommand, PurgeCommand } from '@kvorum/common/internal';
+import {
+  HISTORY_BYTES_MAX,
+  HISTORY_BYTES_MIN,
+  KEPT_PREFIXES_MS,
+  keyAfter,
+  READ_HISTORY_POLICY,
+  supports,
+} from '@kvorum/common/internal';
+import type { Submitted } from '../core/procedures/requests.ts';
+import { badArgument, badRequest, checkFlag, keyBytes, rangeBytes } from '../calls/options/arguments.ts';
+import { awaitErasure, unsupportedHolders } from './await-erasure.ts';
+import type { ClusterOptions } from '../cluster/cluster.ts';
+import type { PurgeOptions } from './purge.ts';
+import type { ClusterContext } from '../cluster/status/survey.ts';
+import type { ClientContext } from '../calls/context.ts';
+import { currentLayout, requireFeature } from '../calls/current-layout.ts';
+import type { Bytes } from '../calls/key-value.ts';
+import { afterWrite, allWrites } from '../calls/boundary/after-write.ts';
+import { resultIn, textDecoder, unexpected } from '../calls/boundary/results.ts';
+import { checkSize } from '../calls/options/size.ts';
+import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
+import { freeDeleted } from './pages/free-deleted.ts';
+import { forgetRestoredFields } from './restore-notes.ts';
+import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
+
+const PURGED = 'the values are purged, and the nodes go on erasing them';
+const PAGES_REMAIN = 'the changes are purged, but deleted Redis collections may remain, so repeat the call';
+
+export function historyAdministration(
+  context: ClientContext,
+  clusterOf: (options: ClusterOptions) => Promise<ClusterContext>,
+): HistoryAdministration {
+  return {
+    async setHistory(change, options = {}) {
+      refuseUnknownOptions('cluster.setHistory', change ?? null, {
+        enabled: true,
+        ageMs: true,
+        bytes: true,
+        keepPrevious: true,
+        exclude: true,
+      });
+      refuseUnknownOptions('cluster.setHistory', options, known.wait);
+      const command = commandOf(change);
+      const settings = settingsOf(await sendToAll(context, command, options));
+      await afterWrite('the settings are changed', () => forgetRestoredFields(context, command, options));
+      if (change.keepPrevious !== undefined)
+        await new Promise<void>((resolve) => context.clock.setTimer(KEPT_PREFIXES_MS, resolve));
+      return settings;
+    },
+    async purgeHistory(options = {}) {
+      refuseUnknownOptions('cluster.purgeHistory', options, { key: true, prefix: true, wait: true, ...known.progress });
+      const range = purgedRange(options);
+      const waits = checkFlag('wait', options.wait);
+      const layout = range
+        ? await requireFeature(context, 'undo', 'purging a key or a prefix', options)
+        : await latestLayout(context, options);
+      const command: PurgeCommand | HistorySetCommand = range
+        ? { type: 'purge', key: range.start, end: range.end }
+        : { ...READ_HISTORY_POLICY, purges: true };
+      // The nodes erase only what was freed before the purge. A failure to free must not keep the changes readable.
+      const freeing = freePurgedPages(context, layout, range, options);
+      await Promise.allSettled([freeing]);
+      const replies = await sendToAll(context, command, options);
+      await afterWrite(PAGES_REMAIN, () => freeing);
+      const readSettings = () => sendToAll(context, READ_HISTORY_POLICY, options);
+      const settings = settingsOf(range ? await afterWrite(PURGED, readSettings) : replies);
+      if (waits === false) return settings;
+      if (!supports(layout, 'undo')) return { ...settings, holders: unsupportedHolders(layout) };
+      const revisions = new Map(replies.map(({ group, reply }) => [group, reply.served.revision]));
+      const cluster = await afterWrite(PURGED, () => clusterOf(options));
+      return { ...settings, holders: await awaitErasure(cluster, revisions, options.onProgress) };
+    },
+  };
+}
+
+async function freePurgedPages(
+  context: ClientContext,
+  layout: Layout,
+  range: KeyRange | undefined,
+  options: ClusterOptions,
+): Promise<void> {
+  if (!supports(layout, 'hiddenKeys')) return;
+  // This read needs the role admin, so a purge that will be refused frees nothing.
+  await context.submit(READ_HISTORY_POLICY, options, undefined, (await context.dataGroups(options))[0]);
+  await freeDeleted(context, options, range);
+}
+
+/**
+ * Returns the range to purge; undefined for the whole history. A key or prefix that is given as `undefined` is refused,
+ * so that a mistake cannot widen the purge.
+ */
+function purgedRange(options: PurgeOptions): KeyRange | undefined {
+  if ('key' in options && 'prefix' in options) throw badRequest('purgeHistory() takes a key or a prefix, not both');
+  if ('key' in options) {
+    const start = keyBytes(options.key).slice();
+    return { start, end: keyAfter(start) };
+  }
+  if (!('prefix' in options)) return undefined;
+  const prefix = rangeBytes(options.prefix, 'the prefix').slice();
+  if (prefix.length === 0) throw badRequest('the prefix is empty; omit it to purge the whole history');
+  return keysWith(prefix);
+}
+
+function commandOf(change: HistoryChange<number | string>): HistorySetCommand {
+  const { enabled, ageMs, bytes: size, keepPrevious, exclude } = change;
+  checkFlag('enabled', enabled);
+  const bytes =
+    size === undefined
+      ? undefined
+      : checkSize('the size of the history in bytes', size, HISTORY_BYTES_MIN, HISTORY_BYTES_MAX);
+  const [prefixes, excluded] = [prefixesOf('keepPrevious', keepPrevious), prefixesOf('exclude', exclude)];
+  if (excluded?.some(({ length }) => length === 0))
+    throw badRequest('the empty prefix would exclude every key; turn the history off instead');
+  const command = {
+    type: 'history-set',
+    key: NO_KEY,
+    purges: false,
+    isEnabled: enabled,
+    ageMs,
+    bytes,
+    prefixes,
+    excluded,
+  } as const;
+  const problem = operationProblem(command, defaultLimits);
+  if (problem !== undefined) throw new KvorumError(problem.code, problem.message);
+  return command;
+}
+
+function prefixesOf(name: string, list: readonly Bytes[] | undefined): Uint8Array[] | undefined {
+  const isList: boolean = Array.isArray(list ?? []);
+  if (!isList) throw badArgument(`${name} must be an array`, list);
+  return list?.map((prefix) => new Uint8Array(rangeBytes(prefix, 'a prefix')));
+}
+
+async function latestLayout(context: ClientContext, options: ClusterOptions): Promise<Layout> {
+  return currentLayout(context, context.core.layout ?? (await context.ready(options)), options, 'undo');
+}
+
+/** Returns the command in the form that asks for the excluded prefixes too, if the cluster can have any. */
+async function detailed(
+  context: ClientContext,
+  command: HistorySetCommand | PurgeCommand,
+  options: ClusterOptions,
+): Promise<HistorySetCommand | PurgeCommand> {
+  if (command.type === 'purge') return command;
+  const layout = command.excluded?.length
+    ? await requireFeature(context, 'undo', 'excluding a prefix from the history', options)
+    : await latestLayout(context, options);
+  return supports(layout, 'undo') ? { ...command, isDetailed: true } : command;
+}
+
+async function sendToAll(
+  context: ClientContext,
+  given: HistorySetCommand | PurgeCommand,
+  options: ClusterOptions,
+): Promise<Submitted[]> {
+  const command = await detailed(context, given, options);
+  const sending = (await context.dataGroups(options)).map((group) =>
+    context.submit(command, options, undefined, group),
+  );
+  return allWrites('partitions', sending);
+}
+
+function settingsOf(replies: readonly Submitted[]): HistorySettings {
+  const results = replies.map(({ reply }): HistoryPolicyResult => {
+    const result = resultIn(reply);
+    if (result.type !== 'history-policy') throw unexpected(result);
+    return result;
+  });
+  const policies = results.map(({ isEnabled, ageMs, bytes, prefixes, excluded = [] }) => ({
+    enabled: isEnabled,
+    ageMs,
+    bytes,
+    keepPrevious: prefixes.map((prefix) => textDecoder.decode(prefix)),
+    exclude: excluded.map((prefix) => textDecoder.decode(prefix)),
+  }));
+  return {
+    ...(policies[0] as (typeof policies)[number]),
+    retainedBytes: results.reduce((sum, { retainedBytes }) => sum + retainedBytes, 0),
+    heldForMs: Math.max(...results.map(({ heldForMs = 0 }) => heldForMs)),
+    isUniform: new Set(policies.map((policy) => JSON.stringify(policy))).size === 1,
+  };
+}

@@ -1,0 +1,122 @@
+/** `scan`, `keys` and `count`: validates their options and reads pages from every group, or from a cluster snapshot. */
+import type { GroupId, ScanDetail } from '@kvorum/common';
+import { groupOfKey } from '@kvorum/common';
+import type { ClusterSnapshot } from '../../core/procedures/snapshot.ts';
+import { openSnapshot } from '../../core/procedures/snapshot.ts';
+import { checkLevel, checkLimit, keyRange, scanRange } from '../../calls/options/arguments.ts';
+import { onAbort, toPromise } from '../../calls/boundary/bridge.ts';
+import type { ClientContext } from '../../calls/context.ts';
+import type {
+  CallOptions,
+  GetResult,
+  KeyResult,
+  RangeOptions,
+  ScanOptions,
+  ScanResult,
+} from '../../calls/key-value.ts';
+import { storedResult, unexpected, withKeyText, withText } from '../../calls/boundary/results.ts';
+import type { AskForPage, Scanned } from './scan.ts';
+import { countGroups, scanGroups } from './scan.ts';
+import { runReads, wantsSnapshot } from './snapshot-reads.ts';
+import { known, warnOfUnknownOptions } from '../../calls/options/unknown-options.ts';
+import { KeyScope } from '../../calls/options/key-scope.ts';
+import type { ClientScope } from '../../calls/client-scope.ts';
+
+export async function* scanValues(
+  scope: ClientScope,
+  options: ScanOptions,
+): AsyncGenerator<ScanResult, void, undefined> {
+  warnOfUnknownOptions('scan', options, known.scan);
+  for await (const entry of scan(scope, options, 'values')) yield scanResultOf(entry, withText, scope.keyScope);
+}
+
+export function scanResultOf(
+  { key, version, value, served, expiresInMs, lease }: Scanned,
+  addText: typeof withText,
+  keyScope = KeyScope.WHOLE,
+): ScanResult {
+  if (value === undefined) throw unexpected({ type: 'page without values' });
+  const entry = { key: keyScope.localKey(key), value: new Uint8Array(value), version, served };
+  const hasLifetime = (expiresInMs ?? lease) !== undefined;
+  return withKeyText(addText(hasLifetime ? { ...entry, lifetime: { expiresInMs, lease } } : entry));
+}
+
+export async function* scanKeys(scope: ClientScope, options: ScanOptions): AsyncGenerator<KeyResult, void, undefined> {
+  warnOfUnknownOptions('keys', options, known.scan);
+  for await (const { key, version, served } of scan(scope, options, 'keys'))
+    yield withKeyText({ key: scope.keyScope.localKey(key), version, served });
+}
+
+export async function countKeys({ context, keyScope }: ClientScope, options: RangeOptions): Promise<number> {
+  warnOfUnknownOptions('count', options, known.range);
+  const wanted = { range: keyScope.range(keyRange(options)), reverse: false, limit: Infinity };
+  const { groups, ask, snapshot } = await sourceOf(context, options);
+  try {
+    return await countGroups(groups, ask, wanted);
+  } finally {
+    snapshot?.release();
+  }
+}
+
+async function* scan(
+  { context, keyScope }: ClientScope,
+  options: ScanOptions,
+  detail: ScanDetail,
+): AsyncGenerator<Scanned, void, undefined> {
+  const range = keyScope.range(scanRange(options));
+  const wanted = { range, reverse: options.reverse === true, limit: checkLimit(options.limit) };
+  const { groups, ask, snapshot } = await sourceOf(context, options);
+  try {
+    for await (const entry of scanGroups(groups, ask, wanted, detail)) {
+      // A slow consumer may take longer over the buffered pages than a cluster snapshot may stay idle.
+      snapshot?.keepAlive();
+      yield entry;
+    }
+  } finally {
+    snapshot?.release();
+  }
+}
+
+export interface Source {
+  readonly groups: readonly GroupId[];
+  readonly ask: AskForPage;
+  readonly snapshot?: Pick<ClusterSnapshot, 'keepAlive' | 'release'> & {
+    get(key: Uint8Array): Promise<GetResult | undefined>;
+  };
+}
+
+export async function sourceOf(context: ClientContext, options: RangeOptions): Promise<Source> {
+  if (wantsSnapshot(options)) return snapshotSource(context, options);
+  const freshness = checkLevel(options);
+  const ask: AskForPage = async (group, query) => {
+    const { reply } = await context.submit(query, options, freshness, group);
+    if (reply.type !== 'page') throw unexpected(reply);
+    return { ...reply, served: context.servedBy(reply, group, options) };
+  };
+  return { groups: await context.dataGroups(options), ask };
+}
+
+async function snapshotSource(context: ClientContext, options: CallOptions): Promise<Source> {
+  const layout = context.core.layout ?? (await context.ready(options));
+  const opening = openSnapshot(context.core, {
+    isResumable: true,
+    waitsBehindOwnPages: options.timeoutMs === undefined,
+  });
+  const snapshot = await runReads(context, opening, options);
+  const ask: AskForPage = async (group, query) => {
+    const page = await toPromise(snapshot.page(group, query), options.signal, 'the read', context.timeoutOf(options));
+    return { ...page, served: context.servedBy({ ...page, type: 'page' }, group, options) };
+  };
+  const get = async (key: Uint8Array): Promise<GetResult | undefined> => {
+    const read = await toPromise(snapshot.get(key), options.signal, 'the read', context.timeoutOf(options));
+    const reply = { ...read, type: 'value' } as const;
+    return storedResult(reply, context.servedBy(reply, groupOfKey(layout, key), options));
+  };
+  // A consumer that has gone never resumes its scan. The reads in flight must first fail as cancelled.
+  const removeListener = onAbort(options.signal, () => queueMicrotask(release));
+  function release(): void {
+    removeListener();
+    snapshot.release();
+  }
+  return { groups: snapshot.groups, ask, snapshot: { get, keepAlive: () => snapshot.keepAlive(), release } };
+}

@@ -1,0 +1,171 @@
+/**
+ * How a bucket maps its keys and values to stored ones: the prefix, the codec, the schema and the default TTL.
+ *
+ * Invariant: a value is stored as the schema's input, so that a schema with transforms accepts what it reads back.
+ */
+import type { Expiry, Versioned } from '@kvorum/common';
+import { NO_EXPIRY } from '@kvorum/common';
+import { badArgument, checkOptions, keyBytes, valueBytes } from '../../calls/options/arguments.ts';
+import { checkExpiry } from '../../keys/writes/write-options.ts';
+import type { Bucket, BucketEntry, BucketOptions } from './buckets.ts';
+import type { Codec } from './codecs.ts';
+import { json } from './codecs.ts';
+import { InvalidValueError } from './invalid-value-error.ts';
+import type { SchemaResult, StandardSchema } from './standard-schema.ts';
+import type { KeyScope } from '../../calls/options/key-scope.ts';
+import { isLink, LARGE_REDIS_VALUE, storedValueOf } from '../../calls/boundary/large-redis-values.ts';
+
+export type FormatOptions<Output> = BucketOptions & {
+  readonly schema?: StandardSchema<unknown, Output> | undefined;
+  readonly indexes?: unknown;
+};
+
+export interface Prepared {
+  readonly bytes: Uint8Array;
+  /** Set if the schema is asynchronous. The write must wait for it; it may also be abandoned. */
+  readonly validation: Promise<unknown> | undefined;
+}
+
+export class BucketFormat<Output> {
+  readonly name: string;
+  /** The stored prefix, which begins with that of the bucket's namespace. */
+  readonly prefix: string;
+  /** The expiry of a write whose options specify none. */
+  readonly expiry: Expiry;
+  readonly onInvalid: NonNullable<BucketOptions['onInvalid']>;
+  readonly #codec: Codec<unknown>;
+  readonly #schema: StandardSchema<unknown, Output> | undefined;
+
+  constructor(name: string, options: FormatOptions<Output>, scope: KeyScope) {
+    const {
+      codec = json(),
+      schema,
+      onInvalid = 'throw',
+      ttlMs,
+      ttl,
+    } = checkOptions<typeof options & { ttl?: unknown }>(options);
+    if (typeof name !== 'string' || name === '' || name.endsWith('/'))
+      throw badArgument('the name of a bucket must be a non-empty string that does not end with "/"', name);
+    if (typeof codec?.encode !== 'function' || typeof codec.decode !== 'function')
+      throw badArgument('codec must be json(), richJson(), text(), bytes() or an object with encode and decode', codec);
+    if (
+      schema !== undefined &&
+      (schema?.['~standard']?.version !== 1 || typeof schema['~standard'].validate !== 'function')
+    )
+      throw badArgument('schema must implement Standard Schema version 1, as those of Zod and Valibot do', schema);
+    if (onInvalid !== 'throw' && onInvalid !== 'skip' && typeof onInvalid !== 'function')
+      throw badArgument('onInvalid must be "throw", "skip" or a function', onInvalid);
+    this.name = name;
+    this.prefix = `${scope.prefix}${name}/`;
+    keyBytes(this.prefix, "the bucket's prefix");
+    this.expiry = checkExpiry({ ttlMs, ttl }, NO_EXPIRY);
+    this.onInvalid = onInvalid;
+    this.#codec = codec;
+    this.#schema = schema;
+  }
+
+  fullKey(key: string): string {
+    if (typeof key !== 'string' || key === '') throw badArgument('a key of a bucket must be a non-empty string', key);
+    return this.prefix + key;
+  }
+
+  /** Like `fullKey` for a prefix or a bound of a range, which may be empty. */
+  fullBound(bound: string, what: string): string {
+    if (typeof bound !== 'string') throw badArgument(`${what} must be a string`, bound);
+    return this.prefix + bound;
+  }
+
+  shortKey(fullKey: string): string {
+    return fullKey.slice(this.prefix.length);
+  }
+
+  /** Validates and encodes a value at once, so that the caller may change it afterwards. */
+  prepare(key: string, value: unknown): Prepared {
+    this.fullKey(key);
+    const checked = this.#validate(key, value);
+    const validation = checked instanceof Promise ? checked : undefined;
+    validation?.catch(() => undefined);
+    return { bytes: this.encode(key, value), validation };
+  }
+
+  encode(key: string, value: unknown): Uint8Array {
+    const encoded = this.#guarded(key, undefined, () => this.#codec.encode(value));
+    return valueBytes(encoded, 'the encoded value');
+  }
+
+  /** Returns the bytes that the codec makes of a stored value that it has decoded. */
+  reencode(key: string, stored: Versioned): Uint8Array {
+    return this.encode(key, this.#codec.decode(new Uint8Array(stored.value)));
+  }
+
+  /** `stored` is undefined for bytes that are about to be written. */
+  async decode(key: string, bytes: Uint8Array, stored?: Versioned): Promise<{ value: Output }> {
+    const decoded = this.#guarded(key, stored, () => this.#codec.decode(bytes));
+    return this.#validate(key, decoded, stored);
+  }
+
+  async entryOf(key: string, stored: Versioned): Promise<BucketEntry<Output>> {
+    const { version } = stored;
+    if (isLink(storedValueOf(stored)))
+      throw new InvalidValueError(this.name, key, [{ message: LARGE_REDIS_VALUE }], { version });
+    const { value } = await this.decode(key, stored.value, stored);
+    return { key, value, version };
+  }
+
+  /** Like `entryOf`, but returns the error instead of rejecting, for a reader that continues past invalid values. */
+  entryOrError(key: string, stored: Versioned): Promise<BucketEntry<Output> | InvalidValueError> {
+    return this.entryOf(key, stored).catch((error: unknown) =>
+      error instanceof InvalidValueError ? error : this.#thrown(key, stored, error),
+    );
+  }
+
+  report(error: InvalidValueError): void {
+    const { onInvalid } = this;
+    if (typeof onInvalid === 'function') onInvalid(error);
+  }
+
+  /** Throws the error of a value that a scan has met, unless the bucket skips such values. */
+  skip(error: InvalidValueError): void {
+    if (this.onInvalid === 'throw') throw error;
+    this.report(error);
+  }
+
+  #validate(key: string, value: unknown, stored?: Versioned): { value: Output } | Promise<{ value: Output }> {
+    const standard = this.#schema?.['~standard'];
+    if (standard === undefined) return { value: value as Output };
+    const accept = (result: SchemaResult<Output>): { value: Output } => {
+      if (result.issues) throw new InvalidValueError(this.name, key, result.issues, stored);
+      return result;
+    };
+    const result = this.#guarded(key, stored, () => standard.validate(value));
+    if (!('then' in result)) return accept(result);
+    return Promise.resolve(result).then(accept, (cause: unknown) => Promise.reject(this.#thrown(key, stored, cause)));
+  }
+
+  /** Runs the application's codec or validator. */
+  #guarded<Result>(key: string, stored: Versioned | undefined, run: () => Result): Result {
+    try {
+      return run();
+    } catch (cause) {
+      throw this.#thrown(key, stored, cause);
+    }
+  }
+
+  #thrown(key: string, stored: Versioned | undefined, cause: unknown): InvalidValueError {
+    const message = cause instanceof Error ? cause.message : String(cause);
+    return new InvalidValueError(this.name, key, [{ message }], stored, cause);
+  }
+}
+
+const formats = new WeakMap<object, BucketFormat<unknown>>();
+
+/** Lets transactions find the format of a bucket, without making it a public member. */
+export function registerFormat<Output, Input>(bucket: Bucket<Output, Input>, format: BucketFormat<Output>): void {
+  formats.set(bucket, format);
+}
+
+export function formatOf<Output, Input>(bucket: Bucket<Output, Input>): BucketFormat<Output> {
+  const format = formats.get(bucket);
+  if (format === undefined) throw badArgument('in() takes a bucket from client.bucket()', bucket);
+  return format as BucketFormat<Output>;
+}

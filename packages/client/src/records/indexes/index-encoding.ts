@@ -1,0 +1,103 @@
+/**
+ * The stored encoding of indexed values. Stateless.
+ *
+ * Invariants:
+ * 1. Encodings sort as their values do, and none is a prefix of another.
+ * 2. An encoding is printable ASCII, so strings compare as the stored bytes do. It has no brace, which would route its
+ *    key, and no slash, which would put its key into a bucket.
+ *
+ * Digits are lowercase hexadecimal, and to invert a digit is to subtract it from 15. The encodings are:
+ * - Text: each code point, and then `,`. Those from `0` to `z` stay. A lower one is `.` and 2 digits, a higher one `|`
+ *   and 4 digits, and one above U+FFFF `~` and 6 digits.
+ * - Boolean: `b0` or `b1`.
+ * - Date: `d` and its milliseconds, with the digits of a number.
+ * - Bigint: `i1`, the number of its magnitude's digits in 8 digits, and those digits. A negative one has `i0`, and the
+ *   rest inverted.
+ * - Number: `n` and the 16 digits of its magnitude as an IEEE 754 double with the sign bit set. They are inverted for a
+ *   number below 0.
+ * - String: `s` and its text.
+ * - Tuple: `t`, its parts and `)`.
+ */
+import { createHash } from 'node:crypto';
+import { types } from 'node:util';
+import { describe } from '../../calls/options/arguments.ts';
+
+/** A character that sorts before every character of an encoding. */
+export const LOWEST = ' ';
+/** A character that sorts after every character of an encoding. */
+export const HIGHEST = '\x7f';
+/** Ends a string. It sorts before the encoding of every character. */
+const TEXT_END = ',';
+const TUPLE_START = 't';
+const TUPLE_END = ')';
+
+/** The length up to which a key holds a whole position. */
+export const HEAD_LENGTH = 512;
+/** The length of the longest result of `shortened`. */
+export const SHORTENED_LENGTH_MAX = HEAD_LENGTH + 64;
+
+const SIGN_BIT = 1n << 63n;
+const BIGINT_LENGTH_DIGITS = 8;
+
+/** Throws a `TypeError` for a value that an index cannot hold. */
+export function encodeValue(value: unknown): string {
+  return Array.isArray(value) ? encodePrefix(value) + TUPLE_END : encodeScalar(value);
+}
+
+/** The common start of the encodings of all strings, or all tuples, that begin with `prefix`. */
+export function encodePrefix(prefix: unknown): string {
+  if (typeof prefix === 'string') return encodeScalar(prefix).slice(0, -TEXT_END.length);
+  if (Array.isArray(prefix)) return TUPLE_START + Array.from(prefix, encodeScalar).join('');
+  throw new TypeError(`a prefix is a string or the first parts of a tuple; got ${describe(prefix)}`);
+}
+
+/** Keeps the order of code points. A lone surrogate counts as a code point. */
+export function encodeText(text: string): string {
+  return text.replaceAll(/[^0-z]/gu, escapeCharacter) + TEXT_END;
+}
+
+/** Bounds the length of an encoding. The results stay distinct, but only their heads stay in order. */
+export function shortened(encoded: string): string {
+  if (encoded.length <= HEAD_LENGTH) return encoded;
+  return encoded.slice(0, HEAD_LENGTH) + createHash('sha256').update(encoded).digest('hex');
+}
+
+function encodeScalar(value: unknown): string {
+  if (typeof value === 'string') return `s${encodeText(value)}`;
+  if (typeof value === 'boolean') return value ? 'b1' : 'b0';
+  if (typeof value === 'bigint') return `i${encodeBigint(value)}`;
+  if (typeof value === 'number' && !Number.isNaN(value)) return `n${encodeNumber(value)}`;
+  if (types.isDate(value) && !Number.isNaN(value.getTime())) return `d${encodeNumber(value.getTime())}`;
+  const given = types.isDate(value) ? 'an invalid date' : describe(value);
+  throw new TypeError(
+    `an index holds strings, numbers, bigints, booleans, dates and flat arrays of them; got ${given}`,
+  );
+}
+
+function escapeCharacter(character: string): string {
+  const codePoint = character.codePointAt(0) as number;
+  if (codePoint < 0x30) return `.${hex(codePoint, 2)}`;
+  return codePoint <= 0xffff ? `|${hex(codePoint, 4)}` : `~${hex(codePoint, 6)}`;
+}
+
+/** The bits of a double sort as its magnitude does, so those of a negative number are inverted. -0 counts as 0. */
+function encodeNumber(value: number): string {
+  const view = new DataView(new ArrayBuffer(8));
+  view.setFloat64(0, Math.abs(value));
+  const digits = hex(view.getBigUint64(0) | SIGN_BIT, 16);
+  return value < 0 ? inverted(digits) : digits;
+}
+
+function encodeBigint(value: bigint): string {
+  const magnitude = (value < 0n ? -value : value).toString(16);
+  const digits = hex(magnitude.length, BIGINT_LENGTH_DIGITS) + magnitude;
+  return value < 0n ? `0${inverted(digits)}` : `1${digits}`;
+}
+
+function hex(value: number | bigint, digits: number): string {
+  return value.toString(16).padStart(digits, '0');
+}
+
+function inverted(digits: string): string {
+  return digits.replaceAll(/./g, (digit) => (15 - Number.parseInt(digit, 16)).toString(16));
+}

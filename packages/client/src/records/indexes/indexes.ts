@@ -1,0 +1,163 @@
+/**
+ * The public interface of a bucket's indexes.
+ */
+import type { Bucket, BucketEntry, BucketResult } from '../buckets/buckets.ts';
+import type { CallOptions, GetManyOptions } from '../../calls/key-value.ts';
+
+/** A value that is not a tuple. Values of different types are never equal, not even `1` and `1n`. */
+export type IndexScalar = string | number | bigint | boolean | Date;
+
+/** A value that an index holds. Tuples sort by their first part, then by their second, and so on. */
+export type IndexValue = IndexScalar | readonly IndexScalar[];
+
+/** Declares one index of a bucket. */
+export interface IndexDefinition<Value> {
+  /**
+   * Computes the indexed value of a record, as a read returns it. It must depend on the record alone. `undefined` or
+   * `null`, also as a part of a tuple, leaves the record out of the index.
+   */
+  readonly key: (
+    value: Value,
+  ) => IndexScalar | null | undefined | readonly [] | readonly (IndexScalar | null | undefined)[];
+  /** Whether a write is refused if another record has the same value. Default: false. */
+  readonly unique?: boolean | undefined;
+}
+
+/** The option `indexes` of {@link Client.bucket}: the definitions by name. */
+export type IndexDefinitions<Value> = Readonly<Record<string, IndexDefinition<Value>>>;
+
+/** The values that an index with this definition holds. */
+export type IndexValueOf<Definition> =
+  Definition extends Readonly<Record<'key', (value: never) => infer Result>>
+    ? Result extends readonly unknown[]
+      ? { readonly [Part in keyof Result]: NonNullable<Result[Part]> }
+      : NonNullable<Result>
+    : never;
+
+/** The names of the indexes that may be unique. */
+export type UniqueIndexName<Indexes> = string &
+  {
+    [Name in keyof Indexes]: 'unique' extends keyof Indexes[Name]
+      ? true extends Indexes[Name]['unique']
+        ? Name
+        : never
+      : never;
+  }[keyof Indexes];
+
+/** A value, or the first parts of a tuple. */
+export type IndexBound<Key> = Key extends readonly unknown[] ? Partial<Key> : Key;
+
+/** Options of an index's `getAll`. */
+export interface IndexPageOptions extends GetManyOptions {
+  /** Returns the records in descending order. Default: false. */
+  readonly reverse?: boolean | undefined;
+  /** The maximum number of records to return. Default: no limit. */
+  readonly limit?: number | undefined;
+  /** The `cursor` of a record that this index has returned. The read resumes after it, in its own direction. */
+  readonly cursor?: string | undefined;
+}
+
+/** Options of an index's `scan`. The conditions combine; without any, the scan covers the whole index. */
+export interface IndexScanOptions<Key = IndexValue> extends IndexPageOptions {
+  /** Selects the strings that start with this text, or the tuples that start with these parts. */
+  readonly prefix?: (Key extends string ? string : Key extends readonly unknown[] ? Partial<Key> : never) | undefined;
+  /** The lower bound, inclusive. */
+  readonly from?: IndexBound<Key> | undefined;
+  /** The upper bound, exclusive. */
+  readonly to?: IndexBound<Key> | undefined;
+}
+
+/** A record that an index has returned. */
+export interface IndexResult<Value> extends BucketResult<Value> {
+  /** The record's position in the index, for the option `cursor`. */
+  readonly cursor: string;
+}
+
+/**
+ * Finds the records of a bucket by an indexed value. Each method rejects with `index-not-built` if the bucket had
+ * records before the index, until {@link IndexedBucket.reindex} has finished.
+ */
+export interface BucketIndex<Output, Key = IndexValue> {
+  /** Reads the records that have a value, in the order of their keys. It has the guarantees of `scan`. */
+  getAll(value: Key, options?: IndexPageOptions): Promise<IndexResult<Output>[]>;
+  /**
+   * Iterates over records in the order of their indexed values, and then of their keys. It returns no record twice.
+   * Without `snapshot`, it may miss a record whose indexed value changes meanwhile.
+   *
+   * @throws An {@link InvalidValueError} from the iterator at the first invalid record, unless the bucket's `onInvalid`
+   *   is `skip` or a function.
+   */
+  scan(options?: IndexScanOptions<Key>): AsyncIterableIterator<IndexResult<Output>>;
+}
+
+/** An index in which at most one record has each value. */
+export interface UniqueBucketIndex<Output, Key = IndexValue> extends BucketIndex<Output, Key> {
+  /**
+   * Reads the record that has a value. The read is linearizable, unless `level` is weaker.
+   *
+   * @returns The record, or `undefined` if no record has the value.
+   * @throws An {@link InvalidValueError} if the record fails the codec, the schema or the index's function.
+   */
+  get(value: Key, options?: GetManyOptions): Promise<BucketResult<Output> | undefined>;
+}
+
+/** A unique index within a {@link Transaction}. */
+export interface TransactionIndex<Output, Key = IndexValue> {
+  /**
+   * Reads the record that has a value, including this transaction's earlier writes. The commit checks that the answer
+   * has not changed.
+   */
+  get(value: Key): Promise<BucketEntry<Output> | undefined>;
+}
+
+/** Options of {@link IndexedBucket.reindex}. `timeoutMs` applies to each step. */
+export interface ReindexOptions extends CallOptions {
+  /** The names of stored indexes to delete. An index stays if the bucket declares it. Default: none. */
+  readonly drop?: readonly string[] | undefined;
+}
+
+/** The result of {@link IndexedBucket.reindex}. */
+export interface ReindexResult {
+  /** The number of records that were checked. */
+  readonly records: number;
+  /** The number of entries that were missing or had the wrong TTL, and were written. */
+  readonly written: number;
+  /** The number of entries that matched no record, and were deleted. */
+  readonly deleted: number;
+  /** The names in the option `drop` whose indexes were stored, and have been deleted. */
+  readonly dropped: readonly string[];
+}
+
+/**
+ * A bucket with indexes. Each write updates them in the same transaction. It rejects with a
+ * {@link UniqueViolationError} if another record has its value in a unique index, and with an {@link InvalidValueError}
+ * if the function of an index throws. Nothing is written in these cases.
+ *
+ * When a record expires or its lease ends, its unique values are free at once. The entries of a record with a TTL
+ * expire a minute and a tenth of the TTL later; those of a leased record take space until `reindex` or `clear`. A
+ * stored record that is invalid keeps its unique values, and refuses `touch` and `persist`.
+ */
+export interface IndexedBucket<Output = unknown, Input = Output, Indexes = IndexDefinitions<Output>> extends Bucket<
+  Output,
+  Input
+> {
+  /** Returns a unique index. It sends nothing. */
+  index<Name extends UniqueIndexName<Indexes> & keyof Indexes>(
+    name: Name,
+  ): UniqueBucketIndex<Output, IndexValueOf<Indexes[Name]>>;
+  /**
+   * Returns an index. It sends nothing.
+   *
+   * @throws `bad-request` if the bucket declares no index of this name.
+   */
+  index<Name extends keyof Indexes & string>(name: Name): BucketIndex<Output, IndexValueOf<Indexes[Name]>>;
+  /**
+   * Makes the declared indexes match the records: writes missing entries and deletes stale ones. It is safe beside
+   * writers and other calls of `reindex`, and can be repeated after a failure.
+   *
+   * @throws A {@link UniqueViolationError} at the end if records share a value of a unique index, which then does not
+   *   become built; an {@link InvalidValueError} at the first invalid record, unless the bucket's `onInvalid` is `skip`
+   *   or a function.
+   */
+  reindex(options?: ReindexOptions): Promise<ReindexResult>;
+}

@@ -1,0 +1,112 @@
+/** Reads the stored keys of a bucket and its indexes, all at one level or all from one cluster snapshot. */
+import type { KeyLifetime, Layout, ScanDetail, Versioned } from '@kvorum/common';
+import { groupsOfPrefix } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
+import type { BucketFormat } from '../buckets/bucket-format.ts';
+import { storedResult, textDecoder, unexpected } from '../../calls/boundary/results.ts';
+import type { ClientContext } from '../../calls/context.ts';
+import type { GetManyOptions, ServedBy } from '../../calls/key-value.ts';
+import { keyBytes, keyRange } from '../../calls/options/arguments.ts';
+import type { Source } from '../../keys/reads/range-reads.ts';
+import { sourceOf } from '../../keys/reads/range-reads.ts';
+import { countWithTtls, scanGroups } from '../../keys/reads/scan.ts';
+import { isNestedIndexKey } from './index-keys.ts';
+
+export interface Found extends Versioned {
+  readonly served: ServedBy;
+}
+
+export interface ScannedKey extends Versioned {
+  readonly key: string;
+}
+
+export interface TextRange {
+  readonly prefix?: string;
+  readonly from?: string;
+  readonly to?: string;
+  readonly reverse?: boolean;
+  readonly likelyKeys?: number | undefined;
+}
+
+const NO_VALUE = new Uint8Array();
+
+export class KeySource {
+  readonly context: ClientContext;
+  readonly options: GetManyOptions;
+  readonly layout: Layout;
+  readonly #source: Source;
+
+  /** A source with the option `snapshot` must be released. */
+  static async open(context: ClientContext, options: GetManyOptions): Promise<KeySource> {
+    const layout = context.core.layout ?? (await context.ready(options));
+    return new KeySource(context, options, layout, await sourceOf(context, options));
+  }
+
+  private constructor(context: ClientContext, options: GetManyOptions, layout: Layout, source: Source) {
+    this.context = context;
+    this.options = options;
+    this.layout = layout;
+    this.#source = source;
+  }
+
+  get(key: string): Promise<Found | undefined> {
+    const bytes = keyBytes(key);
+    return (
+      this.#source.snapshot?.get(bytes) ??
+      this.context.call(() => ({ type: 'get', key: bytes }), this.options, storedResult)
+    );
+  }
+
+  /** With the detail `keys`, the values are empty. */
+  async *scan(wanted: TextRange, detail: ScanDetail = 'values'): AsyncGenerator<ScannedKey, void, undefined> {
+    const { reverse = false, likelyKeys, prefix = '' } = wanted;
+    const groups = groupsOfPrefix(this.layout, Buffer.from(prefix));
+    const entries = scanGroups(
+      groups,
+      this.#source.ask,
+      { range: keyRange(wanted), reverse, limit: Infinity, likelyKeys },
+      detail,
+    );
+    for await (const { key, version, value = NO_VALUE } of entries)
+      yield { key: textDecoder.decode(key), version, value: new Uint8Array(value) };
+  }
+
+  /** Scans a bucket's records. */
+  async *records(
+    format: BucketFormat<unknown>,
+    detail: ScanDetail = 'values',
+    likelyKeys?: number,
+  ): AsyncGenerator<ScannedKey, void, undefined> {
+    for await (const stored of this.scan({ prefix: format.prefix, likelyKeys }, detail))
+      if (!isNestedIndexKey(format.shortKey(stored.key))) yield stored;
+  }
+
+  /** False if no key with this prefix has a TTL or a lease. */
+  async mayExpire(prefix: string): Promise<boolean> {
+    if (!supports(this.layout, 'ttlCounts')) return true;
+    const answers = groupsOfPrefix(this.layout, Buffer.from(prefix)).map(async (group) => {
+      for await (const { ttls } of countWithTtls(group, this.#source.ask, keyRange({ prefix })))
+        if (ttls?.count !== 0) return true;
+      return false;
+    });
+    return (await Promise.all(answers)).includes(true);
+  }
+
+  keepAlive(): void {
+    this.#source.snapshot?.keepAlive();
+  }
+
+  release(): void {
+    this.#source.snapshot?.release();
+  }
+}
+
+export async function readLifetime(
+  context: ClientContext,
+  key: string,
+  options: GetManyOptions,
+): Promise<KeyLifetime | undefined> {
+  const { reply } = await context.submit({ type: 'ttl', key: keyBytes(key) }, options);
+  if (reply.type !== 'ttl') throw unexpected(reply);
+  return reply.found;
+}

@@ -1,0 +1,88 @@
+/**
+ * What a writer does about an index that is not built. In an empty bucket, it marks the index as built. Otherwise a
+ * record may lack its entry, so the writer scans the bucket before it claims a unique value.
+ *
+ * State: the check for an empty bucket that is in flight, and the claims that wait for the next scan. Invariant: the
+ * concurrent writers of one bucket object share both, so it runs one scan at a time.
+ */
+import type { KvorumError } from '@kvorum/common';
+import { deadlineMissed, throwAsNotApplied } from '../../core/steps/errors.ts';
+import { setDeadline, waiting } from '../../core/steps/steps.ts';
+import { InvalidValueError } from '../buckets/invalid-value-error.ts';
+import { toPromise } from '../../calls/boundary/bridge.ts';
+import type { ClientContext } from '../../calls/context.ts';
+import type { CallOptions } from '../../calls/key-value.ts';
+import { KeySource } from './key-source.ts';
+import { buildIfEmpty } from './markers.ts';
+import type { StoredIndex } from './stored-index.ts';
+
+interface Search {
+  /** The keys of the records that were found, by the key of the wanted entry. */
+  readonly holders: Map<string, string[]>;
+  readonly done: Promise<void>;
+}
+
+export class UnbuiltIndex {
+  readonly #context: ClientContext;
+  readonly #index: StoredIndex;
+  #emptyCheck: Promise<boolean> | undefined;
+  #nextSearch: Search | undefined;
+  /** Resolves when the latest search has ended. Never rejects. */
+  #searched: Promise<unknown> = Promise.resolve();
+
+  constructor(context: ClientContext, index: StoredIndex) {
+    this.#context = context;
+    this.#index = index;
+  }
+
+  /** Returns whether the index is built now. */
+  buildIfEmpty(options: CallOptions): Promise<boolean> {
+    this.#emptyCheck ??= KeySource.open(this.#context, {})
+      .then((source) => buildIfEmpty(source, this.#index))
+      .catch(throwAsNotApplied)
+      .finally(() => (this.#emptyCheck = undefined));
+    return this.#await(this.#emptyCheck, options);
+  }
+
+  /** Returns the keys of the records that this entry would belong to. */
+  async findHolders(entryKey: string, options: CallOptions): Promise<string[]> {
+    const { holders, done } = (this.#nextSearch ??= this.#queueSearch());
+    const found = holders.get(entryKey) ?? [];
+    holders.set(entryKey, found);
+    await this.#await(done, options);
+    return found;
+  }
+
+  #queueSearch(): Search {
+    const holders = new Map<string, string[]>();
+    const done = this.#searched.then(() => this.#search(holders));
+    this.#searched = done.catch(() => undefined);
+    return { holders, done };
+  }
+
+  async #search(holders: Search['holders']): Promise<void> {
+    const { format } = this.#index;
+    const source = await KeySource.open(this.#context, {}).finally(() => (this.#nextSearch = undefined));
+    for await (const stored of source.records(format)) {
+      const located = await this.#index.locate(format.shortKey(stored.key), stored);
+      if (located !== undefined && !(located instanceof InvalidValueError))
+        holders.get(located.entryKey)?.push(located.record.key);
+    }
+  }
+
+  /** Waits for shared work, until the caller's own deadline or cancellation. */
+  async #await<Result>(work: Promise<Result>, { signal, timeoutMs = Infinity }: CallOptions): Promise<Result> {
+    const { clock } = this.#context;
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    const settled = Promise.allSettled([work]);
+    const timedOut = (): KvorumError =>
+      deadlineMissed(`while the write searched the bucket, because ${this.#index.title} is not built; call reindex()`);
+    const end = waiting<void>((finish) => {
+      void settled.then(() => finish());
+      const leftMs = (): number => deadlineMs - clock.monotonicMs();
+      return [setDeadline(clock, leftMs, () => finish(timedOut()))];
+    });
+    await toPromise(end, signal);
+    return work;
+  }
+}

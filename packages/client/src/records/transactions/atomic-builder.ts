@@ -1,0 +1,191 @@
+/**
+ * The builder behind `client.atomic()`.
+ *
+ * State: the steps so far, the schema validations that are still running, the records with indexes, and whether it was
+ * committed. Invariant: the steps are sent at most once, and do not change after `commit`.
+ */
+import type { AtomicCommand, StepResult, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
+import { throwAsNotApplied } from '../../core/steps/errors.ts';
+import { badRequest, checkOptions, keyBytes } from '../../calls/options/arguments.ts';
+import { formatOf } from '../buckets/bucket-format.ts';
+import type { Bucket } from '../buckets/buckets.ts';
+import { indexesOf } from '../indexes/bucket-indexes.ts';
+import type { Bytes, ExpiryOptions, Guard, GuardOptions, ServedBy } from '../../calls/key-value.ts';
+import { unexpected, withCounterJson, withKeyText, withText } from '../../calls/boundary/results.ts';
+import { known, refuseExtra, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
+import { guardCheck } from '../../keys/writes/write-options.ts';
+import type { Verdict, WriteScope } from '../../keys/writes/commit.ts';
+import { atomicCommand, commitIn } from '../../keys/writes/commit.ts';
+import { commitIndexed } from './commit-indexed.ts';
+import { refuseInAttempt } from '../../calls/boundary/enclosing-attempts.ts';
+import { IndexedRecords } from './indexed-records.ts';
+import { addStep, checkStep, putStep } from './steps.ts';
+import type {
+  Atomic,
+  AtomicOperationResult,
+  AtomicResult,
+  BucketAtomic,
+  Check,
+  CounterOptions,
+  KeyState,
+} from './transactions.ts';
+import type { KeyScope } from '../../calls/options/key-scope.ts';
+
+export class AtomicBuilder implements Atomic {
+  readonly #scope: WriteScope;
+  readonly #keys: KeyScope;
+  readonly #checks: TransactionCheck[] = [];
+  readonly #operations: TransactionOperation[] = [];
+  #validations: Promise<unknown>[] | undefined;
+  #indexed: IndexedRecords | undefined;
+  #isCommitted = false;
+
+  constructor(scope: WriteScope) {
+    this.#scope = scope;
+    this.#keys = scope.keyScope;
+  }
+
+  check(key: Bytes, check: Check, options?: unknown, extra?: unknown): this {
+    refuseUnknownOptions("a transaction's check", options, {}, extra);
+    return this.#append(
+      this.#checks,
+      checkStep(this.#keys.key(key), check, (value) => value),
+    );
+  }
+
+  guard(guard: Guard, extra?: unknown): this {
+    refuseExtra('guard', extra, undefined);
+    return this.#append(this.#checks, guardCheck(guard, this.#keys));
+  }
+
+  put(key: Bytes, value: Bytes, options?: ExpiryOptions, extra?: unknown): this {
+    refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
+    return this.#append(this.#operations, putStep(this.#keys.key(key), value, options));
+  }
+
+  add(key: Bytes, delta: number | bigint, options?: CounterOptions, extra?: unknown): this {
+    refuseUnknownOptions("a transaction's add", options, known.counter, extra);
+    return this.#append(this.#operations, addStep(this.#keys.key(key), delta, options));
+  }
+
+  delete(key: Bytes, options?: unknown, extra?: unknown): this {
+    refuseUnknownOptions("a transaction's delete", options, {}, extra);
+    return this.#append(this.#operations, { type: 'delete', key: this.#keys.key(key) });
+  }
+
+  get(key: Bytes, options?: unknown): this {
+    refuseUnknownOptions("a transaction's get", options, {});
+    return this.#append(this.#operations, { type: 'get', key: this.#keys.key(key) });
+  }
+
+  in<Output, Input>(bucket: Bucket<Output, Input>): BucketAtomic<Input> {
+    const format = formatOf(bucket);
+    const indexes = indexesOf(bucket);
+    const write = (key: string, operation: TransactionOperation): void => {
+      this.#append(this.#operations, operation);
+      if (indexes !== undefined) (this.#indexed ??= new IndexedRecords()).add(indexes, key);
+    };
+    const scope: BucketAtomic<Input> = {
+      check: (key, check, options?: unknown, extra?: unknown) => {
+        refuseUnknownOptions("a transaction's check", options, {}, extra);
+        this.#append(
+          this.#checks,
+          checkStep(format.fullKey(key), check, (value) => format.encode(key, value)),
+        );
+        return scope;
+      },
+      put: (key, value, options, extra?: unknown) => {
+        refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
+        const { bytes, validation } = format.prepare(key, value);
+        write(key, putStep(format.fullKey(key), bytes, options, format.expiry));
+        if (validation !== undefined) (this.#validations ??= []).push(validation);
+        return scope;
+      },
+      delete: (key, options?: unknown, extra?: unknown) => {
+        refuseUnknownOptions("a transaction's delete", options, {}, extra);
+        write(key, { type: 'delete', key: keyBytes(format.fullKey(key)) });
+        return scope;
+      },
+      in: (other) => this.in(other),
+      commit: (...args) => this.commit(...args),
+    };
+    return scope;
+  }
+
+  /** Not `async`: a small transaction should cost one promise, as a put does. */
+  commit(options: GuardOptions = {}): Promise<AtomicResult> {
+    try {
+      refuseUnknownOptions('commit', options, known.repeatable);
+      this.#requireOpen();
+      if (this.#operations.some(({ type }) => type !== 'get')) refuseInAttempt(this.#scope.context);
+      this.#isCommitted = true;
+      const command = atomicCommand(this.#checks, this.#operations, checkOptions(options), this.#keys);
+      if (this.#validations === undefined) return this.#send(command, options);
+      return Promise.all(this.#validations).then(() => this.#send(command, options));
+    } catch (error) {
+      return Promise.resolve().then(() => throwAsNotApplied(error));
+    }
+  }
+
+  #send(command: AtomicCommand, options: GuardOptions): Promise<AtomicResult> {
+    const convert = (verdict: Verdict, served: ServedBy): AtomicResult => this.#resultOf(verdict, served);
+    if (this.#indexed === undefined) return commitIn(this.#scope, command, options, convert);
+    return commitIndexed(this.#scope, this.#indexed)(command, options, convert);
+  }
+
+  #append<Step>(steps: Step[], step: Step): this {
+    this.#requireOpen();
+    steps.push(step);
+    return this;
+  }
+
+  #requireOpen(): void {
+    if (this.#isCommitted)
+      throw badRequest('commit() was already called on this transaction; start a new one with atomic()');
+  }
+
+  #resultOf(verdict: Verdict, served: ServedBy): AtomicResult {
+    if (verdict.type === 'rejected') {
+      const failed = verdict.failed.map(({ index, version, value }) =>
+        keyState(this.#keys, {}, this.#checks[index], version, value),
+      );
+      return { applied: false, failed, served };
+    }
+    const results = verdict.results.map((result, index) =>
+      operationResult(this.#keys, result, this.#operations[index]),
+    );
+    return { applied: true, version: verdict.version, results, served };
+  }
+}
+
+function operationResult(
+  keyScope: KeyScope,
+  result: StepResult,
+  operation: TransactionOperation | undefined,
+): AtomicOperationResult {
+  switch (result.type) {
+    case 'written':
+      return { type: 'put', version: result.version };
+    case 'deleted':
+      return { type: 'delete', existed: result.existed };
+    case 'added':
+      return withCounterJson({ type: 'add', value: result.value, version: result.version } as const);
+    case 'value':
+      return keyState(keyScope, { type: 'get' } as const, operation, result.found?.version ?? 0, result.found?.value);
+    case 'touched':
+      throw unexpected(result);
+  }
+}
+
+function keyState<Head extends object>(
+  keyScope: KeyScope,
+  head: Head,
+  step: { readonly key: Uint8Array } | undefined,
+  version: Version,
+  value: Uint8Array | undefined,
+): Head & KeyState {
+  if (step === undefined) throw unexpected({ type: 'result of a step that was not sent' });
+  return withKeyText(
+    withText({ ...head, key: keyScope.localKey(step.key), version, value: value && new Uint8Array(value) }),
+  );
+}

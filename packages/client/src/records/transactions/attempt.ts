@@ -1,0 +1,302 @@
+/**
+ * One run of a transaction's body: its reads and its buffered writes.
+ *
+ * State: the first read of each key, the pending reads, the writes in order, the written records that have indexes, and
+ * the phase. Invariants: a key is fetched once, so reads are repeatable; every value that the body has received is in
+ * `reads`; a run succeeds only with no read pending, and no write since the body returned.
+ */
+import type { KvorumError, TransactionCheck, TransactionOperation } from '@kvorum/common';
+import { bytesToMapKey } from '@kvorum/common';
+import type { KeyRead } from '../../core/procedures/snapshot-read.ts';
+import type { Steps } from '../../core/steps/steps.ts';
+import type { BodyRun } from '../../core/procedures/transaction.ts';
+import { badRequest, keyBytes } from '../../calls/options/arguments.ts';
+import { awaiting } from '../../calls/boundary/bridge.ts';
+import { formatOf } from '../buckets/bucket-format.ts';
+import type { Bucket, BucketEntry } from '../buckets/buckets.ts';
+import { RoundedReads } from '../buckets/rounded-numbers.ts';
+import { indexesOf, indexNamed } from '../indexes/bucket-indexes.ts';
+import type { EntryTransaction } from '../indexes/entry-writes.ts';
+import { holderIn, writeEntries } from '../indexes/entry-writes.ts';
+import { recordAt, uniqueEntryKey } from '../indexes/index-reads.ts';
+import type { IndexDefinitions } from '../indexes/indexes.ts';
+import type { KeySource } from '../indexes/key-source.ts';
+import { requireBuilt } from '../indexes/markers.ts';
+import type { StoredIndex } from '../indexes/stored-index.ts';
+import type { Bytes, ExpiryOptions } from '../../calls/key-value.ts';
+import { withText } from '../../calls/boundary/results.ts';
+import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
+import { effectOf, IndexedRecords } from './indexed-records.ts';
+import { addStep, putStep, valueAfter } from './steps.ts';
+import type { CounterOptions, IndexedBucketTransaction, Transaction, TransactionRead } from './transactions.ts';
+import { goesUnhandled } from './unhandled-rejection.ts';
+import type { KeyScope } from '../../calls/options/key-scope.ts';
+import { isLink, largeRedisValueError } from '../../calls/boundary/large-redis-values.ts';
+
+interface TransactionScope<Result> {
+  /** Translates the keys of `get`, `put`, `add` and `delete`. All others are stored ones. */
+  readonly keys: KeyScope;
+  readonly guard: TransactionCheck | undefined;
+  readonly body: (tx: Transaction) => Result | Promise<Result>;
+  /** Wraps one run of the body, up to the end of the reads that it has left pending. */
+  readonly enclose: (run: () => Promise<Result>) => Promise<Result>;
+  /**
+   * Rejects if `key` cannot be in one transaction with `firstKey`. The commit checks the keys that are only written.
+   */
+  read(key: Uint8Array, firstKey: Uint8Array): Promise<KeyRead>;
+  /** Serves the reads for indexes that the commit need not check. */
+  readonly source: () => Promise<KeySource>;
+  /** Resolves in a later turn of the event loop. */
+  readonly nextTurn: () => Promise<void>;
+}
+
+/**
+ * The phase of a run. `returned`: the body has returned, and its pending reads are awaited. The run then has `ended`
+ * and may commit, or has `failed`. `thrown`: the body has thrown.
+ */
+type Phase = 'running' | 'returned' | 'ended' | 'failed' | 'thrown';
+
+/** The most reads after the body has ended. It stops a loop of reads that outlives the body. */
+const LATE_READS_MAX = 10_000;
+
+export class Attempt<Result> implements Transaction, BodyRun<Result> {
+  readonly attempt: number;
+  /** The fetches that completed before the run ended, and those for index entries. */
+  readonly reads: KeyRead[] = [];
+  readonly writes: TransactionOperation[] = [];
+  firstKey: Uint8Array | undefined;
+  readonly #scope: TransactionScope<Result>;
+  readonly #fetches = new Map<string, Promise<KeyRead>>();
+  readonly #writesByKey = new Map<string, TransactionOperation[]>();
+  readonly #validations: Promise<unknown>[] = [];
+  /** The reads in flight, as promises that never reject. */
+  readonly #pendingReads = new Set<Promise<unknown>>();
+  readonly #rounded = new RoundedReads();
+  #indexed: IndexedRecords | undefined;
+  #phase: Phase = 'running';
+  #lateReadCount = 0;
+  #lateFailure: { readonly error: unknown } | undefined;
+
+  constructor(scope: TransactionScope<Result>, attempt: number) {
+    this.#scope = scope;
+    this.attempt = attempt;
+    this.firstKey = scope.guard?.key;
+  }
+
+  /** Whether the run has written a record with indexes. */
+  get hasEntries(): boolean {
+    return this.#indexed !== undefined;
+  }
+
+  get(key: Bytes, options?: unknown): Promise<TransactionRead | undefined> {
+    return this.#track(async () => this.#read(this.#scope.keys.key(key), options));
+  }
+
+  put(key: Bytes, value: Bytes, options?: ExpiryOptions, extra?: unknown): void {
+    if (!this.#admitsWrite()) return;
+    refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
+    this.#buffer(putStep(this.#scope.keys.key(key), value, options));
+  }
+
+  add(key: Bytes, delta: number | bigint, options?: CounterOptions, extra?: unknown): void {
+    if (!this.#admitsWrite()) return;
+    refuseUnknownOptions("a transaction's add", options, known.counter, extra);
+    this.#buffer(addStep(this.#scope.keys.key(key), delta, options));
+  }
+
+  delete(key: Bytes, options?: unknown, extra?: unknown): void {
+    if (!this.#admitsWrite()) return;
+    refuseUnknownOptions("a transaction's delete", options, {}, extra);
+    this.#buffer({ type: 'delete', key: this.#scope.keys.key(key) });
+  }
+
+  in<Output, Input>(bucket: Bucket<Output, Input>): IndexedBucketTransaction<Output, Input, IndexDefinitions<Output>> {
+    const format = formatOf(bucket);
+    return {
+      get: (key, options?: unknown) =>
+        this.#track(async () => {
+          const found = await this.#read(format.fullKey(key), options);
+          if (found !== undefined) this.#rounded.note(format, key, found);
+          return found && format.entryOf(key, found);
+        }),
+      put: (key, value, options, extra?: unknown) => {
+        if (!this.#admitsWrite()) return;
+        refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
+        const { bytes, validation } = format.prepare(key, value);
+        this.#rounded.checkWrite(format.fullKey(key), bytes);
+        this.#bufferRecord(bucket, key, putStep(format.fullKey(key), bytes, options, format.expiry));
+        if (validation !== undefined) this.#validations.push(validation);
+      },
+      delete: (key, options?: unknown, extra?: unknown) => {
+        if (!this.#admitsWrite()) return;
+        refuseUnknownOptions("a transaction's delete", options, {}, extra);
+        this.#bufferRecord(bucket, key, { type: 'delete', key: keyBytes(format.fullKey(key)) });
+      },
+      index: (name) => {
+        const index = indexNamed(indexesOf<Output>(bucket), name);
+        return { get: (value, options?: unknown) => this.#track(() => this.#lookUp(index, value, options)) };
+      },
+    };
+  }
+
+  /** Like `in(bucket).put` for a value that is already validated and encoded. The bucket's TTL does not apply. */
+  putEncoded<Output, Input>(
+    bucket: Bucket<Output, Input>,
+    key: string,
+    value: Uint8Array,
+    options: ExpiryOptions,
+  ): void {
+    const fullKey = formatOf(bucket).fullKey(key);
+    this.#rounded.checkWrite(fullKey, value);
+    this.#bufferRecord(bucket, key, putStep(fullKey, value, options));
+  }
+
+  /** Takes over the operations of a command, in place of a body's writes. */
+  adopt(operations: readonly TransactionOperation[], indexed: IndexedRecords): void {
+    for (const operation of operations) this.#buffer(operation);
+    this.#indexed = indexed;
+  }
+
+  /** Runs the body, and waits for its pending reads and for the schemas of its writes. Then writes index entries. */
+  run(): Steps<Result> {
+    return awaiting(() => this.#scope.enclose(() => this.#run()));
+  }
+
+  async #run(): Promise<Result> {
+    try {
+      const result = await this.#scope.body(this);
+      this.#phase = 'returned';
+      await Promise.all(this.#validations);
+      // The turn lets the code that awaits a read continue, which may write or start the next read.
+      do {
+        await Promise.all(this.#pendingReads);
+        await this.#scope.nextTurn();
+      } while (this.#pendingReads.size > 0 && this.#lateFailure === undefined);
+      if (this.#lateFailure !== undefined) throw this.#lateFailure.error;
+      this.#phase = 'ended';
+      if (this.#indexed !== undefined) await this.#writeEntries(this.#indexed);
+      return result;
+    } catch (error) {
+      this.#phase = this.#phase === 'running' ? 'thrown' : 'failed';
+      throw error;
+    }
+  }
+
+  /**
+   * Starts a read and records it as pending. After the body has returned, a failed read fails the transaction unless
+   * the application handles the failure.
+   */
+  #track<Value>(read: () => Promise<Value>): Promise<Value> {
+    if (this.#phase === 'ended') return Promise.reject(hasEnded());
+    if (this.#phase !== 'running') this.#lateReadCount += 1;
+    // A loop that catches every failure must end too.
+    if (this.#lateReadCount > 2 * LATE_READS_MAX) return new Promise(() => undefined);
+    const reading = this.#lateReadCount > LATE_READS_MAX ? Promise.reject(unawaited('kept reading')) : read();
+    return new Promise((resolve) => {
+      const onError = async (error: unknown): Promise<void> => {
+        if (this.#phase === 'running' || this.#phase === 'thrown') resolve(reading);
+        else if (await goesUnhandled(error, () => resolve(reading), this.#scope.nextTurn))
+          this.#lateFailure ??= { error };
+      };
+      const pending: Promise<unknown> = reading.then(resolve, onError).then(() => this.#pendingReads.delete(pending));
+      this.#pendingReads.add(pending);
+    });
+  }
+
+  async #read(key: Bytes, options: unknown): Promise<TransactionRead | undefined> {
+    refuseUnknownOptions("a transaction's get", options, {});
+    const bytes = keyBytes(key);
+    this.firstKey ??= bytes;
+    const name = bytesToMapKey(bytes);
+    const writes = this.#writesByKey.get(name)?.slice() ?? [];
+    const needsStored = writes.every(({ type }) => type === 'add');
+    // A read that needs no request takes a turn too, so that a missing await fails whatever the key.
+    if (!needsStored || this.#fetches.has(name)) await this.#scope.nextTurn();
+    const found = needsStored ? (await this.#fetchOnce(bytes)).found : undefined;
+    if (isLink(found?.value)) throw largeRedisValueError();
+    const value = writes.reduce(valueAfter, found?.value);
+    return value && withText({ value: new Uint8Array(value), version: writes.length > 0 ? 0 : (found?.version ?? 0) });
+  }
+
+  /** The entries are written at the end, so the records that the body has written are candidates too. */
+  async #lookUp<Output>(
+    index: StoredIndex<Output>,
+    value: unknown,
+    options: unknown,
+  ): Promise<BucketEntry<Output> | undefined> {
+    refuseUnknownOptions("a transaction's get", options, {});
+    const { format } = index;
+    const entryKey = uniqueEntryKey(index, value, 'a transaction cannot read the range of a value');
+    const written = [...(this.#indexed ?? [])].filter(({ indexes }) => indexes.format.prefix === format.prefix);
+    const built = this.#scope.source().then((source) => requireBuilt(source, index));
+    const [entry] = await Promise.all([this.#read(entryKey, undefined), built]);
+    const keys = [...written.map(({ key }) => key), ...(entry === undefined ? [] : [holderIn(entry)])];
+    const records = keys.map(async (key) => {
+      const found = await this.#read(format.fullKey(key), {});
+      if (found !== undefined) this.#rounded.note(format, key, found);
+      return recordAt(index, entryKey, key, found);
+    });
+    return (await Promise.all(records)).find((record) => record !== undefined);
+  }
+
+  async #writeEntries(indexed: IndexedRecords): Promise<void> {
+    const tx: EntryTransaction = {
+      get: async (key) => (await this.#fetchOnce(keyBytes(key))).found,
+      put: (key, value, options) => this.#buffer(putStep(key, value, options)),
+      delete: (key) => this.#buffer({ type: 'delete', key: keyBytes(key) }),
+    };
+    const changes = Array.from(indexed, async ({ indexes, key }) => {
+      const fullKey = indexes.format.fullKey(key);
+      const before = await tx.get(fullKey);
+      const writes = this.#writesByKey.get(bytesToMapKey(keyBytes(fullKey))) ?? [];
+      return { indexes, key, before, ...effectOf(before, writes) };
+    });
+    await writeEntries(tx, ...(await Promise.all([this.#scope.source(), Promise.all(changes)])));
+  }
+
+  /**
+   * Returns whether a write is accepted. A write after the body has returned fails the transaction, or throws if the
+   * transaction has already ended.
+   */
+  #admitsWrite(): boolean {
+    if (this.#phase === 'ended') throw hasEnded();
+    if (this.#phase === 'returned') this.#lateFailure ??= { error: unawaited('wrote') };
+    return this.#phase === 'running';
+  }
+
+  #buffer(write: TransactionOperation): void {
+    this.firstKey ??= write.key;
+    this.writes.push(write);
+    const name = bytesToMapKey(write.key);
+    const earlier = this.#writesByKey.get(name);
+    if (earlier === undefined) this.#writesByKey.set(name, [write]);
+    else earlier.push(write);
+  }
+
+  #bufferRecord(bucket: object, key: string, write: TransactionOperation): void {
+    this.#buffer(write);
+    const indexes = indexesOf(bucket);
+    if (indexes !== undefined) (this.#indexed ??= new IndexedRecords()).add(indexes, key);
+  }
+
+  #fetchOnce(key: Uint8Array): Promise<KeyRead> {
+    const name = bytesToMapKey(key);
+    const fetch =
+      this.#fetches.get(name) ??
+      this.#scope.read(key, this.firstKey ?? key).then((read) => {
+        if (this.#phase !== 'failed' && this.#phase !== 'thrown') this.reads.push(read);
+        return read;
+      });
+    this.#fetches.set(name, fetch);
+    return fetch;
+  }
+}
+
+function hasEnded(): KvorumError {
+  return badRequest('the body of this transaction has ended; await its work before it returns');
+}
+
+function unawaited(action: string): KvorumError {
+  const remedy = 'await all of its work, with for...of or Promise.all instead of forEach(async ...)';
+  return badRequest(`the transaction's function ${action} after it had returned, so nothing was written; ${remedy}`);
+}
