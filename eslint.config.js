@@ -64,7 +64,7 @@ const messageReads = [
 const foreignMessageReaders = [
   'packages/cli/src/backup/s3/credential-error.ts',
   'packages/cli/src/transfer/{json-walker.ts,redis/**}',
-  'packages/client/src/{deprecated-cli,adapters/dial-trouble,adapters/tls-trouble}.ts',
+  'packages/client/src/adapters/{dial-trouble,tls-trouble}.ts',
   'packages/kvorum/src/syntax-errors.ts',
   'packages/redis/src/execution/threads/batch-thread.ts',
   'packages/server/src/{process/start-failure,adapters/tls/tls-errors,config/config-file}.ts',

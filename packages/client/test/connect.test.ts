@@ -41,7 +41,7 @@ async function failure(promise: Promise<unknown>): Promise<KvorumError> {
 describe('operations', () => {
   test('put, get, cas and delete return their results with versions and the serving node', async () => {
     const { client } = await start();
-    const served = { node: 1, ballot: 2, revision: 3, index: 3, group: 1, level: 'linearizable', ageMs: 0 };
+    const served = { node: 1, ballot: 2, revision: 3, group: 1, level: 'linearizable', ageMs: 0 };
     expect(await client.get('a')).toBeUndefined();
     expect(await client.put('a', 'eins')).toEqual({ version: 1, served });
     const found = await client.get('a');
@@ -182,7 +182,7 @@ describe('operations', () => {
     const { client } = await start();
     const told: unknown[] = [];
     await client.get('a', { onServed: (served) => told.push(served) });
-    expect(told).toEqual([{ node: 1, ballot: 2, revision: 3, index: 3, group: 1, level: 'linearizable', ageMs: 0 }]);
+    expect(told).toEqual([{ node: 1, ballot: 2, revision: 3, group: 1, level: 'linearizable', ageMs: 0 }]);
   });
 });
 

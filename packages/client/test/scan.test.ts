@@ -5,7 +5,7 @@ import { decodeUtf8, encodeUtf8, keysWith } from '@kvorum/common';
 import type { AskForPage } from '../src/keys/reads/scan.ts';
 import { countGroups, scanGroups } from '../src/keys/reads/scan.ts';
 
-const served = { node: 1, ballot: 1, revision: 1, index: 1, group: 1, level: 'linearizable', ageMs: 0 } as const;
+const served = { node: 1, ballot: 1, revision: 1, group: 1, level: 'linearizable', ageMs: 0 } as const;
 
 /** Keys of groups by their numbers; a page has two, and every other page is empty. */
 class Groups {

@@ -72,7 +72,7 @@ export {
   Reader,
   Writer,
 } from './encoding/codec.ts';
-export * from './deprecated.ts';
+export { limits } from './settings/public-limits.ts';
 export { readDuration, showDuration } from './text/duration.ts';
 export type { ErrorReason } from './errors/error-texts.ts';
 export type { ErrorCode, KvorumErrorOptions, Outcome } from './errors/errors.ts';

@@ -1,14 +1,20 @@
-import { encodeUtf8, Writer } from '@kvorum/common';
-import { assembleBatch, writeLoggedCommand } from '@kvorum/server/core';
+import type { Command } from '@kvorum/common';
+import { encodeUtf8, writeCommand, Writer } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { EMPTY_STATE } from '../src/legacy/stored-state.ts';
 import type { Replica } from '../src/recover-group.ts';
 import { recoverGroup } from '../src/recover-group.ts';
 
-function entry(logged: Parameters<typeof writeLoggedCommand>[1], timeMs = 0) {
-  const writer = new Writer();
-  writeLoggedCommand(writer, logged);
-  return assembleBatch(timeMs, 1, writer.finish());
+type Logged =
+  | { type: 'open-session' }
+  | { type: 'execute'; session: number; sequence: number; floor: number; command: Command };
+
+/** A batch of one command, in the log format of release 0.0. */
+function entry(logged: Logged, timeMs = 0) {
+  const writer = new Writer().uint(timeMs).uint(1);
+  if (logged.type === 'open-session') writer.u8(0);
+  else writeCommand(writer.u8(1).uint(logged.session).uint(logged.sequence).uint(logged.floor), logged.command);
+  return writer.finish();
 }
 
 function put(sequence: number, value: string, timeMs = 0) {

@@ -7,7 +7,7 @@ import { CompilerState, Extractor, ExtractorConfig, ExtractorLogLevel } from '@m
 import type { EntryPoint } from './workspace.ts';
 
 /** Their reports would repeat the one of `@kvorum/client`. api/exports.txt still lists their names. */
-const NOT_REPORTED = ['kvorum', 'kvorum/local', 'kvorum/testing', '@kvorum/client/cli'];
+const NOT_REPORTED = ['kvorum', 'kvorum/local', 'kvorum/testing'];
 
 export interface ReportOptions {
   readonly directory: string;

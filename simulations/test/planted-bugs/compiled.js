@@ -19,8 +19,7 @@ const CORES = [
 ];
 
 export function coreModules() {
-  // Deprecated aliases repeat the names of the declarations that they forward to.
-  return CORES.flatMap(modulesIn).filter((file) => !file.endsWith('/deprecated.js'));
+  return CORES.flatMap(modulesIn);
 }
 
 /** The folder's modules, without stale outputs of moved or deleted sources, which the compiler does not remove. */

@@ -128,12 +128,6 @@ export interface ScanOptions extends RangeOptions {
 
 /** The node that served an operation, the operation's position in the group's order, and its consistency level. */
 export interface ServedBy extends Served {
-  /**
-   * The operation's position in the group's order.
-   *
-   * @deprecated Use `revision`, which has the same value.
-   */
-  readonly index: number;
   /** The replication group that served the operation. */
   readonly group: GroupId;
   /**

@@ -221,8 +221,6 @@ export interface Served {
    * request. Absent if unknown.
    */
   readonly ageMs?: number;
-  /** @deprecated Use `revision`. Results of the client library set it to the same value. */
-  readonly index?: number;
 }
 
 /** The result of one command, or the reason why it was not executed. */

@@ -39,8 +39,6 @@ export type NodeStatus = {
   readonly clusterVersionMax?: number | undefined;
   /** How often the node has started. */
   readonly incarnation: number;
-  /** @deprecated Use `incarnation`. */
-  readonly starts: number;
   /** The epoch of the node's layout. */
   readonly epoch: number;
   /** During bootstrap, on the coordinating node: the number of nodes that have asked to join. */

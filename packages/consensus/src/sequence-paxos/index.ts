@@ -12,6 +12,7 @@ export {
 export { sequencePaxosCodec } from './codec.ts';
 export type { Message } from './messages.ts';
 export type { SequencePaxosOptions } from './sequence-paxos.ts';
+export { SequencePaxos } from './sequence-paxos.ts';
 export type {
   GroupHeartbeat,
   HardState,

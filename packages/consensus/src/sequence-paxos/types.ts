@@ -15,8 +15,6 @@ export interface HardState {
   readonly decidedIndex: number;
   /** The configuration that the ballots belong to. Absent for the first one. */
   readonly configuration?: Configuration;
-  /** @deprecated Use `Persist.compactedIndex`. */
-  readonly compactedIndex?: number;
 }
 
 /** The state that a replica recovers from disk. */
@@ -36,8 +34,6 @@ export interface GroupHeartbeat {
   readonly ballot: Ballot;
   /** The ballot of the leader that the member knows. */
   readonly leaderBallot: Ballot;
-  /** @deprecated Use `leaderBallot`. */
-  readonly leader?: Ballot;
   /** Whether the member sees a quorum-connected leader, itself included. */
   readonly happy: boolean;
   /** The member's decided index while it leads in the accept phase; otherwise 0. */

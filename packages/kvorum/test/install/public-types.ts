@@ -1,10 +1,8 @@
 /**
  * Assertions on public types. The install check compiles this file against the installed packages, and never runs it.
  */
-import type * as cli from '@kvorum/cli';
 import type { Bucket, Client, Namespace } from '@kvorum/client';
 import { bytes, DELETE, idempotencyKeyFrom, json, text } from '@kvorum/client';
-import type * as deprecatedCli from '@kvorum/client/cli';
 import { open } from 'kvorum/local';
 import { z } from 'zod';
 
@@ -98,8 +96,4 @@ export async function onlyADirectoryHasARedisUrl(location: string): Promise<Clie
   typeOf((await open(location, { redis: true })).redisUrl).is<string | undefined>(true);
   typeOf((await open()).redisUrl).is<string | undefined>(true);
   return open(new URL('file:///data'), { timeoutMs: 1000 });
-}
-
-export function cliFitsTheDeprecatedEntryPoint(current: typeof cli): typeof deprecatedCli {
-  return current;
 }

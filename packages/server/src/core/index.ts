@@ -1,4 +1,3 @@
-export * from './deprecated.ts';
 export type { ClientLink } from './requests/client-endpoint.ts';
 export { HostedGroups } from './node/member/hosted-groups.ts';
 export { protocols } from './lab/protocols.ts';
@@ -41,7 +40,7 @@ export type {
 } from './replication/replication-protocol.ts';
 export { refusal } from './messages/replies.ts';
 export type { Batch, Elapsed, LoggedCommand } from './state/batch.ts';
-export { checkBatch, decodeBatch, encodeBatch, isBlank, loggedBytes, loggedCount } from './state/batch.ts';
+export { decodeBatch, encodeBatch, isBlank, loggedBytes, loggedCount } from './state/batch.ts';
 export { examineState, type TagFigures } from './state/examine-state.ts';
 export { isInstalledRecord, storedApplied } from './state/group-state.ts';
 export type { Execution, StateMachine, StateMachineFactory } from './state/state-machine.ts';

@@ -130,7 +130,7 @@ function importsIn(root: string): Map<string, Set<string>> {
 }
 
 it.each([
-  ['client', ['deprecated-cli.ts', 'index.ts', 'internal.ts']],
+  ['client', ['index.ts', 'internal.ts']],
   ['server', ['index.ts', 'internal.ts', 'main.ts']],
 ])('the %s has only its entry points outside the folders', (name, entryPoints) => {
   const loose = readdirSync(new URL(`../../../${name}/src`, import.meta.url)).filter((file) => file.endsWith('.ts'));
@@ -143,7 +143,7 @@ describe("the server's core", () => {
 
   it('has only its entry points outside the folders', () => {
     const loose = readdirSync(root).filter((name) => name.endsWith('.ts'));
-    expect(loose.sort()).toEqual(['default-node.ts', 'deprecated.ts', 'index.ts', 'internal.ts']);
+    expect(loose.sort()).toEqual(['default-node.ts', 'index.ts', 'internal.ts']);
   });
 
   it('has admission below the rest of replication', () => {

@@ -77,8 +77,8 @@ export function servedBy(
   // Under a leaderless protocol, every member serves the same level.
   const isPlain = fellBack === 'leader' || !hasLeader(protocol);
   const given = isPlain ? plain : fellBack === 'weaker' ? 'eventual' : (asked ?? plain);
-  if (given === 'linearizable') return { node, ballot, revision, index: revision, group, level: given, ageMs: 0 };
-  const by = { node, ballot, revision, index: revision, group, level: given };
+  if (given === 'linearizable') return { node, ballot, revision, group, level: given, ageMs: 0 };
+  const by = { node, ballot, revision, group, level: given };
   return ageMs === undefined ? by : { ageMs, ...by };
 }
 

@@ -29,7 +29,6 @@ import type { NodeCoreOptions, NodePorts } from './node-options.ts';
 import { PeerCommits } from '../cluster/peers/peer-commits.ts';
 import type { DirectoryHost, OwnRedisPort } from '../cluster/redis-directory.ts';
 import { RedisDirectory } from '../cluster/redis-directory.ts';
-import type { DeprecatedGroupView } from '../replication/deprecated-group-view.ts';
 import type { AppliedState, LogView } from '../replication/replication-protocol.ts';
 import { UnknownProtocol, withBasicOperations } from '../replication/replication-protocol.ts';
 import type { Refused } from '../messages/replies.ts';
@@ -43,7 +42,7 @@ import { describeUncredited } from './uncredited-warning.ts';
 import { versionOf } from '../layout/cluster-version.ts';
 
 /** A read-only view of a replica. */
-export interface GroupView extends DeprecatedGroupView {
+export interface GroupView {
   readonly serves: boolean;
   readonly leader: NodeId;
   readonly term: Term;
@@ -415,13 +414,6 @@ export class NodeCore {
     this.#peerCommits.save();
     groups.flush(() => undefined);
     groups.handOver(() => groups.flush(end));
-  }
-
-  /** @deprecated Use `prepareToStop`, which also transfers leadership. */
-  flush(done: () => void): void {
-    const { groups } = this.#local;
-    if (groups === undefined) done();
-    else groups.flush(done);
   }
 
   openClient(connection: Connection): ClientLink {

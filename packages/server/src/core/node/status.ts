@@ -47,7 +47,6 @@ export function nodeStatus(
     clusterVersion: knownLayout && clusterVersionOf(knownLayout),
     clusterVersionMax: NEWEST_VERSION.number,
     incarnation,
-    starts: incarnation,
     epoch: groups?.layout.epoch ?? 0,
     present: formation?.roster.length,
     wanted: formation?.wanted,

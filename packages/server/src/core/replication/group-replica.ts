@@ -16,7 +16,6 @@ import { noAnswer } from '../messages/replies.ts';
 import type { TimeMessage } from '../messages/time-protocol.ts';
 import type { LogState } from './applied-view.ts';
 import { AppliedView } from './applied-view.ts';
-import { DeprecatedGroupView } from './deprecated-group-view.ts';
 import type { DecisionGate } from './decision-gate.ts';
 import { LogReplica } from './log-replica.ts';
 import { noServices } from './node-services.ts';
@@ -58,7 +57,7 @@ interface Waiting {
 /** Bounds the frames that deferred messages keep in memory. */
 const DEFERRED_INPUTS_MAX = 16;
 
-export class GroupReplica extends DeprecatedGroupView {
+export class GroupReplica {
   readonly group: GroupId;
   /** The members in the layout, in order of preference as leader. */
   members: readonly NodeId[];
@@ -87,7 +86,6 @@ export class GroupReplica extends DeprecatedGroupView {
 
   /** Throws CorruptRecord or UnknownFormat when what is on disk cannot be used. */
   constructor(protocol: ReplicationProtocol, seat: Omit<ReplicaSeat, 'awaited'>, host: ReplicaHost) {
-    super();
     this.group = seat.group;
     this.members = seat.members;
     this.hosts = seat.members;

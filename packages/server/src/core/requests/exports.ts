@@ -277,11 +277,6 @@ export class Exports {
     }
   }
 
-  /** @deprecated Use `stop`. */
-  close(): void {
-    this.stop();
-  }
-
   /** Closes every view, and tells the clients, whose connections may outlive the replicas. */
   stop(): void {
     for (const responder of this.#flushing) this.#refuse(responder, CLOSED);

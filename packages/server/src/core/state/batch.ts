@@ -329,17 +329,3 @@ export function decodeBatch(payload: Uint8Array): Batch {
     return { elapsedMs, outageMs: batch.outageMs, commands: batch.commands, tombstoneBytesMax, expiredKeysMax, header };
   });
 }
-
-/**
- * Throws DecodeError for an entry that no version writes. Such an entry must not be decided, because no member could
- * apply it. An entry of a newer version passes.
- *
- * @deprecated Nodes no longer use it. They reject every entry that `decodeBatch` cannot read.
- */
-export function checkBatch(payload: Uint8Array): void {
-  try {
-    decodeBatch(payload);
-  } catch (error) {
-    if (!(error instanceof OtherFormat)) throw error;
-  }
-}

@@ -11,7 +11,7 @@ import type {
   StateMachine,
   StateRecord,
 } from '../../../src/core/index.ts';
-import { CorruptRecord, checkBatch, encodeBatch, storedApplied, UnknownFormat } from '../../../src/core/index.ts';
+import { CorruptRecord, encodeBatch, storedApplied, UnknownFormat } from '../../../src/core/index.ts';
 import type { AppliedReply } from '../../../src/core/state/group-state.ts';
 import { GroupState, installedRecord, isInstalledRecord } from '../../../src/core/state/group-state.ts';
 
@@ -511,7 +511,6 @@ it('a command with an unknown tag passes the batch check, but applying it throws
   // The last byte but two is the command's tag: its key has a length and a letter.
   entry[entry.length - 3] = 77;
   // It may be decided: whoever knows it applies it.
-  expect(() => checkBatch(entry)).not.toThrow();
   expect(() => rig.state.apply(0, entry)).toThrow(UnknownFormat);
   expect(() => rig.state.apply(0, entry)).toThrow(
     /a command in the log of group 4 has format 77; this version of Kvorum reads format \d/,
