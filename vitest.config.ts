@@ -36,7 +36,7 @@ const nativeSource = {
 
 /** The path is absolute because the compatibility check runs with another root. */
 const BYTE_EQUALITY = fileURLToPath(new URL('test-support/byte-equality.ts', import.meta.url));
-const STRICT_MODE = fileURLToPath(new URL('test-support/strict-mode.js', import.meta.url));
+const STRICT_TESTS = fileURLToPath(new URL('test-support/strict-tests.ts', import.meta.url));
 
 // With this variable, Node.js parses all root certificates at every start, which takes longer than the rest of the
 // start. The tests start many processes, and bring their own certificates. Only those that download need it.
@@ -62,7 +62,7 @@ const shared = {
   expect: { poll: { timeout: 60_000 } },
   // Each of those has servers of its own.
   maxConcurrency: 2,
-  setupFiles: ['simulations/test/tiers/cpu-meter.ts', BYTE_EQUALITY, STRICT_MODE],
+  setupFiles: ['simulations/test/tiers/cpu-meter.ts', BYTE_EQUALITY, STRICT_TESTS],
 };
 
 const projects = [

@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { Address } from '@kvorum/common';
 import { formatAddress, parseAddress } from '@kvorum/common';
+import { STRICT_MODE } from '../violations.ts';
 import { until, WAIT_MS_MAX, within } from './deadline.ts';
 import { Release } from './release.ts';
 import type { Caller, SecurityDirectory } from './security-directory.ts';
@@ -15,9 +16,6 @@ import { bearer } from './security-directory.ts';
 
 /** A server that loads the compiled modules one by one. */
 export const UNBUNDLED = [fileURLToPath(new URL('./unbundled-server.js', import.meta.url))];
-
-/** The module with which a server checks every invariant, and stops at a violation. */
-export const STRICT_MODE = new URL('../strict-mode.js', import.meta.url).href;
 
 /** How a server is started other than plainly. */
 export interface Launch {
@@ -89,7 +87,7 @@ export class ServerProcess {
     { fileKibMax, wrapper = [], nodeOptions = [], program = Release.current.server, security }: Launch = {},
   ) {
     this.security = security;
-    const command = [...wrapper, process.execPath, '--import', STRICT_MODE, ...nodeOptions, ...program, ...args];
+    const command = [...wrapper, process.execPath, '--require', STRICT_MODE, ...nodeOptions, ...program, ...args];
     const limited = ['bash', '-c', `ulimit -f ${fileKibMax}; exec "$@"`, 'bash', ...command];
     const [file = '', ...rest] = fileKibMax === undefined ? command : limited;
     this.#child = spawn(file, rest, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });

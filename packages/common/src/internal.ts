@@ -41,6 +41,8 @@ export {
 } from './errors/error-texts.ts';
 export { LEASE_HELD_SHARE } from './key-value/leases.ts';
 export { isSpaceRefusal } from './errors/errors.ts';
+export type { ViolationReporter } from './invariants.ts';
+export { checkInvariant, InvariantViolation, isStrictMode, reportViolationsTo, withStrictMode } from './invariants.ts';
 export { nodeNames } from './ids.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';
 export type { Feature } from './key-value/definitions.ts';

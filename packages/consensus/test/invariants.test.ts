@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { InvariantViolation, withStrictMode } from '../src/invariant.ts';
+import { InvariantViolation, withStrictMode } from '@kvorum/common/internal';
 import { Log } from '../src/log.ts';
 import { RaftState } from '../src/raft/raft-state.ts';
 import { ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';

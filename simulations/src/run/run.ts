@@ -10,10 +10,9 @@ import {
   settingsWith,
   takeMarks,
 } from '@kvorum/common';
-import { leaderOrder } from '@kvorum/common/internal';
+import { leaderOrder, withStrictMode } from '@kvorum/common/internal';
 import type { ClientCore } from '@kvorum/client/core';
 import { defaultClientTimings } from '@kvorum/client/core';
-import { withStrictMode } from '@kvorum/consensus/internal';
 import type { ProtocolTable, ReplicationProtocol, Traits } from '@kvorum/server/core';
 import { protocols as knownProtocols, UnknownProtocol } from '@kvorum/server/core';
 import { Agreement } from './agreement.ts';

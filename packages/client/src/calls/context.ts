@@ -6,9 +6,10 @@
  */
 import type { Address, CancelTimer, Clock, GroupId, Layout, Random } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
-import { dataGroups } from '@kvorum/common/internal';
+import { dataGroups, reportViolationsTo } from '@kvorum/common/internal';
 import { backgroundClock, SystemClock } from '../adapters/system-clock.ts';
 import { SystemRandom } from '../adapters/system-random.ts';
+import { warnOfViolation } from '../adapters/violation-warning.ts';
 import type {
   ClientTimings,
   ConnectionEvent,
@@ -88,6 +89,7 @@ export class ClientContext {
 
   constructor(options: ContextOptions) {
     const { servers, transport, failureNotes, timeoutMs, giveUpRefusedMs, after, timings: overrides } = options;
+    reportViolationsTo(warnOfViolation);
     this.timeoutMs = timeoutMs;
     this.#giveUpRefusedMs = giveUpRefusedMs;
     const dialMsMax = Math.min(Math.max(defaultClientTimings.dialMsMax, timeoutMs), TIMER_MS_MAX);

@@ -13,7 +13,7 @@ import {
   settingsWith,
   useNativeCrc32,
 } from '@kvorum/common';
-import { showSize, timingsFor } from '@kvorum/common/internal';
+import { reportViolationsTo, showSize, timingsFor } from '@kvorum/common/internal';
 import { ClientRegistry } from '../adapters/clients/client-registry.ts';
 import { claimDirectory } from '../adapters/storage/data-directory.ts';
 import { watchDirectory } from '../adapters/storage/directory-watch.ts';
@@ -80,6 +80,7 @@ import { Shutdown } from './shutdown.ts';
 import { signalActions } from '../process/signals.ts';
 import type { Failure } from '../process/start-failure.ts';
 import { describeFailure, describeSilentThread, describeStorageFailure } from '../process/start-failure.ts';
+import { violationReporter } from './violation-reporter.ts';
 
 const { heartbeatRoundMs, electionTimeoutMs, deadAfterMs = defaultTimings.deadAfterMs } = flags;
 const settings = settingsWith({
@@ -124,6 +125,7 @@ const running: {
 const shutdown = new Shutdown(logger, logWriter, settings.timings);
 
 useNativeCrc32(crc32);
+reportViolationsTo(violationReporter(metrics, logWriter));
 
 /** Stops the node at once, and ends the process once the reason is logged. */
 function fail(failure: Failure, cause?: unknown): void {

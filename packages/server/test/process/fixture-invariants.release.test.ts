@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
-import { isStrictMode } from '@kvorum/consensus/internal';
+import { isStrictMode } from '@kvorum/common/internal';
 import { extract, fixturePath } from '@kvorum/test-support/fixture';
 import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { expect, it, onTestFinished } from 'vitest';

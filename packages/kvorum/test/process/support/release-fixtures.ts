@@ -4,14 +4,13 @@ import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { connect, richJson } from '@kvorum/client';
 import { LocalCluster } from '@kvorum/local';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import { extract, fixturePath } from '@kvorum/test-support/fixture';
 import { ioredisAt } from '@kvorum/test-support/redis/library';
 import type { Bench } from '@kvorum/test-support/servers/bench';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { outputOf, Release } from '@kvorum/test-support/servers/release';
-import { STRICT_MODE } from '@kvorum/test-support/servers/server-process';
 
 const MEMBERS = Array.from({ length: 3000 }, (_, i) => `member-${String(i).padStart(4, '0')}`.padEnd(50, '.'));
 const NUMBERED = MEMBERS.flatMap((member, i) => [member, `${i / 2}`]);
@@ -20,8 +19,6 @@ const FEW = MEMBERS.slice(0, 300);
 export const range = <T>(length: number, itemAt: (i: number) => T): T[] => Array.from({ length }, (_, i) => itemAt(i));
 
 export async function start(bench: Bench) {
-  vi.stubEnv('NODE_OPTIONS', `${process.env['NODE_OPTIONS'] ?? ''} --import ${STRICT_MODE}`);
-  bench.atEnd(() => void vi.unstubAllEnvs());
   const cluster = await LocalCluster.start(bench.directory('.'), { firstPort: 0, redisPort: 0 });
   bench.atEnd(() => cluster.stop());
   await cluster.ready();

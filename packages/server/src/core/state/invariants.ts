@@ -2,14 +2,12 @@
  * Checks the invariants of one replica. In strict mode, a violation throws. In production, it is only counted and
  * logged, because all replicas apply the same entries: a throw would stop each of them, and again at every replay.
  *
- * A check changes nothing, and reads only memory. An invariant's name is a constant, so a check that passes allocates
- * nothing, and the log holds no user data. A check that allocates or loops runs only in strict mode.
+ * The rules for a check are in packages/common/src/invariants.ts.
  *
  * State: the replica's log position, the invariants that were logged, and the checks left for audits.
  */
 import type { Counter, GroupId, Logger, Metrics } from '@kvorum/common';
-import { InvariantViolation } from '@kvorum/consensus';
-import { isStrictMode } from '@kvorum/consensus/internal';
+import { InvariantViolation, isStrictMode } from '@kvorum/common/internal';
 
 /** The checks that audits may make per step, on average. Otherwise filling a table would take quadratic time. */
 const AUDIT_CHECKS_PER_STEP = 200;

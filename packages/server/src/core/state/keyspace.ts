@@ -10,8 +10,7 @@
 import type { CommandCursor, Counter, GroupId, KeyRange, Metrics, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes, NO_KEY } from '@kvorum/common';
 import type { KeyScope } from '@kvorum/common/internal';
-import { isEvent, isHidden, visibleParts } from '@kvorum/common/internal';
-import { isStrictMode } from '@kvorum/consensus/internal';
+import { isEvent, isHidden, isStrictMode, visibleParts } from '@kvorum/common/internal';
 import type { ChangeSink } from './change-sink.ts';
 import { TimerIndex } from './expiry/timer-index.ts';
 import type { Timer } from './expiry/timer-records.ts';

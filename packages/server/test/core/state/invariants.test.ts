@@ -1,7 +1,7 @@
 /** Each case breaks one invariant: it corrupts a table, or disables the method that upholds the invariant. */
 import { defaultSettings, MetricsRegistry, NO_KEY } from '@kvorum/common';
 import { InvariantViolation } from '@kvorum/consensus';
-import { withStrictMode } from '@kvorum/consensus/internal';
+import { withStrictMode } from '@kvorum/common/internal';
 import {
   execute,
   grant,

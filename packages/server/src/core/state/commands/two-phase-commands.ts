@@ -14,7 +14,7 @@ import type {
   ResolveCommand,
   Settled,
 } from '@kvorum/common/internal';
-import { isStrictMode } from '@kvorum/consensus/internal';
+import { isStrictMode } from '@kvorum/common/internal';
 import { commit, outcomeOf, prepare } from './transaction.ts';
 import type { ApplyContext, Execution } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
