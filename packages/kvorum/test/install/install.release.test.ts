@@ -63,9 +63,16 @@ describe('the client package', () => {
   testTypedClient(project, '@kvorum/client', server);
   testClientInTools(project, '@kvorum/client', server);
 
-  test('installs only @kvorum/common, consistent-hash and ws with it', async () => {
+  test('installs only @kvorum/common and four small libraries with it', async () => {
     const tree = await run(project, 'npm', ['ls', '--all', '--parseable', '--omit=peer']);
     const names = new Set(tree.match(/(?<=node_modules\/)(?!.*node_modules\/).+/g));
-    expect([...names].sort()).toEqual(['@kvorum/client', '@kvorum/common', 'consistent-hash', 'ws']);
+    expect([...names].sort()).toEqual([
+      '@exodus/bytes',
+      '@kvorum/client',
+      '@kvorum/common',
+      'consistent-hash',
+      'leven',
+      'ws',
+    ]);
   });
 });
