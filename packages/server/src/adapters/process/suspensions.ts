@@ -5,7 +5,7 @@
  * is cheap and counts suspensions too, but may also have been set. So only a step of the wall clock leads to a look at
  * the uptime, and only what both clocks show counts.
  *
- * State: the total, and how far each clock was ahead of the monotonic one at the last step.
+ * State: the total, how far each clock was ahead of the monotonic one at the last step, and when they were compared.
  */
 export interface MachineClocks {
   monotonicMs(): number;
@@ -19,6 +19,7 @@ const STEP_MS_MIN = 1000;
 export class Suspensions {
   readonly #clocks: MachineClocks;
   #totalMs = 0;
+  #comparedAtWallMs = -Infinity;
   #wallAheadMs: number;
   #uptimeAheadMs: number;
 
@@ -30,7 +31,11 @@ export class Suspensions {
 
   totalMs(): number {
     const clocks = this.#clocks;
-    const wallAheadMs = clocks.wallMs() - clocks.monotonicMs();
+    const wallMs = clocks.wallMs();
+    // Every step of a replica asks, and no suspension fits into a shorter time.
+    if (Math.abs(wallMs - this.#comparedAtWallMs) < STEP_MS_MIN) return this.#totalMs;
+    this.#comparedAtWallMs = wallMs;
+    const wallAheadMs = wallMs - clocks.monotonicMs();
     const wallStepMs = wallAheadMs - this.#wallAheadMs;
     if (Math.abs(wallStepMs) < STEP_MS_MIN) return this.#totalMs;
     const uptimeAheadMs = clocks.uptimeMs() - clocks.monotonicMs();

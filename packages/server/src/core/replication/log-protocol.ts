@@ -46,7 +46,7 @@ export interface OpenedLog<T extends LogTypes> {
   readonly log: ReplicatedLog<T>;
   /** The stamp of the last write before the start. */
   readonly stamp: TimeStamp | undefined;
-  /** Encodes a write of the log. A stamp is stored with the hard state, even if that has not changed. */
+  /** Encodes a write of the log. A new stamp is stored with the hard state, even if that has not changed. */
   readonly writeOf: (persist: Persist<T>, stamp: TimeStamp | undefined) => LogWrite;
 }
 
@@ -71,9 +71,12 @@ export function openLog<T extends LogTypes>(
   });
   const before = stored?.hardState && splitStamp(stored.hardState);
   let latest = before?.hardState;
+  let writtenStamp: TimeStamp | undefined;
   const writeOf: OpenedLog<T>['writeOf'] = ({ hardState, compactedIndex, append }, stamp) => {
+    if (hardState === undefined && stamp === writtenStamp) return { group, hardState, compactedIndex, append };
     const changed = hardState === undefined ? undefined : writeHardState(protocol, hardState);
     latest = changed ?? latest;
+    writtenStamp = stamp;
     return { group, hardState: stamp && latest ? withStamp(latest, stamp) : changed, compactedIndex, append };
   };
   return { log, stamp: before?.stamp, writeOf };

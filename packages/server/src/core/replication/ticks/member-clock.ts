@@ -25,6 +25,8 @@ import type { LogSeat } from '../replication-protocol.ts';
 
 /** A smaller difference between the two clocks may be drift, or the duration of a step of the replica. */
 const STEP_MS_MIN = 1000;
+/** How far a stamp may fall behind the estimate before it is renewed. The delays of entries vary by less. */
+const STAMP_LAG_MS_MAX = 20;
 
 function tellsTime({ kind, payload }: Entry): boolean {
   return kind === 'command' && !isBlank(payload);
@@ -53,6 +55,7 @@ export class MemberClock<T extends LogTypes> {
   /** A term of which an entry has arrived. All entries that follow in this term are its leader's. */
   #seenTerm: number | undefined;
   #doubtedTerm: number | undefined;
+  #stamp: TimeStamp | undefined;
 
   constructor(seat: LogSeat, log: ReplicatedLog<T>, state: GroupState, stamp: TimeStamp | undefined) {
     this.#seat = seat;
@@ -114,10 +117,18 @@ export class MemberClock<T extends LogTypes> {
     this.#doubtedTerm = term;
   }
 
+  /** Returns the previous stamp as long as it gives the estimate, or slightly less, so most writes encode none. */
   stamp(nowMs: number): TimeStamp {
     const wallMs = this.#seat.wallMs();
     this.#wallAheadMs = wallMs - nowMs;
-    return { logMs: this.estimateMs(nowMs), lostMs: this.lostMs, wallMs: Math.max(0, Math.ceil(wallMs)) };
+    const logMs = this.estimateMs(nowMs);
+    const previous = this.#stamp;
+    if (previous?.lostMs === this.lostMs) {
+      const lagMs = logMs - (previous.logMs + (wallMs - previous.wallMs));
+      if (lagMs >= 0 && lagMs <= STAMP_LAG_MS_MAX) return previous;
+    }
+    this.#stamp = { logMs, lostMs: this.lostMs, wallMs: Math.max(0, Math.ceil(wallMs)) };
+    return this.#stamp;
   }
 
   /** Whether the wall clock was set since the last stamp. A restart would take that step for downtime. */

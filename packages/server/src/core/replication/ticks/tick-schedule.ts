@@ -74,21 +74,17 @@ export class TickSchedule<T extends LogTypes> {
 
   /** For a leader that has applied its whole log: the time until it must tick, at most 0 if it must now. */
   tickInMs(nowMs: number): number {
-    if ((this.clock.isUnshared || this.credit.needsEntry(nowMs)) && this.hasDeadlines) return 0;
     const { machine, coordination, applied } = this.#state;
     const passed = this.clock.peek(nowMs);
+    const deadlineMs = tickInMs(machine, applied, passed, this.expiryPacer);
+    if (deadlineMs < Infinity && (this.clock.isUnshared || this.credit.needsEntry(nowMs))) return 0;
     const spareBytes = this.#seat.spareForHistory();
     // The history of a group without changes is complete, whenever it starts.
     const shares = applied.revision === 0 ? 0 : this.#seat.historyShares();
     const historyMs = coordination?.history.trimmer.tickInMs(applied.logMs, passed.elapsedMs, spareBytes, shares);
     const purgeMs = coordination?.purges.tickInMs(passed.elapsedMs);
     const discardMs = coordination?.discards.tickInMs(passed.elapsedMs);
-    return Math.min(
-      tickInMs(machine, applied, passed, this.expiryPacer),
-      historyMs ?? Infinity,
-      purgeMs ?? Infinity,
-      discardMs ?? Infinity,
-    );
+    return Math.min(deadlineMs, historyMs ?? Infinity, purgeMs ?? Infinity, discardMs ?? Infinity);
   }
 
   tickNeed(nowMs: number): TickNeed {
