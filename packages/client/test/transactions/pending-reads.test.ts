@@ -32,6 +32,7 @@ const leaks: Record<string, [(tx: Transaction) => Promise<unknown>, RegExp]> = {
         .catch((cause) => Promise.reject(new Error('wrapped', { cause }))),
     /invalid/,
   ],
+  'a read whose failure would be caught': [(tx) => tx.in(bucket).get('invalid').catch(String), /invalid/],
   'an endless loop of reads': [
     async (tx) => {
       for (;;) await tx.get('a');

@@ -29,7 +29,6 @@ import { known, refuseUnknownOptions } from '../../calls/options/unknown-options
 import { effectOf, IndexedRecords } from './indexed-records.ts';
 import { addStep, putStep, valueAfter } from './steps.ts';
 import type { CounterOptions, IndexedBucketTransaction, Transaction, TransactionRead } from './transactions.ts';
-import { goesUnhandled } from './unhandled-rejection.ts';
 import type { KeyScope } from '../../calls/options/key-scope.ts';
 import { isLink, largeRedisValueError } from '../../calls/boundary/large-redis-values.ts';
 
@@ -183,8 +182,8 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   }
 
   /**
-   * Starts a read and records it as pending. After the body has returned, a failed read fails the transaction unless
-   * the application handles the failure.
+   * Starts a read and records it as pending. After the body has returned, a failed read fails the transaction. The
+   * read's own promise then never settles, because a rejection that nothing awaits would end the process.
    */
   #track<Value>(read: () => Promise<Value>): Promise<Value> {
     if (this.#phase === 'ended') return Promise.reject(hasEnded());
@@ -193,10 +192,9 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     if (this.#lateReadCount > 2 * LATE_READS_MAX) return new Promise(() => undefined);
     const reading = this.#lateReadCount > LATE_READS_MAX ? Promise.reject(unawaited('kept reading')) : read();
     return new Promise((resolve) => {
-      const onError = async (error: unknown): Promise<void> => {
+      const onError = (error: unknown): void => {
         if (this.#phase === 'running' || this.#phase === 'thrown') resolve(reading);
-        else if (await goesUnhandled(error, () => resolve(reading), this.#scope.nextTurn))
-          this.#lateFailure ??= { error };
+        else this.#lateFailure ??= { error };
       };
       const pending: Promise<unknown> = reading.then(resolve, onError).then(() => this.#pendingReads.delete(pending));
       this.#pendingReads.add(pending);
