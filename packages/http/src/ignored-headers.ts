@@ -32,9 +32,14 @@ const RISKS: Record<string, readonly Risk[]> = {
 /** The query parameter that stands for each option of the library. */
 const PARAMETERS: Partial<Record<string, string>> = { ttlMs: 'ttl', keepTtl: 'keepTtl', lease: 'lease', guard: 'lock' };
 
-/** The header names that are examined. `Expires` is about caches (RFC 9111), and `ETag` is no precondition. */
-const SUSPECT =
-  /^(?:x-)?(?:kvorum-)?(if(?:-.*)?|cas|expected-.*|overwrite|(?:keep-?)?ttl.*|expir.*|lease.*|lock(?:-.*)?|guard|fenc.*|idempoten.*|(?:http-)?method(?:-override)?|dry-?run)$/;
+/** Senders often put these before the name of an option. */
+const VENDOR_PREFIX = /^(?:x-)?(?:kvorum-)?/;
+
+const METHOD_HEADERS = ['method', 'http-method', 'method-override', 'http-method-override'];
+const METHODS = ['GET', 'HEAD', 'PUT', 'POST', 'PATCH', 'DELETE'];
+
+/** The values that turn a header's option off. */
+const FALSE = ['', 'F', 'FALSE'];
 
 export function refuseIgnoredHeaders(route: Route, headers: IncomingHttpHeaders, query: object): void {
   const risks = RISKS[route.method];
@@ -43,19 +48,19 @@ export function refuseIgnoredHeaders(route: Route, headers: IncomingHttpHeaders,
     option === 'idempotencyKey'
       ? headers['idempotency-key'] !== undefined
       : Boolean((query as Record<string, unknown>)[PARAMETERS[option] ?? '']);
+  const riskOfHeader = (name: string, value: string): Risk | undefined => {
+    if (METHOD_HEADERS.includes(name)) return METHODS.includes(value) && value !== route.method ? 'dryRun' : undefined;
+    const isOff = FALSE.includes(value);
+    // WebDAV's `Overwrite: F` asks for what Redis calls `nx`.
+    if (name === 'overwrite') return riskOf('nx', isOff, risks, follows);
+    return riskOf(name.replaceAll('-', ''), value === '0' ? 0 : !isOff, risks, follows);
+  };
   for (const name in headers) {
-    const option = SUSPECT.exec(name)?.[1];
-    if (option === undefined || name === 'expires' || name === 'idempotency-key') continue;
     if (name === 'if-match' || name === 'if-none-match') {
       if (route.headers?.['If-Match'] !== undefined) continue;
       throw badRequest('this route does not take If-Match or If-None-Match; use the checks of POST /v1/txn');
     }
-    const value = String(headers[name]).toUpperCase();
-    const isOtherMethod =
-      option.includes('method') && /^(?:GET|HEAD|PUT|POST|PATCH|DELETE)$/.test(value) && value !== route.method;
-    const risk = isOtherMethod
-      ? 'dryRun'
-      : riskOf(option, /^F(?:ALSE)?$/.test(value) ? false : value.toLowerCase(), risks, follows);
+    const risk = riskOfHeader(name.replace(VENDOR_PREFIX, ''), String(headers[name]).toUpperCase());
     if (risk !== undefined) throw badRequest(`this route would ignore the header ${quote(name)}; ${REMEDIES[risk]}`);
   }
 }

@@ -24,9 +24,7 @@ import { resolveCredentials } from './credentials.ts';
 import type { RangeOptions, ScanResult } from '../calls/key-value.ts';
 import { NetworkClient } from './network-client.ts';
 import type { Risk } from '../calls/options/risky-options.ts';
-import { isDefaultAddress } from '../calls/options/risky-options.ts';
 import { parseToken } from '../calls/options/session-token.ts';
-import { DEFAULT_SERVER, parseSeed } from '../calls/options/seeds.ts';
 import type { Target } from '../calls/options/target.ts';
 import { resolveTarget, URL_VARIABLE } from '../calls/options/target.ts';
 import { variableNotes } from './variable-notes.ts';
@@ -181,22 +179,12 @@ function argumentsOf(method: Arguments['method'], args: readonly unknown[]): Arg
     const extra = typeof second === 'string' ? { servers: second } : second;
     return { method, servers: (first as ConnectOptions).servers, options: first, extra };
   }
-  const options = checkOptions<ConnectOptions>(
-    typeof second === 'function' || isDefaultAddress(second) ? {} : (second ?? {}),
-  );
+  const options = checkOptions<ConnectOptions>(typeof second === 'function' ? {} : (second ?? {}));
   const listOf = (servers: unknown): string => [servers].flat().join();
   if (first !== undefined && options.servers !== undefined && listOf(first) !== listOf(options.servers))
     throw badRequest(`${method}() got addresses both as its first argument and as servers; give one`);
-  return { method, servers: serversOf(first, options), options, extra: third };
-}
-
-function serversOf(first: unknown, { servers }: ConnectOptions): unknown {
-  const text = String(first);
-  if (first === undefined) return servers;
-  // Up to 0.3 an address in this place was ignored, which was right for any spelling of the default.
-  const isLooseDefault = !(first instanceof URL) && isDefaultAddress(text) && parseSeed(text) === undefined;
-  if (!isLooseDefault) return first;
-  return text === '' ? servers : (servers ?? DEFAULT_SERVER);
+  const isOmitted = first === undefined || first === '';
+  return { method, servers: isOmitted ? options.servers : first, options, extra: third };
 }
 
 function newClient(given: Arguments): Client {
@@ -215,7 +203,7 @@ function newClient(given: Arguments): Client {
 function rootClientOf(target: Target, given: Arguments): NetworkClient {
   const { method, servers, options, extra, keepAlive } = given;
   const credentials = resolveCredentials(options, target, process.env);
-  const risks: Risk[] = ['address', 'keyspace', 'dryClient'];
+  const risks: Risk[] = ['address', 'keyspace', 'dryRun'];
   if (credentials === undefined) risks.push('tls');
   if (credentials?.().token === undefined) risks.push('credential');
   refuseRiskyOptions(method, options, CONNECT_OPTIONS, { risks, extra, beside: { servers } });

@@ -1,13 +1,7 @@
 /**
- * Recognizes the unknown options that are unsafe to ignore: the call would write something other than what its caller
- * asked for, or go without a protection that the caller requested. Stateless.
- *
- * An option is risky only if its whole name is one that Kvorum or another store uses, its value asks for something, and
- * the call has no option of its own for the same purpose. Anything else may belong to the application, and programs of
- * 0.3 pass such options.
+ * Lists the unknown options that are unsafe to ignore: the call would write something other than what its caller asked
+ * for, or go without a protection that the caller requested. Stateless.
  */
-import { editDistance } from '@kvorum/common/internal';
-
 export type Risk = keyof typeof REMEDIES;
 
 export const REMEDIES = {
@@ -17,12 +11,10 @@ export const REMEDIES = {
   existence: 'for a condition, use cas() or atomic().check()',
   bound: 'for a bound, use atomic().add(key, delta, { min, max })',
   repeat: 'pass the id of the write as idempotencyKey',
-  conversion: 'the call would store the value as it is given',
   format: 'a bucket takes a codec and a schema in its options',
   transaction: 'within a transaction, write through tx',
   recursion: 'to delete the keys under a prefix, use deletePrefix()',
-  dryRun: 'the call has no dry run, and would be executed',
-  dryClient: 'a client has no dry run, and its calls would be executed',
+  dryRun: 'there is no dry run, so the writes would be executed',
   scope: 'the call would not be restricted by it',
   tls: 'the options for security are tls, token and tokenFile',
   credential: 'the options for security are tls, token and tokenFile',
@@ -49,99 +41,28 @@ const OWN_OPTIONS: Partial<Record<Risk, readonly string[]>> = {
   address: ['servers'],
 };
 
-type Test = (value: unknown) => boolean;
+/** The names that Kvorum or another store uses for each purpose. They are compared without regard to case. */
+const NAMES: Record<Risk, readonly string[]> = {
+  lifetime: ['ttl', 'ttlMs', 'keepTtl', 'lease', 'ex', 'px', 'exAt', 'pxAt', 'expiration', 'expireIn', 'expiresAt'],
+  guard: ['guard', 'lock', 'fencingToken'],
+  comparison: ['expected', 'expectedVersion', 'ifVersion', 'ifMatch', 'prevValue', 'cas', 'condition'],
+  existence: ['nx', 'xx', 'ifAbsent', 'ifExists', 'ifNotExists'],
+  bound: ['min', 'max'],
+  repeat: ['idempotencyKey'],
+  format: ['codec', 'schema'],
+  transaction: ['tx'],
+  recursion: ['recursive'],
+  dryRun: ['dryRun'],
+  scope: ['prefix', 'prefixes', 'role'],
+  tls: ['tls', 'ssl', 'secure'],
+  credential: ['password'],
+  keyspace: ['db', 'keyPrefix'],
+  address: ['servers', 'server', 'host', 'port', 'url', 'endpoints'],
+};
 
-const NOTHING: readonly unknown[] = [null, false, 0, -1, Infinity, '', '0', 'false', 'off', 'no', 'none', 'disable'];
-/** The address that a client uses without `servers`, or a part of it. */
-const DEFAULT_ADDRESS = /^(?:(?:ws|http):\/\/)?(?:localhost|127\.0\.0\.1|0\.0\.0\.0)?:?(?:45678)?(?:\/[a-z/]*)?$/i;
-
-const textOf = (value: unknown): string =>
-  typeof value === 'string' || typeof value === 'number' || typeof value === 'bigint' ? String(value) : '';
-const isSet: Test = (value) => !NOTHING.includes(value);
-const isGiven: Test = (value) => value !== null && value !== false;
-const isTrue: Test = (value) => value === true || value === 1 || value === 'true';
-const isText: Test = (value) => typeof value === 'string' && isSet(value);
-const isNumber: Test = (value) => /^-?\d+(?:\.\d+)?$/.test(textOf(value));
-const isInteger: Test = (value) => typeof value === 'bigint' || Number.isInteger(value);
-const isPositive: Test = (value) => /^[1-9]\d*$/.test(textOf(value));
-const isOtherAddress: Test = (value) =>
-  [value]
-    .flat()
-    .some((each) =>
-      isText(each) || isPositive(each) || each instanceof URL ? !isDefaultAddress(each) : has(each, 'host', 'port'),
-    );
-
-const UNIT = '(?:in)?(?:ms|millis|milliseconds|s|secs?|seconds|minutes|hours|days)?';
-const COMPARED = '(?:version|versionstamp|value|rev|revision|etag|index)';
-
-/** The rules that recognize risky options. Each pattern lists whole names, in lowercase and without punctuation. */
-const RULES = (
-  [
-    ['lifetime', `(?:p?ttl|timetolive|maxage|life(?:time|span)|validfor|deleteafter)${UNIT}`, isSet],
-    ['lifetime', `p?expir(?:e|es|y|ation)(?:in|at|after|ttl|time|date)?${UNIT}`, isSet],
-    ['lifetime', '[ep]x(?:at)? exp keepttl lease(?:id)? ephemeral', isSet],
-    ['guard', 'guard lock(?:token)? fence fencing(?:token)?', isSet],
-    ['guard', 'token', Number.isInteger],
-    [
-      'comparison',
-      `(?:(?:only)?if|expect|expected|prev|previous|old)${COMPARED} ifmatch cas modifyindex versionstamp`,
-      isGiven,
-    ],
-    [
-      'comparison',
-      'if unless onlyif if(?:not)?(?:eq|equals?|match) (?:pre)?conditions? checks? compare gt lt etag',
-      isSet,
-    ],
-    ['comparison', 'expected', (value) => value !== false],
-    ['comparison', 'version rev revision', isInteger],
-    [
-      'existence',
-      '[nx]x (?:only)?if(?:not)?(?:exists?|absent|present|missing|new) ifnonematch createonly must(?:not)?exist no(?:overwrite|clobber|replace)',
-      isSet,
-    ],
-    ['existence', '(?:allow)?(?:overwrite|replace) upsert', (value) => value === false],
-    ['existence', 'prevexists?', (value) => typeof value === 'boolean'],
-    ['bound', '(?:min|max)(?:imum|value)? floor ceiling (?:lower|upper)bound', isNumber],
-    ['bound', 'initial(?:value)?', isPositive],
-    ['repeat', 'idempoten(?:cy|ce|t)(?:key|token|id)? dedup(?:e|lication)?(?:key|id)', isSet],
-    ['conversion', 'append merge', isTrue],
-    ['conversion', 'encoding', (value) => value === 'base64' || value === 'hex'],
-    ['transaction', 'tx txn transaction', (value) => has(value, 'attempt', 'put')],
-    ['recursion', 'prefix withprefix recurse recursive', isTrue],
-    ['format', 'codec schema', isSet],
-    ['dryRun', '(?:is)?dry(?:run)? simulate preview', isSet],
-    // Among an application's settings, `preview` and `simulate` are about its own features.
-    ['dryClient', '(?:is)?dry(?:run)?', isSet],
-    ['scope', 'prefix(?:es)? filter include exclude role', isSet],
-    [
-      'tls',
-      '(?:use|enable|require|force)?(?:ssl|tls)(?:enabled|required|mode|options|config)? secure https (?:tls|ssl)?(?:ca|cacert|cert)(?:file)?',
-      isSet,
-    ],
-    ['tls', 'protocol scheme', (value) => /^(?:https|wss):?$/.test(typeof value === 'string' ? value : '')],
-    [
-      'credential',
-      '(?:access|auth|api|bearer|kvorum)?token(?:file|path)? pass(?:word)? (?:api|auth)key authorization',
-      isText,
-    ],
-    ['tls', 'credentials', (value) => has(value, 'rootCertificate')],
-    ['credential', 'auth credentials?', (value) => isText(value) || has(value, 'password') || has(value, 'token')],
-    ['keyspace', 'db database', isPositive],
-    ['keyspace', 'keyprefix', isText],
-    [
-      'address',
-      '(?:kvorum|base|server)?(?:servers?|hosts?|hostname|port|urls?|uri|endpoints?|addr|address(?:es)?)',
-      isOtherAddress,
-    ],
-    ['address', 'kvorum cluster nodes seeds serverlist socket connectionstring', isOtherAddress],
-  ] satisfies [Risk, string, Test][]
-).map(([risk, names, asks]) => ({ risk, pattern: new RegExp(`^(?:${names.replaceAll(' ', '|')})$`), asks }));
-
-/** The names whose misspellings are recognized, up to one typing error. */
-const SPELLINGS = ['ttlms', 'keepttl', 'lease', 'guard', 'expectedversion', 'idempotencykey', 'servers', 'tokenfile'];
-
-/** The words that are close to one of `SPELLINGS`, but are no typing errors. */
-const WORDS = /^(?:leases|leash|least|leave|guards)$/;
+const RISK_BY_NAME = new Map(
+  (Object.keys(NAMES) as Risk[]).flatMap((risk) => NAMES[risk].map((name) => [name.toLowerCase(), risk])),
+);
 
 /**
  * Returns the one of `risks` that ignoring the option would run. `follows` tells which options the call has and
@@ -153,15 +74,15 @@ export function riskOf(
   risks: readonly Risk[],
   follows: (name: string) => boolean,
 ): Risk | undefined {
-  const plain = name.toLowerCase().replaceAll(/[^a-z\d]/g, '');
-  const meant = (WORDS.test(plain) ? [] : SPELLINGS).find((spelling) => editDistance(plain, spelling) === 1) ?? plain;
-  return RULES.find(
-    ({ risk, pattern, asks }) =>
-      risks.includes(risk) &&
-      (pattern.test(plain) || pattern.test(meant)) &&
-      asks(value) &&
-      ![name, ...(OWN_OPTIONS[risk] ?? [])].some(follows),
-  )?.risk;
+  const risk = RISK_BY_NAME.get(name.toLowerCase());
+  if (risk === undefined || !risks.includes(risk) || !asksForSomething(risk, value)) return undefined;
+  return [name, ...(OWN_OPTIONS[risk] ?? [])].some(follows) ? undefined : risk;
+}
+
+/** A falsy value turns an option off. The exception is 0 as a bound, or as the version of an absent key. */
+function asksForSomething(risk: Risk, value: unknown): boolean {
+  if (value === 0 || value === 0n) return risk === 'bound' || risk === 'comparison';
+  return Boolean(value);
 }
 
 /** Whether an argument that stands in place of options, or after them, has a meaning that is not in its fields. */
@@ -172,10 +93,6 @@ export function isMisplaced(argument: unknown, risks: readonly Risk[]): boolean 
   return (
     argument instanceof Promise || ((Array.isArray(argument) || argument instanceof Uint8Array) && argument.length > 0)
   );
-}
-
-export function isDefaultAddress(value: unknown): boolean {
-  return DEFAULT_ADDRESS.test(String(value));
 }
 
 function has(value: unknown, ...names: string[]): boolean {

@@ -1,7 +1,7 @@
 /**
  * Finds options that a call does not know. Types catch them in TypeScript only, and `count({ start, end })` would count
- * every key. Transactions, TTLs, buckets, watches, leases and locks refuse them. The other calls warn, because existing
- * programs may pass them; those that write or connect refuse the ones that risky-options.ts recognizes.
+ * every key. Transactions, TTLs, buckets, watches, leases and locks refuse them. The other calls warn, but those that
+ * write or connect refuse the names that risky-options.ts lists.
  */
 import type { KvorumError } from '@kvorum/common';
 import { badRequest, describe } from './arguments.ts';

@@ -22,7 +22,7 @@ import type { ClientScope } from '../../calls/client-scope.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const STORING: readonly Risk[] = ['lifetime', 'guard', 'conversion', 'transaction', 'dryRun'];
+const STORING: readonly Risk[] = ['lifetime', 'guard', 'transaction', 'dryRun'];
 const WRITE_OPTIONS = { ...known.write, ...known.internal };
 
 /** The options of each write, and what it cannot ignore. */
