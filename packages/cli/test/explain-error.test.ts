@@ -37,7 +37,10 @@ it('suggests another address where another program answers', async () => {
 });
 
 it('suggests a higher limit when a server has too many connections', { tags: 'release' }, async () => {
-  const server = await startServer({ httpStatus: '503 Busy', refusal: 'this server has its limit of 2 connections' });
+  const server = await startServer({
+    httpStatus: '503 Busy\r\nX-Kvorum-Error: busy',
+    refusal: 'this server has its limit of 2 connections',
+  });
   expect(await hintOfConnect(server, { timeoutMs: 1000 })).toMatch('--connections-max');
 });
 

@@ -4,7 +4,6 @@ import { FakeServer } from '@kvorum/test-support/fake-server';
 import { until } from '@kvorum/test-support/until';
 import { backgroundClock } from '../src/adapters/system-clock.ts';
 import {
-  CLIENT_PROTOCOL_VERSION,
   COMMAND_BYTES_PER_REQUEST_MAX,
   COMMANDS_PER_REQUEST_MAX,
   defaultLimits as limits,
@@ -244,21 +243,21 @@ describe('invalid input and connection failures', () => {
     // Longer than a test may take, so a client that waits for its deadline fails the test.
     const timeoutMs = 3_600_000;
 
-    async function newer(): Promise<FakeServer> {
-      const refusal = 'this server speaks client protocol 9, you offered 1';
+    const tooOld =
+      'the server runs release 0.6, which is too old for a client of release 0.8; upgrade the server to 0.7 or later';
+
+    async function older(): Promise<FakeServer> {
+      const refusal = 'this server speaks client protocol 10 to 15, you offered 17, 16; upgrade this server';
       const server = await FakeServer.start({ httpStatus: '426 Upgrade Required', refusal });
       cleanups.push(() => server.stop());
       return server;
     }
 
-    test('connect fails at once, and names both versions', async () => {
-      const [one, two] = [await newer(), await newer()];
+    test('connect fails at once, and names both releases', async () => {
+      const [one, two] = [await older(), await older()];
       const error = await failure(connect({ servers: `${one.name},${two.name}`, timeoutMs }));
       expect(error).toMatchObject({ code: 'unsupported-version', retryable: false, outcome: 'not-applied' });
-      const each = `the server speaks client protocol 9, this client speaks 10 to ${CLIENT_PROTOCOL_VERSION}`;
-      expect(error.message).toBe(
-        `${one.name}: ${each}; ${two.name}: ${each}; use a client from the same release as the servers`,
-      );
+      expect(error.message).toBe(`${one.name}: ${tooOld}; ${two.name}: ${tooOld}`);
     });
 
     test('a server of the first release is said to need migration', async () => {
@@ -269,7 +268,7 @@ describe('invalid input and connection failures', () => {
     });
 
     test('put and inspect fail with unsupported-version', async () => {
-      const server = await newer();
+      const server = await older();
       const client = createClient({ servers: server.name, timeoutMs });
       cleanups.push(() => client.close());
       expect(await failure(client.put('a', '1'))).toMatchObject({
@@ -278,13 +277,11 @@ describe('invalid input and connection failures', () => {
       });
       const asked = await failure(client.inspect(server.address));
       expect(asked).toMatchObject({ code: 'unsupported-version' });
-      expect(asked.message).toBe(
-        `${server.name}: the server speaks client protocol 9, this client speaks 10 to ${CLIENT_PROTOCOL_VERSION}`,
-      );
+      expect(asked.message).toBe(`${server.name}: ${tooOld}`);
     });
 
     test('connect succeeds if one seed has a compatible version', async () => {
-      const [other, server] = [await newer(), await FakeServer.start()];
+      const [other, server] = [await older(), await FakeServer.start()];
       cleanups.push(() => server.stop());
       const client = await connect({ servers: `${other.name},${server.name}` });
       cleanups.push(() => client.close());

@@ -16,7 +16,6 @@ it.each<[number, string, RegExp]>([
 
 it.each<[number, string, RegExp]>([
   [400, 'the request reached this server without its WebSocket upgrade; …', /^a proxy dropped the WebSocket upgrade/],
-  [404, '{"error":"there is nothing at /client; try /livez"}', /^a proxy dropped the WebSocket upgrade/],
   [400, page('400 The plain HTTP request was sent to HTTPS port'), /sent to HTTPS port.*whether it needs TLS/],
   [413, page('413 Request Entity Too Large'), /^a proxy or web server .*413 \(Request Entity Too Large\)/],
   [426, '', /^a proxy or web server .*forwards WebSockets/],

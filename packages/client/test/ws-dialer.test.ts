@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { Address, Connection } from '@kvorum/common';
-import { decodeReplies, encodeRequests, CLIENT_PROTOCOL_VERSION, CLIENT_SUBPROTOCOL } from '@kvorum/common';
+import { decodeReplies, encodeRequests, CLIENT_SUBPROTOCOL } from '@kvorum/common';
 import type { FakeServerOptions } from '@kvorum/test-support/fake-server';
 import { FakeServer } from '@kvorum/test-support/fake-server';
 import { until } from '@kvorum/test-support/until';
@@ -142,15 +142,15 @@ test('a server of another protocol version is reported as incompatible', async (
   expect(await troubleWith(chosen.address)).toMatch(`the server does not support ${CLIENT_SUBPROTOCOL}`);
   const refused = await start({ httpStatus: '426 Upgrade Required' });
   expect(await troubleWith(refused.address)).toBe(`the server does not support ${CLIENT_SUBPROTOCOL}: because!`);
-  const newer = await start({
+  const older = await start({
     httpStatus: '426 Upgrade Required',
-    refusal: 'this server speaks client protocol 9, you offered 1',
+    refusal: 'this server speaks client protocol 10 to 15, you offered 17, 16; upgrade this server',
   });
   const dialer = new WsDialer(defaultClientTimings);
-  expect(await troubleWith(newer.address, dialer)).toBe(
-    `the server speaks client protocol 9, this client speaks 10 to ${CLIENT_PROTOCOL_VERSION}`,
+  expect(await troubleWith(older.address, dialer)).toBe(
+    'the server runs release 0.6, which is too old for a client of release 0.8; upgrade the server to 0.7 or later',
   );
-  expect(dialer.trouble(newer.address)).toMatchObject({ refused: true, otherVersion: true });
+  expect(dialer.trouble(older.address)).toMatchObject({ refused: true, otherVersion: true });
 });
 
 test("HTTP 421 is reported as a rejected host name, with the server's remedy", async () => {

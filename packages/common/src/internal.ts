@@ -12,8 +12,8 @@ export {
 export type { SkippedToken } from './access/tokens.ts';
 export type { Failed } from './key-value/failure.ts';
 export { breachText } from './key-value/failure.ts';
-export { needsAliases, withoutAlias } from './client-protocol/key-aliases.ts';
-export { featureAfterProtocol11 } from './client-protocol/protocol-11.ts';
+export { describeClientMismatch, describeOldServer } from './client-protocol/release-mismatch.ts';
+export { withoutAlias } from './keys/key-aliases.ts';
 export type { ClientAccount, ClientFilter, ClientGroup, ClientList, SharedResource } from './access/clients.ts';
 export {
   busiestFirst,

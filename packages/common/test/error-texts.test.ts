@@ -77,7 +77,6 @@ it.each([
   ['open-snapshots', 'no snapshot was taken: n2 has reached its limit of 16 open snapshots; retry later'],
   ['open-snapshots', 'no snapshot was taken: n2 keeps too much memory for open snapshots; finish or close them'],
   ['too-many-redis-keys', 'the request touches more than 4000 keys, and wrote nothing; split it'],
-  ['connection-limit', 'this server has its limit of 100 connections'],
   ['not-a-member', 'it is not a member of a cluster yet'],
 ] as const)('recognizes %s in "%s", but not in a quoted key', (phrase, text) => {
   expect(hasPhrase(text, phrase)).toBe(true);

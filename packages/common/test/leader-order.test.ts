@@ -1,15 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Layout } from '../src/index.ts';
-import {
-  computeLayout,
-  decodeReplies,
-  decodeRequests,
-  dialectOf,
-  encodeReplies,
-  encodeRequests,
-  Writer,
-  writeLayout,
-} from '../src/index.ts';
+import { computeLayout, decodeReplies, decodeRequests, encodeReplies, encodeRequests } from '../src/index.ts';
 import { leaderOrder } from '../src/layout/leader-order.ts';
 
 const nodes = [1, 2, 3, 4].map((id) => ({ id, address: { host: 'h', port: id }, instance: `i${id}` }));
@@ -36,14 +27,4 @@ it.each([undefined, {}, { preferred: 3 }])('the change to %j survives the wire',
 it.each(Object.entries(extras))('a layout with a single leader and %s survives the wire', (_, extra) => {
   const body = { type: 'layout', layout: { ...even, ...extra, singleLeader: { preferred: 3 } } } as const;
   expect(decodeReplies(encodeReplies([{ id: 1, body }]))[0]?.body).toEqual(body);
-});
-
-it.each([10, 11, 12, 13, 14, 15])('a client of protocol %i gets the layout as if the leaders were even', (protocol) => {
-  const bytesOf = (layout: Layout): Uint8Array => {
-    const writer = new Writer();
-    writeLayout(writer, dialectOf(protocol).downgradeReply({ type: 'layout', layout }).layout);
-    return writer.finish();
-  };
-  for (const extra of Object.values(extras))
-    expect(bytesOf({ ...even, ...extra, singleLeader: {} })).toEqual(bytesOf({ ...even, ...extra }));
 });

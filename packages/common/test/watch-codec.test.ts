@@ -7,7 +7,6 @@ import {
   DecodeError,
   decodeReplies,
   decodeRequests,
-  dialectOf,
   encodeChanges,
   encodeReplies,
   encodeRequests,
@@ -94,16 +93,4 @@ describe('the messages of a watch', () => {
     const frame = frameOf([{ type: 'progress', group: 1, from: 5, to: 9, changes: encodeChanges(list), ageMs: 0 }]);
     expect(() => decodeReplies(frame)).toThrow(DecodeError);
   });
-
-  it('are not sent to a server of protocol 10', () => {
-    const body: WatchRequest = { type: 'watch', target: { type: 'key', key: Uint8Array.of(1) }, groups: [] };
-    expect([10, 11].map((version) => dialectOf(version).supports(body))).toEqual([false, true]);
-  });
-});
-
-it.each([11, 12, 13])('a client of protocol %i gets no large commits', (version) => {
-  const plain = { type: 'progress', group: 1, from: 0, to: 1, changes: new Uint8Array(), ageMs: 0 } as const;
-  const parts = [{ ...plain, largeCommits: [{ first: 1, last: 2 }] }];
-  const body = dialectOf(version).downgradeReply({ type: 'watched', parts });
-  expect(encodeReplies([{ id: 1, body }])).toEqual(frameOf([plain]));
 });

@@ -1,8 +1,8 @@
 /** Turns a failure to reach a server into a readable explanation. */
 import type { KvorumError } from '@kvorum/common';
-import { CLIENT_SUBPROTOCOL, clientProtocols } from '@kvorum/common';
+import { CLIENT_SUBPROTOCOL } from '@kvorum/common';
 import type { Symptom } from '@kvorum/common/internal';
-import { hasPhrase, inTermsOfOptions, readPhrase } from '@kvorum/common/internal';
+import { describeOldServer, hasPhrase, inTermsOfOptions } from '@kvorum/common/internal';
 
 export interface DialTrouble {
   readonly reason: string;
@@ -117,17 +117,9 @@ function explainProxy(status: number, body: string): DialTrouble {
   };
 }
 
-/** Explains a refused protocol version, from the server's text, which names the versions that it speaks. */
+/** Explains a refused protocol version, from the server's text. */
 function explainOtherVersion(said: string): DialTrouble {
-  const spoken = readPhrase(said, 'spoken-protocols');
-  if (hasPhrase(said, 'first-protocol')) {
-    const reason = 'the server runs release 0.0; move its data into a new cluster with "kvorum migrate"';
-    return { reason, refused: true, otherVersion: true };
-  }
-  const reason =
-    spoken === undefined
-      ? `the server does not support ${CLIENT_SUBPROTOCOL}${said && `: ${said}`}`
-      : `the server speaks client protocol ${spoken}, this client speaks ${clientProtocols.toString()}`;
+  const reason = describeOldServer(said) ?? `the server does not support ${CLIENT_SUBPROTOCOL}${said && `: ${said}`}`;
   return { reason, refused: true, otherVersion: true };
 }
 

@@ -17,7 +17,7 @@ const layout: Layout = {
 };
 
 class Dialled extends FakeConnection {
-  readonly protocolVersion = 11;
+  readonly protocolVersion = 17;
   readonly handlers: ConnectionHandlers;
   identity: NodeIdentity | undefined;
 

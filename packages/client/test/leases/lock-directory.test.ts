@@ -4,7 +4,7 @@
 import { once } from 'node:events';
 import { hostname } from 'node:os';
 import type { Layout } from '@kvorum/common';
-import { dialectOf, formatLeaseId, homeOfLease, keysWith, NO_KEY } from '@kvorum/common';
+import { formatLeaseId, homeOfLease, keysWith, NO_KEY } from '@kvorum/common';
 import type { ListedLock } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
@@ -160,11 +160,8 @@ it('lets readers list within their prefixes, and only the owner or an admin brea
   );
 });
 
-it('sends no label below cluster version 3, and no listing to a server of release 0.2.0', () => {
+it('sends no label below cluster version 3', () => {
   const spec = { name: b('job'), ttlMs, permits: 1, value: NO_KEY, waits: true, label: 'web-1' };
   const layouts = [2, 3].map((clusterVersion): Layout => ({ ...layoutOf(1), clusterVersion }));
   expect(layouts.map((layout) => claimCommand(layout, spec, 1024).label)).toEqual([undefined, 'web-1']);
-  const query = { type: 'lock-list', key: NO_KEY, end: undefined, locksMax: 1 } as const;
-  const body = { type: 'group', forward: true, request: { type: 'read', group: 1, query } } as const;
-  expect([10, 11, 12].map((version) => dialectOf(version).supports(body))).toEqual([false, false, true]);
 });

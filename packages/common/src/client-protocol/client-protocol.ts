@@ -6,28 +6,25 @@
  * an id that does not is a duplicate, and the node closes the connection.
  *
  * docs/reference/wire-protocol.md lists the requests. These rules complete the types below:
- * - `layout`: protocol 10 gets layout format 1, with only the established members. Protocol 11 gets no removed nodes.
  * - `execute` carries the session, its lowest pending sequence (`floor`), the latest revision that the client has seen,
  *   and commands with a sequence number each.
  * - A `read` of a batch of gets is answered by `values`, in order and at one revision. The reply ends with the value
  *   that reaches `readBytesPerReplyMax`. The client requests the rest in batches of that many keys, and each key alone
  *   when one key may have caused a refusal.
- * - `export` streams `page` replies and then `revision`. A page may be empty where many keys were deleted. Protocol 10
- *   gets neither TTLs nor leased keys.
+ * - `export` streams `page` replies and then `revision`. A page may be empty where many keys were deleted.
  * - `check-in` is answered by `checked-in`, with the state `forming`, `member`, `spare`, `elsewhere`, `not-yet` or
  *   `rejected`. `extended-check-in` appends the node's zone and whether it volunteers for self-healing, and is sent
  *   only if either is set.
- * - `finalize` and `change` (cluster version 2) are answered by `layout`. A change is complete when the layout has no
- *   goal.
+ * - `finalize` and `change` are answered by `layout`. A change is complete when the layout has no goal.
  * - `access` is safe to retry. Its `create` carries only the hash of a secret that the client has made, and replies
  *   omit hashes. Its `fetch` needs a node certificate, and gives spares and removed nodes the whole token table.
- *   Protocol 12 adds `backup` and `restore`, which read and merge the tokens with their hashes.
- * - `snapshot` (cluster version 3) opens a stream: `snapshot` with the id, and `refused` when the cluster snapshot
+ *   Its `backup` and `restore` read and merge the tokens with their hashes.
+ * - `snapshot` opens a stream: `snapshot` with the id, and `refused` when the cluster snapshot
  *   ends. `cancel` releases the cluster snapshot, and any `credit` keeps it from expiring as idle. `resumable-snapshot`
  *   may ask for a long pause, or name the coordinator and id of a cluster snapshot to resume. A `snapshot-read` is a
  *   `read` of one get or scan that names the id, on the same connection.
  * - `scrub` is answered by `status`, in which the requested scrub is pending.
- * - A `reserved-execute` (cluster version 4) with any command but `reserve` ends the reservation, and precedes the
+ * - A `reserved-execute` with any command but `reserve` ends the reservation, and precedes the
  *   writes that waited for it.
  * - A request that meets an intent waits for five heartbeat rounds, or not at all if the intent has lasted ten. Then a
  *   `local-read` is refused as `behind`, a batch of gets as `wrong-group` so that the client splits it, and any other

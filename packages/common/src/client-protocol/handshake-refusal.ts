@@ -1,7 +1,6 @@
 /**
  * Reads the HTTP answer with which a server or a proxy refuses a WebSocket handshake. Stateless.
  */
-import { hasPhrase } from '../errors/error-texts.ts';
 
 /**
  * The header that carries the error code of a refusal. The status is ambiguous, because proxies use the same ones as a
@@ -34,8 +33,7 @@ export function readHandshakeRefusal(
   });
   response.on('error', () => undefined);
   response.on('close', () => {
-    // Releases before 0.4 send only the text.
-    const isBusy = response.headers[REFUSAL_HEADER] === 'busy' || hasPhrase(body, 'connection-limit');
+    const isBusy = response.headers[REFUSAL_HEADER] === 'busy';
     done(response.statusCode ?? 0, body.trim(), isBusy);
   });
 }

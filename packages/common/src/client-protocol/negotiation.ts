@@ -35,5 +35,5 @@ export class ProtocolRange {
   }
 }
 
-/** @internal */
-export const clientProtocols = new ProtocolRange('client', 10, CLIENT_PROTOCOL_VERSION);
+/** The versions of this release and of the previous one. @internal */
+export const clientProtocols = new ProtocolRange('client', 16, CLIENT_PROTOCOL_VERSION);

@@ -1,6 +1,5 @@
 /**
- * Asks a node for its identity in a way that every release supports: with a `status` request as the first frame of a
- * connection.
+ * Asks a node for its identity, with a `status` request as the first frame of a connection.
  */
 import { tryDecode } from '../encoding/codec.ts';
 import type { NodeIdentity } from '../ports.ts';

@@ -97,14 +97,12 @@ const phrases = {
   'earliest-moment': /^the history does not reach back to .+; the earliest moment is (\S+)$/,
 
   // The bodies of refused WebSocket handshakes.
-  'connection-limit': /^this server has its limit/,
   'not-a-member': /^it is not a member of a cluster yet$/,
   'cannot-relay': /^cannot relay/,
-  // The second form is that of releases before 0.3.
-  'no-upgrade': /without its WebSocket upgrade|there is nothing at \/client;/,
+  'no-upgrade': /without its WebSocket upgrade/,
   'needs-tls': /\bTLS\b/,
-  'spoken-protocols': /\bspeaks client protocol (\d{1,9}(?: to \d{1,9})?)\b/,
-  'first-protocol': /\bspeaks kvorum\.client\.1\b/,
+  // The first form is that of releases 0.1 to 0.7, the second that of 0.0.
+  'newest-protocol': /\bspeaks (?:client protocol (?:\d{1,9} to )?|kvorum\.client\.)(\d{1,9})\b/,
 };
 
 /** The code of every reason, including those that only a client gives, which need no rule. @internal */
@@ -133,7 +131,7 @@ export function hasPhrase(text: string, phrase: keyof typeof phrases): boolean {
 /** Returns the datum of the named text, or undefined for any other text. @internal */
 export function readPhrase(
   text: string,
-  phrase: 'earliest-moment' | 'silent-pin' | 'spoken-protocols',
+  phrase: 'earliest-moment' | 'silent-pin' | 'newest-protocol',
 ): string | undefined {
   return phrases[phrase].exec(text)?.[1];
 }

@@ -6,9 +6,9 @@
  * 1. The first part is sent as soon as the subscription is live, with or without changes. Its `from` is the request's,
  *    if that had one.
  * 2. The `from` of each further part is the `to` of the one before, and a revision is never split between parts.
- * 3. While the stream has credit, a part arrives about every `WATCH_PROGRESS_MS`, even if nothing changes. From
- *    protocol 12 on, a node may omit it if the last part was caught up, nothing has changed since, and another stream
- *    of the connection gets a part of the group.
+ * 3. While the stream has credit, a part arrives about every `WATCH_PROGRESS_MS`, even if nothing changes. A node
+ *    may omit it if the last part was caught up, nothing has changed since, and another stream of the connection gets
+ *    a part of the group.
  * 4. `ended` is the group's last part, and may be its first. The reply that ends the last group ends the stream.
  *
  * A `refused` reply ends the stream for all groups, at its start or later (a revoked token).
@@ -36,7 +36,7 @@ export type WatchTarget =
    * value, when a waiter gets its lock.
    */
   | { readonly type: 'lock'; readonly name: Uint8Array; readonly token: Version | undefined }
-  /** The expiry feed: only the `expired` changes, of ordinary and named keys. From protocol 15 on. */
+  /** The expiry feed: only the `expired` changes, of ordinary and named keys. */
   | { readonly type: 'expiries' };
 
 /** @internal */
@@ -115,7 +115,7 @@ export interface WatchProgress {
    * off from its leader.
    */
   readonly ageMs: number | undefined;
-  /** The large commits that overlap (from, to], if there are any and the part has changes. From protocol 14 on. */
+  /** The large commits that overlap (from, to], if there are any and the part has changes. */
   readonly largeCommits?: readonly LargeCommit[] | undefined;
 }
 

@@ -195,19 +195,15 @@ describe('another protocol version', () => {
   const client = CLIENT_PROTOCOL_VERSION;
   const peer = PEER_PROTOCOL_VERSION;
   it.each<[string, string[], string]>([
-    [
-      CLIENT_PATH,
-      [`kvorum.client.${client + 1}`],
-      `client protocol 10 to ${client}, you offered ${client + 1}; upgrade this server`,
-    ],
-    [CLIENT_PATH, [`kvorum.client.${client + 2}`, `kvorum.client.${client + 1}`], `${client + 2}, ${client + 1}`],
-    [CLIENT_PATH, [], `client protocol 10 to ${client}, you offered none`],
-    [CLIENT_PATH, [PEER_SUBPROTOCOL], `client protocol 10 to ${client}, you offered ${PEER_SUBPROTOCOL}`],
+    [CLIENT_PATH, [`kvorum.client.${client + 1}`], 'too old for a client of release 0.9; upgrade the server'],
+    [CLIENT_PATH, ['kvorum.client.14', 'kvorum.client.15'], 'of release 0.6; upgrade it to 0.7 or later'],
+    [CLIENT_PATH, [], `client protocol 16 to ${client}, you offered none`],
+    [CLIENT_PATH, [PEER_SUBPROTOCOL], `client protocol 16 to ${client}, you offered ${PEER_SUBPROTOCOL}`],
     [PEER_PATH, [`kvorum.peer.${peer + 1}`], `peer protocol 9 to ${peer}, you offered ${peer + 1}`],
     [PEER_PATH, [CLIENT_SUBPROTOCOL], `peer protocol 9 to ${peer}, you offered ${CLIENT_SUBPROTOCOL}`],
   ])('at %s, offered as %j, gets a 426 that names the versions', async (path, protocols, reason) => {
     const refused = await upgrade(await serve(fakeNode()), path, protocols);
-    expect(refused).toMatch(/^426 this server speaks /);
+    expect(refused).toMatch(/^426 this server /);
     expect(refused).toContain(reason);
   });
 });

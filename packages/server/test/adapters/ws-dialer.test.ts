@@ -25,16 +25,22 @@ async function refusalBy(status: string, body: string): Promise<[reason: string,
 }
 
 it.each<[string, string, ErrorCode?]>([
-  ['426 Upgrade Required', 'this server speaks client protocol 9, you offered 1\n', 'unsupported-version'],
+  ['426 Upgrade Required', 'this server runs release 1.0\n', 'unsupported-version'],
   [
     '421 Misdirected Request',
     'this server does not accept the host name db; to allow it, start the server with --allowed-host db\n',
   ],
-  ['503 Service Unavailable', 'this server has its limit of 4096 connections\n', 'busy'],
   ['503 Service Unavailable\r\nX-Kvorum-Error: busy', 'no connection is free\n', 'busy'],
   ['503 Service Unavailable', 'no healthy upstream\n'],
 ])("a refusal with %s passes on the server's reason", async (status, body, code) => {
   expect(await refusalBy(status, body)).toEqual([body.trim(), code]);
+});
+
+it('a refusal by an old server names both releases', async () => {
+  expect(await refusalBy('426 Upgrade Required', 'this server speaks client protocol 10 to 15\n')).toEqual([
+    'the server runs release 0.6, which is too old for a client of release 0.8; upgrade the server to 0.7 or later',
+    'unsupported-version',
+  ]);
 });
 
 it.each([

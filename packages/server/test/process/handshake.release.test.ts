@@ -29,10 +29,10 @@ describe('the client handshake', () => {
   it.each([
     [
       `kvorum.client.${client + 1}`,
-      `this server speaks client protocol 10 to ${client}, you offered ${client + 1}; upgrade this server`,
+      'this server runs release 0.8, which is too old for a client of release 0.9; upgrade the server',
     ],
-    ['', `this server speaks client protocol 10 to ${client}, you offered none`],
-    ['kvorum.peer.1', `this server speaks client protocol 10 to ${client}, you offered kvorum.peer.1`],
+    ['', `this server speaks client protocol 16 to ${client}, you offered none`],
+    ['kvorum.peer.1', `this server speaks client protocol 16 to ${client}, you offered kvorum.peer.1`],
   ])('refuses version "%s" with 426', async (protocol, body) => {
     expect(await refusedUpgrade(cluster.address(0), { protocol })).toEqual({ status: 426, body });
   });

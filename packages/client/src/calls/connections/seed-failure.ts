@@ -19,8 +19,7 @@ export function lastingFailure(
   const failure = troubles.find((trouble) => trouble.failure)?.failure;
   if (failure !== undefined) return failure;
   const each = seeds.map((seed, at) => `${formatAddress(seed)}: ${troubles[at]?.reason}`).join('; ');
-  if (troubles.every(({ otherVersion }) => otherVersion))
-    return new KvorumError('unsupported-version', `${each}; use a client from the same release as the servers`);
+  if (troubles.every(({ otherVersion }) => otherVersion)) return new KvorumError('unsupported-version', each);
   if (troubles.some(({ isDenied }) => isDenied)) return new KvorumError('unauthenticated', each);
   return troubles.some(({ isTlsFailure }) => isTlsFailure) ? new KvorumError('unavailable', each) : undefined;
 }

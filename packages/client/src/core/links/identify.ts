@@ -1,7 +1,6 @@
 /**
- * Establishes which node is at the other end of a connection before the connection is used. A current server says so in
- * the handshake. A server of release b16603c does not, and a proxy may drop the headers; then the node is asked for its
- * status.
+ * Establishes which node is at the other end of a connection before the connection is used. The server says so in the
+ * handshake. If a proxy drops those headers, the node is asked for its status.
  */
 import type { Connection, ConnectionHandlers, NodeIdentity } from '@kvorum/common';
 import { decodeIdentityReply, encodeIdentityRequest, nodeName } from '@kvorum/common';

@@ -27,7 +27,6 @@ import {
   Arena,
   DecodeError,
   decodeReplies,
-  dialectOf,
   encodeRequests,
   formatAddress,
   nodeName,
@@ -35,7 +34,6 @@ import {
   REQUESTS_PER_FRAME_MAX,
   SmoothedTime,
 } from '@kvorum/common';
-import { featureAfterProtocol11 } from '@kvorum/common/internal';
 
 /**
  * How a request ended. `sent` is false if it certainly was never sent. `successor` is the group's new leader, if known.
@@ -127,7 +125,6 @@ export class NodeLink {
   #overdueDial: { readonly connection: Connection; readonly cancelTimer: CancelTimer } | undefined;
   #progress = new LinkProgress();
   #open = false;
-  #dialect = dialectOf(undefined);
   #cancelConnectTimer: CancelTimer = () => undefined;
   #trouble: string | undefined;
   #failedDial: FailedDial | undefined;
@@ -391,7 +388,6 @@ export class NodeLink {
     this.#connection = connection;
     for (const other of dials) if (other !== connection) other?.close('another connection has opened');
     this.#open = true;
-    this.#dialect = dialectOf(connection.protocolVersion);
     this.#trouble = undefined;
     this.#failedDial = undefined;
     this.#avoided = undefined;
@@ -479,17 +475,6 @@ export class NodeLink {
   }
 
   /** Answers in the place of an older server, which would close the connection on a request that it cannot decode. */
-  #refuseUnsupported(id: number): void {
-    const outstanding = this.#outstanding.get(id);
-    if (outstanding === undefined) return;
-    this.#outstanding.delete(id);
-    const feature = featureOf(outstanding.body);
-    const message = `${formatAddress(this.address)} runs an older release that does not support ${feature}; upgrade every member first`;
-    outstanding.done({
-      type: 'reply',
-      body: { type: 'refused', code: 'unsupported-version', message, leader: 0, epoch: 0 },
-    });
-  }
 
   #scheduleFlush(): void {
     if (this.#flushScheduled || !this.#open) return;
@@ -509,10 +494,6 @@ export class NodeLink {
       const outstanding = this.#outstanding.get(id);
       if (outstanding === undefined) continue;
       const { body, stream } = outstanding;
-      if (!this.#dialect.supports(body)) {
-        this.#clock.defer(() => this.#refuseUnsupported(id));
-        continue;
-      }
       outstanding.sent = true;
       requests.push(stream === undefined ? { id, body } : { id, body, credit: stream.credit });
       // `credit` and `cancel` have no reply, and a stream may be quiet for long, so none of them starts the silence
@@ -548,10 +529,4 @@ function requestBytes(body: RequestBody): number {
   const { request } = body;
   if (request.type === 'execute') return 64 + request.commands.weight;
   return 64 + ('query' in request && request.query.type === 'gets' ? request.query.bytes.length : 0);
-}
-
-/** Names a request that an older release does not support. */
-function featureOf(body: RequestBody): string {
-  if (body.type !== 'group') return body.type;
-  return featureAfterProtocol11(body.request)?.displayName ?? 'transactions, TTLs, prefix deletes, leases or locks';
 }

@@ -18,7 +18,7 @@ import {
   readIdentityHeaders,
 } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { REFUSAL_HEADER } from '@kvorum/common/internal';
+import { describeClientMismatch, REFUSAL_HEADER } from '@kvorum/common/internal';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
 import type { PortClaim } from './port-claim.ts';
@@ -314,14 +314,14 @@ function spokenAt(path: string, handlers: WebHandlers): ProtocolRange {
   return path === CLIENT_PATH ? clientProtocols : handlers.peerProtocols();
 }
 
-/** Names the versions of both sides, and the side to upgrade. Released clients parse "speaks client protocol N". */
+/** Names the versions of both sides, and the side to upgrade. */
 function describeMismatch(spoken: ProtocolRange, offered: readonly string[]): string {
   const named = offered.map((name) => spoken.versionOf(name) ?? name).join(', ');
   const mismatch = `this server speaks ${spoken.kind} protocol ${spoken.toString()}, you offered ${named || 'none'}`;
   const versions = offered.flatMap((name) => spoken.versionOf(name) ?? []);
   if (versions.length === 0) return mismatch;
-  const caller = spoken.kind === 'client' ? 'your client' : 'your node';
-  return `${mismatch}; upgrade ${versions.some((version) => version > spoken.max) ? 'this server' : caller}`;
+  if (spoken.kind === 'client') return describeClientMismatch(Math.max(...versions));
+  return `${mismatch}; upgrade ${versions.some((version) => version > spoken.max) ? 'this server' : 'your node'}`;
 }
 
 function refuse(socket: Duplex, { status, reason, code }: Refusal): void {

@@ -3,7 +3,7 @@
  */
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { ErrorCode } from '@kvorum/common';
-import { readHandshakeRefusal } from '@kvorum/common/internal';
+import { describeOldServer, readHandshakeRefusal } from '@kvorum/common/internal';
 
 export interface Refusal {
   readonly reason: string;
@@ -15,7 +15,7 @@ export function readRefusal(request: ClientRequest, response: IncomingMessage, d
   readHandshakeRefusal(response, (status, body, isBusy) => {
     request.destroy();
     const code = status === 426 ? 'unsupported-version' : isBusy ? 'busy' : undefined;
-    if (/^(?!<)[\x20-\x7e]{1,500}$/.test(body)) return done({ reason: body, code });
+    if (/^(?!<)[\x20-\x7e]{1,500}$/.test(body)) return done({ reason: describeOldServer(body) ?? body, code });
     const other = status >= 502 && status <= 504 ? 'a proxy cannot reach the node' : 'not a Kvorum server';
     done({ reason: `${other} (http status ${status})`, code: undefined });
   });

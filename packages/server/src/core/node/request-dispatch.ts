@@ -22,7 +22,6 @@ import type { Scrub } from '../storage/scrub.ts';
 import { namesAttachments } from '../state/page-rights.ts';
 import type { HostedGroups } from './member/hosted-groups.ts';
 import { finalize } from '../cluster/changes/finalize.ts';
-import { refusalIfWide } from '../requests/narrow-clients.ts';
 
 export interface RequestHandlers extends JoinRequestHost {
   readonly access: AccessControl;
@@ -33,7 +32,7 @@ export interface RequestHandlers extends JoinRequestHost {
 }
 
 const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster yet');
-/** Sent as `wrong-group`, which makes clients of every release refresh their layout and retry. */
+/** Sent as `wrong-group`, which makes clients refresh their layout and retry. */
 const REMOVED = 'this node has been removed from the cluster';
 /**
  * The most client listings per principal and turn. Each visits every connection, so one frame of them could stall the
@@ -54,7 +53,7 @@ export class RequestDispatcher {
 
   dispatch(body: RequestBody, responder: Responder, link: ClientLink): void {
     const { local, access, transport, control } = this.#handlers;
-    const refused = this.#authorize(body, link) ?? this.#checkWidth(body, link);
+    const refused = this.#authorize(body, link);
     if (refused !== undefined) return responder.reply(refused);
     const { groups } = local;
     switch (body.type) {
@@ -172,9 +171,7 @@ export class RequestDispatcher {
     }
     const refused = access.authorize(link, body);
     if (refused !== undefined || request.type !== 'execute') return refused;
-    const { importsOwnersLast = false } = link.dialect;
-    const isExempt = importsOwnersLast && local.knownLayout?.quotas === undefined;
-    return isExempt || keepsPagesOwned(prefixes, request.commands, importsOwnersLast) ? undefined : UNOWNED;
+    return keepsPagesOwned(prefixes, request.commands) ? undefined : UNOWNED;
   }
 
   #startScrub(link: ClientLink): ReplyBody {
@@ -186,12 +183,6 @@ export class RequestDispatcher {
     const reported = this.#status?.report.scrub;
     if (reported?.passes !== passes || reported.pendingPasses !== pendingPasses) this.#status = undefined;
     return { type: 'status', json: this.#statusFor(link) };
-  }
-
-  #checkWidth(body: RequestBody, { dialect }: ClientLink): ReplyBody | undefined {
-    if (dialect.readsWideVerdicts === true || body.type !== 'group') return undefined;
-    const { groups } = this.#handlers.local;
-    return groups && refusalIfWide(body.request, groups.layout);
   }
 
   #serveClients({ filter, disconnect }: Extract<RequestBody, { type: 'clients' }>, link: ClientLink): ReplyBody {

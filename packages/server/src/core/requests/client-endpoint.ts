@@ -260,8 +260,7 @@ export class ClientEndpoint {
       }
       if (body.type !== 'refused') this.#servedInMs = this.#repliesMs - cameInMs;
     }
-    const translated = link.dialect.translateReply?.(asked, body) ?? body;
-    this.#reply(link, { id, body: this.#withHint(translated) });
+    this.#reply(link, { id, body: this.#withHint(body) });
   }
 
   #stream(link: ClientLink, id: number, credit: number, count: number): Responder {

@@ -43,7 +43,7 @@ export class PacedRead extends OneReply<ReadHost> implements ReadBudget, Deferre
   }
 
   restart(): void {
-    this.host.handler(this.link.dialect.upgradeRequest(this.asked), this, this.link);
+    this.host.handler(this.asked, this, this.link);
   }
 
   refuse(): void {

@@ -21,7 +21,6 @@ import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
 import { CLUSTER_SNAPSHOT, gate } from '../../requests/feature-gate.ts';
 import { Barrier } from './barrier.ts';
 import type { PinMessage } from '../../messages/pin-protocol.ts';
-import { beginsBackup, withHiddenKeys } from './old-backups.ts';
 import { Pins } from './pins.ts';
 import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
 import { expired, RENEWAL_ROUNDS, REST_FACTOR } from './snapshot-host.ts';
@@ -45,7 +44,6 @@ interface Snapshot extends Client {
    */
   credit: number;
   idleRounds: number;
-  isOldBackup?: boolean;
 }
 
 export class ClusterSnapshots {
@@ -105,10 +103,8 @@ export class ClusterSnapshots {
     if (!this.#host.layout().nodes.some(({ id }) => id === node))
       return waiter.reply(expired(`${nodeName(node)} has left the cluster`));
     snapshot.idleRounds = 0;
-    snapshot.isOldBackup ??= link.dialect.omitsHiddenKeys === true && beginsBackup(request.query);
     const read = { ...request, snapshot: snapshot.barrier.pins.get(node) ?? 0 };
-    if (snapshot.isOldBackup) this.#host.readPin(node, ...withHiddenKeys(read, waiter));
-    else this.#host.readPin(node, read, waiter);
+    this.#host.readPin(node, read, waiter);
   }
 
   onMessage(from: NodeId, message: PinMessage): void {

@@ -36,7 +36,7 @@ export class ProgressRound {
   #visit(watch: Watch, turn: Turn): void {
     const { link } = watch;
     const rounds = Math.ceil((this.#watchesByLink.get(link) ?? 0) / IDLE_REPORTS_MAX);
-    if (rounds <= 1 || link.dialect.needsEveryProgressReport === true) {
+    if (rounds <= 1) {
       watch.reportProgress(turn);
       return;
     }

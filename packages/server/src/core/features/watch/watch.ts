@@ -4,16 +4,7 @@
  * State: the groups that have not ended, and the subscriptions that are due, in round-robin order. Invariants: changes
  * and progress are sent only while the stream has credit; each group ends once, and the last one ends the stream.
  */
-import type {
-  Dialect,
-  GroupId,
-  Version,
-  WatchEnd,
-  WatchPart,
-  WatchProgress,
-  WatchRequest,
-  WatchTarget,
-} from '@kvorum/common';
+import type { GroupId, Version, WatchEnd, WatchPart, WatchProgress, WatchRequest, WatchTarget } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import type { Refused } from '../../messages/replies.ts';
 import type { Responder } from '../../requests/responder.ts';
@@ -30,7 +21,6 @@ const FIRST_REPORTS = 2;
 
 /** The connection as its watches see it. */
 export interface WatchLink {
-  readonly dialect: Dialect;
   /** @internal */
   readonly usage: ClientAccount;
   /** Whether more may be pushed now without delaying the connection's other replies. */

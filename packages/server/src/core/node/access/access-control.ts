@@ -71,7 +71,6 @@ const FIRST_STARTED_SECURED =
 const EMPTY_RANGE = { type: 'range', start: new Uint8Array(0), end: new Uint8Array(0) } as const;
 
 /** Sample requests, each used to check the rights for all requests of its kind. */
-const MANAGING: RequestBody = { type: 'access', request: { type: 'list' } };
 const MONITORING: RequestBody = { type: 'status' };
 const STREAMING: RequestBody = { type: 'watch', target: EMPTY_RANGE, groups: [] };
 
@@ -203,9 +202,7 @@ export class AccessControl {
     const { credential } = link;
     const refused = this.#authorizer.authorize(credential, body);
     if (this.#security !== undefined) this.#record(link, body, refused);
-    if (refused?.code !== 'unauthenticated' || credential.type !== 'anonymous') return refused;
-    // Clients of releases without tokens cannot decode that code.
-    return link.dialect.supports(MANAGING) ? refused : { ...refused, code: 'unavailable' };
+    return refused;
   }
 
   /** Whether `authorize` would pass the request. A denial is not recorded. @internal */

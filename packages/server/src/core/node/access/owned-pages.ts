@@ -4,16 +4,13 @@
  * 1. It writes an owner record only to name a key under its prefixes, and never removes one or lets it expire.
  * 2. It writes an attachment only in a transaction that writes the owner record, or checks that the head exists.
  * 3. For the head itself, a check that the owner record exists also suffices.
- * 4. A client whose import breaks rule 2 writes no link either, which would replace a value by a collection without
- *    pages.
  *
  * A gateway frees the head first and the record last, so every such attachment has an owner record.
  */
 import type { Command, CommandBlock, TransactionOperation } from '@kvorum/common';
 import { CommandCursor, equalBytes, unwrapped } from '@kvorum/common';
-import { attachmentIdOf, hiddenKinds, isHidden, isOfKind, keyOfId, linkOf, nameStartOf } from '@kvorum/common/internal';
+import { attachmentIdOf, hiddenKinds, isHidden, isOfKind, keyOfId, nameStartOf } from '@kvorum/common/internal';
 import { refusal } from '../../messages/replies.ts';
-import { writesOf } from '../../state/usage/growth.ts';
 import { NO_OWNER, PageOwners } from '../../state/usage/page-owners.ts';
 import { hasKey } from '../../state/token-prefixes.ts';
 
@@ -21,14 +18,9 @@ export const UNOWNED = refusal(NO_OWNER.code, NO_OWNER.message);
 
 const FIRST_HIDDEN_BYTE = hiddenKinds.owner.charCodeAt(0);
 
-export function keepsPagesOwned(
-  prefixes: readonly Uint8Array[],
-  commands: CommandBlock,
-  importsOwnersLast: boolean,
-): boolean {
+export function keepsPagesOwned(prefixes: readonly Uint8Array[], commands: CommandBlock): boolean {
   if (!commands.bytes.includes(FIRST_HIDDEN_BYTE)) return true;
   for (const cursor = new CommandCursor(commands); cursor.next();) {
-    if (importsOwnersLast && writesOf(cursor.decode()).some(({ value }) => value && linkOf(value))) return false;
     const isPlain = cursor.type === 'put' && !isHidden(cursor.bytes, cursor.keyStart, cursor.keyEnd);
     if (!isPlain && !isOwned(prefixes, unwrapped(cursor.decode()) as Command)) return false;
   }

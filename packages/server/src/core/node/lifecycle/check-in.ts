@@ -4,7 +4,7 @@
  * Invariant: one request is in flight at a time, and a reply that arrives after the next request was sent is ignored.
  */
 import type { Address, CancelTimer, ErrorCode, Logger, ReplyBody, RequestBody, Timings } from '@kvorum/common';
-import { dialectOf, encodeRequests, formatAddress } from '@kvorum/common';
+import { encodeRequests, formatAddress } from '@kvorum/common';
 import type { CallerPorts, CancelCall } from '../../cluster/peers/node-caller.ts';
 import { callNode, decodeResult } from '../../cluster/peers/node-caller.ts';
 
@@ -106,12 +106,9 @@ export class CheckInLoop {
     this.#cancelCall = callNode(this.#ports, target, {
       name: 'join request',
       timeoutMs: checkInAnswerMsMax,
-      request: ({ protocolVersion }) => {
+      request: () => {
         hasOpened = true;
-        const request = this.#host.request();
-        const isSupported = dialectOf(protocolVersion).supports(request);
-        const body = isSupported ? request : { ...request, zone: undefined, volunteers: false };
-        return encodeRequests([{ id: 1, body }]);
+        return encodeRequests([{ id: 1, body: this.#host.request() }]);
       },
       onReply: (frame) => {
         const answer = decodeResult(frame);

@@ -5,8 +5,7 @@
  * 1. A transaction across groups needs its keys free in all groups at once. Its coordinator asks each of them for a
  *    gap.
  * 2. A conditional write that waits for a holder nearly always fails, and so would each retry. A session that loses
- *    like this again and again, and does not reserve, gets a gap that outlasts its pause. That serves `cas`, WATCH and
- *    clients before 0.4.
+ *    like this again and again, and does not reserve, gets a gap that outlasts its pause. That serves `cas` and WATCH.
  *
  * State: the gaps, and the time of the last loss by session and key. Invariant: a gap begins when no holder has its
  * keys, and ends `ms` later.

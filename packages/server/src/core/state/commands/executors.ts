@@ -3,7 +3,7 @@
  */
 import type { Answer, Command, FenceCommand, Query, Version } from '@kvorum/common';
 import { answerQuery, FENCE_REVISION_JUMP } from '@kvorum/common';
-import { needsAliases, supports } from '@kvorum/common/internal';
+import { supports } from '@kvorum/common/internal';
 import { resultName } from '../idempotency/result-records.ts';
 import type { Footprint } from './footprints.ts';
 import { onGroup, onIntents, onKey, onLease, onLock, onRange, onSteps } from './footprints.ts';
@@ -12,7 +12,6 @@ import { executeOnce } from './execute-once.ts';
 import { CONFLICT, conflictOfCommand } from './conflicts.ts';
 import { decide, decideParts, ENDED, finish, forget, prepareShare, resolve } from './two-phase-commands.ts';
 import { compareVersion, deleteRange, hasKeys, setKey, updateKey } from './key-commands.ts';
-import { answerWithLifetimes } from '../key-value/answer-with-lifetimes.ts';
 import { countTtls } from './count-ttls.ts';
 import { lifetimeOf } from './lifetime-of.ts';
 import { commit, prepare } from './transaction.ts';
@@ -158,10 +157,7 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
       return answerQuery(live ?? keys.table.forQueries, query);
     case 'scan': {
       if (query.detail === 'ttl-count') return countTtls(tables, query, now);
-      const page = answerQuery(live ?? keys.table.forQueries, query);
-      if (page.type !== 'page' || !needsAliases(query, page)) return page;
-      // A forwarded read does not tell the client's version, so every client gets these lifetimes.
-      return answerWithLifetimes(keys.table.without(overdue), query, now.logMs);
+      return answerQuery(live ?? keys.table.forQueries, query);
     }
     case 'ttl':
       return { type: 'ttl', found: lifetimeOf(leases, (live ?? keys).get(query.key), now) };

@@ -3,7 +3,7 @@
  * record counts only bytes, towards the key that owns it. Stateless. Reads throw `COLD`.
  */
 import type { KeyRange } from '@kvorum/common';
-import { defaultLimits, equalBytes, keysWith, PAGE_BYTES_READ_MAX, rangeEndBytesMax } from '@kvorum/common';
+import { equalBytes, keysWith, PAGE_BYTES_READ_MAX } from '@kvorum/common';
 import type { UsageAnswer, UsageQuery, UsageRow, Use } from '@kvorum/common/internal';
 import { addUse, attachmentIdOf, keyOfId, linkOf, nameStartOf, noUse } from '@kvorum/common/internal';
 import { compareKey } from '../../storage/key-order.ts';
@@ -73,9 +73,7 @@ export class PageReader {
 export function usagePage(keys: LiveKeys, query: UsageQuery): UsageAnswer {
   const page = new PageReader(keys);
   const rows: UsageRow[] = [];
-  let last = query.key;
   const rest = page.read({ start: query.key, end: query.end }, (key, value) => {
-    last = key;
     const length = segmentEndOf(key, query);
     let row = rows.at(-1);
     if (row === undefined || compareKey(row.name, key, 0, length) !== 0) {
@@ -94,13 +92,7 @@ export function usagePage(keys: LiveKeys, query: UsageQuery): UsageAnswer {
     if (attached !== undefined && attached.rest === undefined) addUse(row, attached.use);
     else row.heads.push(keyOfId('attachment', id));
   });
-  return { type: 'usage', rows, next: rest && cursorBetween(last, rest.start), allowed: [] };
-}
-
-/** Shortens a long named key to a bound that a client of release 0.5 sends, unless that would repeat `last`. */
-function cursorBetween(last: Uint8Array, next: Uint8Array): Uint8Array {
-  const short = next.subarray(0, rangeEndBytesMax(defaultLimits));
-  return compareKey(last, short, 0, short.length) < 0 ? short : next;
+  return { type: 'usage', rows, next: rest?.start, allowed: [] };
 }
 
 /**

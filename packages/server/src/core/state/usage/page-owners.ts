@@ -11,7 +11,7 @@ import { writesOf } from './growth.ts';
 export const NO_OWNER: Problem = {
   code: 'forbidden',
   message:
-    'the pages of a collection need an owner under the prefixes of the token; write them through the Redis port, or with "kvorum client import" of release 0.5 or later',
+    'the pages of a collection need an owner under the prefixes of the token; write them through the Redis port, or with "kvorum client import"',
 };
 
 export class PageOwners {

@@ -20,7 +20,6 @@ class Client {
   readonly #sessions = new Map<GroupId, number>();
   #sequence = 0;
   /** Undefined for the current one. */
-  protocolVersion: number | undefined;
 
   constructor(cluster: MemoryCluster) {
     this.#cluster = cluster;
@@ -48,9 +47,9 @@ class Client {
   }
 
   send(request: GroupRequest): () => GroupReply {
-    return new Caller(this.#cluster, this.leaderOf(request.group), ANONYMOUS, {
-      protocolVersion: this.protocolVersion,
-    }).send(toGroup(request)) as () => GroupReply;
+    return new Caller(this.#cluster, this.leaderOf(request.group), ANONYMOUS, {}).send(
+      toGroup(request),
+    ) as () => GroupReply;
   }
 
   start(...commands: [Command, ...Command[]]): () => CommandOutcome {
@@ -211,17 +210,6 @@ it.each([1, 2])('a full disk in group %i refuses a transaction that adds data th
 });
 
 describe('the largest transactions', () => {
-  it('of clients up to 0.5 span 64 partitions, and wider ones prepare nothing', () => {
-    const client = new Client(MemoryCluster.form(1, { partitions: 65 }));
-    const tags = tagsOf(65);
-    for (const version of [12, 13, 14]) {
-      client.protocolVersion = version;
-      for (const command of [increment(...tags), once(increment(...tags))])
-        expect([client.write(command), client.leftovers]).toEqual(['too-large', 0]);
-    }
-    expect(client.write(increment(...tags.slice(1)))).toBe('committed');
-  });
-
   it('span all partitions with 1,000 checks and operations', { tags: 'release' }, () => {
     const cluster = MemoryCluster.form(1, { partitions: 70 });
     const client = new Client(cluster);

@@ -103,9 +103,9 @@ export class HubRig {
     return this.#replicas.get(group) as FakeReplica;
   }
 
-  connect(protocolVersion?: number, account?: ClientAccount): WireClient {
+  connect(account?: ClientAccount): WireClient {
     return new WireClient((connection) => {
-      const link = this.#endpoint.open(Object.assign(connection, { protocolVersion, account }));
+      const link = this.#endpoint.open(Object.assign(connection, { account }));
       this.#links.set(connection, link);
       return (frame) => this.#endpoint.onFrame(link, frame);
     });

@@ -7,9 +7,9 @@ import { prefix } from './wire-client.ts';
 const COUNT = 3000;
 
 /** Many idle watches of group 1, and one of group 2. */
-function crowded(protocolVersion?: number) {
+function crowded() {
   const rig = new HubRig({}, 2);
-  const client = rig.connect(protocolVersion);
+  const client = rig.connect();
   const streams = Array.from({ length: COUNT }, (_, at) => client.watch(prefix(`${at}/`), { 1: 0 }));
   const lone = client.watch(prefix(''), { 2: 0 });
   rig.clock.advance(4 * WATCH_PROGRESS_MS);
@@ -35,10 +35,5 @@ it('every watch gets every progress report while its member cannot reach the lea
   const { rig, streams, reached } = crowded();
   rig.replica().leader = 'unreachable';
   rig.clock.advance(3 * WATCH_PROGRESS_MS);
-  expect([1, 2].map(() => reached(streams, 1))).toEqual([COUNT, COUNT]);
-});
-
-it('a client of protocol 11 gets every progress report, even on a crowded connection', () => {
-  const { streams, reached } = crowded(11);
   expect([1, 2].map(() => reached(streams, 1))).toEqual([COUNT, COUNT]);
 });

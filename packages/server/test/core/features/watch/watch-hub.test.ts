@@ -236,7 +236,7 @@ describe('a watch request', () => {
     (limits) => {
       const rig = new HubRig(limits, 2);
       const accounts = [unlistedAccount(['greedy']), unlistedAccount(['modest'])];
-      const [greedy, modest] = accounts.map((account) => rig.connect(undefined, account));
+      const [greedy, modest] = accounts.map((account) => rig.connect(account));
       const clients = [greedy, greedy, greedy, greedy, modest, greedy, modest, modest];
       const streams = clients.map((each) => each?.watch(prefix(''), { 1: 0, 2: 0 }));
       rig.clock.settle();

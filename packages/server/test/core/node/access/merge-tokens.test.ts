@@ -1,6 +1,6 @@
 /** Restoring tokens: the rules of merge-tokens.ts, and the requests on clusters in memory. */
 import type { RequestBody } from '@kvorum/common';
-import { dialectOf, TOKENS_MAX } from '@kvorum/common';
+import { TOKENS_MAX } from '@kvorum/common';
 import type { TokenSet } from '@kvorum/common/internal';
 import { fingerprintOf, revocationsOf, REVOKED_TOKENS_MAX } from '@kvorum/common/internal';
 import fc from 'fast-check';
@@ -142,12 +142,11 @@ describe('token backup and restore requests', () => {
     }
   });
 
-  it('are refused for a writer or an invalid token, and unsupported in client protocol 11', () => {
+  it('are refused for a writer or an invalid token', () => {
     const cluster = formSecured(1);
     manage(cluster, 1, create('app', 'writer'));
     for (const body of [backup, restore(NO_TABLE, true), restore(NO_TABLE)]) {
       expect(outcome(cluster, 1, token('app'), body)).toBe('forbidden');
-      expect(dialectOf(11).supports(body)).toBe(false);
     }
     const invalid = tableOf({ ...reader('a'), prefixes: [new Uint8Array()] });
     expect(outcome(cluster, 1, token('admin'), restore(invalid))).toBe('bad-request');

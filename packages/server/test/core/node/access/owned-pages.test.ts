@@ -19,8 +19,7 @@ it.each([
   ['a page whose head is absent', false, atomic(at(head, 0), put(page))],
   ['a foreign owner', false, atomic([], put(record, encodeUtf8('other')))],
   ['the removal of a record', false, { type: 'delete', key: record }],
-  ['a link whose pages would be refused', false, put(own, page), true],
-])('keepsPagesOwned allows %s: %s', (_, isAllowed, command, importsOwnersLast = false) => {
+])('keepsPagesOwned allows %s: %s', (_, isAllowed, command) => {
   const commands = encodeCommands([{ sequence: 1, command }]);
-  expect(keepsPagesOwned([encodeUtf8('app/')], commands, importsOwnersLast)).toBe(isAllowed);
+  expect(keepsPagesOwned([encodeUtf8('app/')], commands)).toBe(isAllowed);
 });

@@ -432,10 +432,6 @@ describe('a secured node', () => {
       expect(new Caller(cluster, 1, credential, { isEncrypted: false }).outcome(status)).toBe('unauthenticated');
     }
   });
-
-  it('refuses an anonymous client of protocol 10 with a code that it knows', () => {
-    expect(new Caller(cluster, 1, ANONYMOUS, { protocolVersion: 10 }).outcome(status)).toBe('unavailable');
-  });
 });
 
 it('a transitional node allows an anonymous client everything but token management', () => {

@@ -195,13 +195,9 @@ describe('checking in', () => {
   });
 });
 
-it.each([
-  [11, { zone: 'a', volunteers: true }],
-  [10, {}],
-])('a join request in client protocol %i has the further fields %j', (protocolVersion, expected) => {
+it('a join request names the zone, and whether the node volunteers', () => {
   const { connection, handlers } = new Rig([1], { zone: 'a', volunteers: true }).dialer.last;
-  Object.assign(connection, { protocolVersion });
   handlers.onOpen();
   const bodies = connection.sent.flatMap(decodeRequests).map(({ body }) => body);
-  expect(bodies).toEqual([{ type: 'check-in', instance: 'i', address: at(9), ...expected }]);
+  expect(bodies).toEqual([{ type: 'check-in', instance: 'i', address: at(9), zone: 'a', volunteers: true }]);
 });
