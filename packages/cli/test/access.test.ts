@@ -99,18 +99,15 @@ describe('kvorum token', () => {
   });
 });
 
-it.each<[(Partial<SecurityStatus> | undefined)[], string]>([
-  [[undefined, { mode: 'open' }], ''],
-  [[{}, undefined], 'no certificates on n2'],
+it.each<[Partial<SecurityStatus>[], string]>([
+  [[{ mode: 'open' }, { mode: 'open' }], ''],
+  [[{}, { mode: 'open' }], 'no certificates on n2'],
   [[{}, { mode: 'transitional' }], 'anonymous clients are served by n2; run "kvorum security enforce"'],
   [[{}, {}], 'not enforced; run'],
-  [
-    [{ enforced: true }, { enforced: true, tokenTableAgeMs: 60_000 }],
-    'enforced,tokens,the token table is out of date on n2',
-  ],
+  [[{ enforced: true }, { enforced: true }], 'TLS and tokens, enforced'],
 ])('cluster status shows how far the cluster is secured (%#)', (nodes, text) => {
   const members = nodes.map((fields, at) => {
-    const security = fields && { mode: 'secured', enforced: false, tokenTableVersion: 1, ...fields };
+    const security = { mode: 'secured', enforced: false, tokenTableVersion: 1, ...fields };
     return { id: at + 1, status: { security } as NodeStatus };
   });
   const rows = securityRows(viewSecurity(members), (_style, painted) => painted).join();

@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest';
+import { surveyCluster } from '@kvorum/client/internal';
 import { useCluster } from '@kvorum/test-support/cli/cluster-session';
 import { Streams } from '@kvorum/test-support/cli/terminal';
-import { diskWarnings } from '../src/cluster/disk-warnings.ts';
 import { reportStatus } from '../src/cluster/status-report.ts';
-import { viewCluster } from '../src/cluster/cluster-view.ts';
 import { runCommands } from '../src/index.ts';
 import type { Answers } from './scripted-nodes.ts';
 import { allUp, layout, scriptNodes } from './scripted-nodes.ts';
@@ -11,7 +10,7 @@ import { allUp, layout, scriptNodes } from './scripted-nodes.ts';
 const { cluster } = useCluster();
 const clientWith = async (answers: Answers) => scriptNodes(await cluster().connect(), answers);
 const view = async (answers: Answers, seen = layout) =>
-  viewCluster(await clientWith(answers), seen, { timeoutMs: 1000 });
+  surveyCluster(await clientWith(answers), seen, { timeoutMs: 1000 });
 
 test('with all nodes up, every group is "ok" and the view has leaders and hash ranges', async () => {
   const { nodes, groups } = await view(allUp);
@@ -114,12 +113,14 @@ test('"groups", "nodes" and "status" show a node that does not answer', async ()
       'n2    127.0.0.1:7002  -      0-2    up',
       'n3    127.0.0.1:7003  -      0-2    no answer: connection refused',
       'cluster   feedc0de',
+      'health    degraded. n3 does not answer, but all 2 partitions are available.',
       'epoch     1',
       'protocol  sequence-paxos',
       'nodes     2 of 3 up',
       'groups    3 of 3 with a leader',
-      'release   0.1.0 on n1 n2',
+      'release   0.8.0 on n1 n2',
       'version   cluster version 1',
+      'warning   n3 at 127.0.0.1:7003 does not answer here, although other nodes reach it; check the network to it',
       'warning   the loss of n1 or n2 would cost a quorum (3 groups at risk); bring back the members that are down or recovering',
       '',
     ].join('\n'),
@@ -152,18 +153,18 @@ test.each([
   { low: [2], warning: 'n2 is low on disk space: writes continue on the other nodes' },
   { low: [2, 3], warning: 'n2, n3 are low on disk space: 2 of 2 partitions refuse writes that add data' },
 ])('the warning for low disk space on nodes $low says whether writes continue', async ({ low, warning }) => {
-  const { nodes, groups } = await view(allUp);
-  const answers = nodes.map(({ id, status }) => ({ id, status: status && { ...status, diskLow: low.includes(id) } }));
-  expect(diskWarnings(answers, groups)).toEqual([`${warning}; delete keys or free disk space`]);
+  const fields = { diskLow: true };
+  const { findings } = await view({ ...allUp, ...Object.fromEntries(low.map((id) => [id, { fields }])) });
+  const warnings = findings.filter(({ kind }) => kind === 'warning').map(({ text }) => text);
+  expect(warnings).toEqual([`${warning}; delete keys or free disk space`]);
 });
 
 test("a full disk's warning advises replacing the node, or freeing space if it is the only replica", async () => {
-  const { nodes, groups } = await view(allUp);
-  const answers = nodes.map(({ id, status }) => ({
-    id,
-    status: status && { ...status, diskLow: id === 2, diskFull: id === 2 },
-  }));
-  expect(diskWarnings(answers, groups)[1]).toMatch(/^n2 has used up its reserve.*--replace n2$/);
-  const unreplicated = groups.map((group) => ({ ...group, members: [2] }));
-  expect(diskWarnings(answers, unreplicated)[1]).toMatch(/^n2 has used up its reserve.*; free disk space there$/);
+  const answers = { ...allUp, 2: { fields: { diskLow: true, diskFull: true } } };
+  const textsOf = async (seen: typeof layout) => (await view(answers, seen)).findings.map(({ text }) => text);
+  expect(await textsOf(layout)).toContainEqual(expect.stringMatching(/^n2 has used up its reserve.*--replace n2$/));
+  const groups = layout.groups.map((group) => ({ ...group, members: [2] }));
+  expect(await textsOf({ ...layout, groups })).toContainEqual(
+    expect.stringMatching(/^n2 has used up its reserve.*; free disk space there$/),
+  );
 });

@@ -1,9 +1,8 @@
 import type { NodeStatus } from '@kvorum/client';
-import { viewGroups } from '@kvorum/client';
+import { viewCluster } from '@kvorum/client/internal';
 import type { Layout } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { planLines, recoveryLines } from '../src/cluster/change-text.ts';
-import { viewRisks } from '../src/cluster/risks.ts';
 
 /** One node for each letter, which names its host. */
 function risks(hosts: string, members: number[], down: number[] = [], spareHosts = ''): string[] {
@@ -11,14 +10,14 @@ function risks(hosts: string, members: number[], down: number[] = [], spareHosts
   const groups = [{ id: 0, members, protocol: 'sequence-paxos' }];
   const layout: Layout = { clusterId: 'c', epoch: 1, clusterVersion: 3, routing: 'tag', nodes, groups };
   const spares = [...spareHosts].map((host) => ({ address: `${host}:99` }));
-  const status = { diskStalled: false, suspected: [], groups: [], spares } as unknown as NodeStatus;
+  const status = { diskStalled: false, suspected: [], groups: [], spares, raw: {} } as unknown as NodeStatus;
   const answers = nodes.map(({ id }) => ({
     id,
     address: '',
     status: down.includes(id) ? undefined : status,
     trouble: undefined,
   }));
-  return viewRisks(layout, answers, viewGroups(layout, answers));
+  return viewCluster(layout, answers, 0).findings.flatMap(({ kind, text }) => (kind === 'warning' ? text : []));
 }
 
 it('status has no warning for a spread group, or for a cluster on one host', () => {

@@ -1,8 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import type { Layout } from '@kvorum/common';
+import { surveyCluster } from '@kvorum/client/internal';
 import { useCluster } from '@kvorum/test-support/cli/cluster-session';
-import { viewCluster } from '../src/cluster/cluster-view.ts';
-import { diskWarnings } from '../src/cluster/disk-warnings.ts';
 import { reportForming, reportStatus } from '../src/cluster/status-report.ts';
 import type { Answers, Facts } from './scripted-nodes.ts';
 import { allUp, layout as oldLayout, scriptNodes } from './scripted-nodes.ts';
@@ -10,7 +9,7 @@ import { allUp, layout as oldLayout, scriptNodes } from './scripted-nodes.ts';
 const { cluster } = useCluster();
 const layout: Layout = { ...oldLayout, clusterVersion: 6 };
 const view = async (answers: Answers, seen = layout) =>
-  viewCluster(scriptNodes(await cluster().connect(), answers), seen, { timeoutMs: 1000 });
+  surveyCluster(scriptNodes(await cluster().connect(), answers), seen, { timeoutMs: 1000 });
 const inAllGroups = (fields: object) => ({ 0: fields, 1: fields, 2: fields });
 
 const idle: Facts = { leader: 0 };
@@ -125,8 +124,7 @@ test('the last resort is a command that the cluster accepts', async () => {
 });
 
 test('no warning advises emptying a full disk whose data the quorum needs', async () => {
-  const { nodes, groups } = await view({ ...allUp, 2: full, 3: full });
-  expect(diskWarnings(nodes, groups).join('\n')).not.toContain('--replace');
+  expect(JSON.stringify((await view({ ...allUp, 2: full, 3: full })).findings)).not.toContain('--replace');
 });
 
 test('a forming cluster gets a remedy, unless another of the given servers is a member', async () => {
@@ -140,7 +138,7 @@ test('a forming cluster gets a remedy, unless another of the given servers is a 
   };
   const forming = { fields: { state: 'forming', present: 1, wanted: 3, joinProblem: 'connection refused' } };
   expect((await report({ 1: forming }))?.lines).toEqual([
-    'the cluster is being formed: 1 of 3 nodes have joined at 127.0.0.1:7001',
+    '127.0.0.1:7001: The cluster is forming, with 1 of 3 nodes present.',
     expect.stringMatching(/^no group has a leader yet: connection refused\. Start the other servers/),
   ]);
   expect(await report({ 1: forming, 3: alone })).toBeUndefined();

@@ -1,10 +1,9 @@
 /** What `status` says about the last backup and the reach of a revert, on a cluster in this process. */
 import { SystemClock } from '@kvorum/client';
-import { recordBackup } from '@kvorum/client/internal';
+import { recordBackup, surveyCluster } from '@kvorum/client/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { start } from '@kvorum/test-support/cli/cluster-session';
-import { viewCluster } from '../src/cluster/cluster-view.ts';
 import { reportStatus } from '../src/cluster/status-report.ts';
 
 const HOUR = 3_600_000;
@@ -18,7 +17,7 @@ async function newCluster() {
   const { client } = cluster;
   const text = async () => (await start(['status'], { client }).done).out;
   const json = async () =>
-    reportStatus(await viewCluster(client, await client.ready(), { timeoutMs: 5000 }), (_, each) => each).json;
+    reportStatus(await surveyCluster(client, await client.ready(), { timeoutMs: 5000 }), (_, each) => each).json;
   return { cluster, client, text, json };
 }
 

@@ -63,6 +63,6 @@ function statusOf(id: number, facts: Facts): NodeStatus {
   }));
   const nodes = layout.nodes.map((node) => ({ id: node.id, suspected: suspects.includes(node.id) }));
   return parseNodeStatus(
-    JSON.stringify({ node, clusterId, state: 'member', epoch: 1, nodes, groups, ...facts.fields }),
+    JSON.stringify({ node, clusterId, state: 'member', release: '0.8.0', epoch: 1, nodes, groups, ...facts.fields }),
   ) as NodeStatus;
 }

@@ -138,10 +138,6 @@ export type {
   StopVerdict,
 } from './cluster/cluster.ts';
 export type { PurgeHolder, PurgeOptions } from './history/purge.ts';
-export type { GroupState, GroupView } from './cluster/status/group-views.ts';
-export { viewGroups } from './cluster/status/group-views.ts';
-export type { NodeAnswer } from './cluster/status/survey.ts';
-export { askNode } from './cluster/status/survey.ts';
 export type { CallTrace } from './calls/boundary/tracing.ts';
 export { IncompleteRestoreError, type RestoreOmission } from './backup/omissions.ts';
 export { type BackupSource, type BackupSummary, verifyBackup } from './backup/verify-backup.ts';

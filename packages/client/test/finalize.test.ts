@@ -14,8 +14,8 @@ const layout: Layout = {
 const silent = new KvorumError('unavailable', 'it does not answer');
 const finalized: ReplyBody = { type: 'layout', layout: { ...layout, clusterVersion: 2 } };
 
-function statusAt(clusterVersion: number, clusterVersionMax = 2, node = 1): ReplyBody {
-  return { type: 'status', json: JSON.stringify({ node, clusterVersion, clusterVersionMax }) };
+function statusAt(node: number, clusterVersion: number, clusterVersionMax = 2): ReplyBody {
+  return { type: 'status', json: JSON.stringify({ node, clusterId: 'c', clusterVersion, clusterVersionMax }) };
 }
 
 function finalize(answer: (node: number, request: string) => ReplyBody | KvorumError) {
@@ -28,7 +28,7 @@ it('proposes nothing while a member is silent', async () => {
   const requests = new Set<string>();
   const result = finalize((node, request) => {
     requests.add(request);
-    return node === 3 ? silent : statusAt(1);
+    return node === 3 ? silent : statusAt(node, 1);
   });
   await expect(result).rejects.toThrow('cannot reach n3; start every member');
   await expect(result).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
@@ -39,7 +39,7 @@ it.each([1, 2])('asks no member to finalize version %i while one runs an older r
   const requests = new Set<string>();
   const result = finalize((node, request) => {
     requests.add(request);
-    return request === 'status' ? statusAt(version, node === 2 ? 2 : 3, node) : finalized;
+    return request === 'status' ? statusAt(node, version, node === 2 ? 2 : 3) : finalized;
   });
   await expect(result).rejects.toThrow('an older release still runs on n2;');
   await expect(result).rejects.toMatchObject({ code: 'unsupported-version', outcome: 'not-applied' });
@@ -48,17 +48,23 @@ it.each([1, 2])('asks no member to finalize version %i while one runs an older r
 
 it('has an unknown outcome when one reply is lost', async () => {
   const refused: ReplyBody = { type: 'refused', code: 'unavailable', message: 'no', leader: 0, epoch: 0 };
-  const result = finalize((node, request) => (request === 'status' ? statusAt(1) : node === 1 ? silent : refused));
+  const result = finalize((node, request) =>
+    request === 'status' ? statusAt(node, 1) : node === 1 ? silent : refused,
+  );
   await expect(result).rejects.toMatchObject({ outcome: 'unknown' });
 });
 
 it('has an unknown outcome when one member accepts and another denies access', async () => {
   const denied: ReplyBody = { type: 'refused', code: 'forbidden', message: 'no', leader: 0, epoch: 0 };
-  const result = finalize((node, request) => (request === 'status' ? statusAt(1) : node === 1 ? finalized : denied));
+  const result = finalize((node, request) =>
+    request === 'status' ? statusAt(node, 1) : node === 1 ? finalized : denied,
+  );
   await expect(result).rejects.toMatchObject({ code: 'forbidden', outcome: 'unknown' });
 });
 
 it('can be repeated while a member is down', async () => {
-  const result = finalize((node, request) => (node === 3 ? silent : request === 'status' ? statusAt(2) : finalized));
+  const result = finalize((node, request) =>
+    node === 3 ? silent : request === 'status' ? statusAt(node, 2) : finalized,
+  );
   expect(await result).toEqual({ clusterVersion: 2, changed: false });
 });

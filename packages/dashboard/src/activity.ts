@@ -12,10 +12,10 @@ export function vitalsOf({ raw }: NodeStatus): Vitals | undefined {
   const { startedAtMs, diskFreeBytes, diskTotalBytes, residentBytes, failures, reads, writes, fsyncs } = vitals;
   if (!isNumber(startedAtMs) || !isNumbers(reads) || !isNumbers(writes) || !isNumbers(fsyncs)) return undefined;
   const disk = isNumber(diskFreeBytes) && isNumber(diskTotalBytes) && { diskFreeBytes, diskTotalBytes };
-  const since03 = isNumber(residentBytes) && isNumber(failures) && { residentBytes, failures };
+  const load = isNumber(residentBytes) && isNumber(failures) && { residentBytes, failures };
   const { memoryBudgetBytes } = vitals;
   const budget = isNumber(memoryBudgetBytes) && { memoryBudgetBytes };
-  return { startedAtMs, ...disk, ...since03, ...budget, reads, writes, fsyncs };
+  return { startedAtMs, ...disk, ...load, ...budget, reads, writes, fsyncs };
 }
 
 /** `answeredAtMs` is when the status arrived. */

@@ -1,20 +1,23 @@
 /**
  * Produces the body of `GET /ui/api/cluster`. It asks each node directly, so it needs no quorum.
  *
- * State: the latest view, which all viewers share, and the events seen so far, which outlive the node that reported
+ * State: the latest observation, which all viewers share, and the events seen so far, which outlive the node that reported
  * them.
  * Invariants: at most one collection runs at a time; without a viewer nothing runs.
  */
 import type { NodeStatus } from '@kvorum/client';
 import { parseNodeStatus } from '@kvorum/client';
+import type { Inspector } from '@kvorum/client/internal';
+import { askThrough, StatusCollector, viewQuotas } from '@kvorum/client/internal';
 import type { Layout } from '@kvorum/common';
+import { formatAddress } from '@kvorum/common';
 import { eventsOf } from './activity.ts';
-import type { Inspector, TimedAnswer } from './node-poller.ts';
-import { NodePoller } from './node-poller.ts';
+import type { Observation } from './summary.ts';
 import { summarize } from './summary.ts';
 import type { ClusterEvent } from './view/cluster-view.ts';
 
 const EVENTS_MAX = 50;
+const TIMEOUTS = { attemptMs: 600, attemptMsMax: 10_000 };
 
 /** The page polls every 500 ms. It gets a new view each time, or every other time if statuses are large. */
 const REUSE_MS = { small: 250, large: 750 };
@@ -27,47 +30,66 @@ export interface ObservingNode {
   status(): Record<string, unknown>;
 }
 
+interface Collection {
+  readonly observation: Promise<Observation>;
+  readonly staleAtMs: number;
+  /** The JSON of each view, by the quotas that its viewers see. */
+  readonly bodies: Map<string, string>;
+}
+
 /** @internal */
 export class ClusterObserver {
   readonly #now: () => number;
-  readonly #poller: NodePoller;
-  #latest: { readonly json: Promise<string>; readonly staleAtMs: number } | undefined;
+  readonly #collector: StatusCollector;
+  #latest: Collection | undefined;
   #isCollecting = false;
   #events: readonly ClusterEvent[] = [];
 
   /** `now` returns milliseconds since the Unix epoch, and must not jump. */
   constructor(now = () => Math.round(performance.timeOrigin + performance.now())) {
     this.#now = now;
-    this.#poller = new NodePoller(now);
+    this.#collector = new StatusCollector(TIMEOUTS, now);
   }
 
   /**
    * Returns a `ClusterView` as JSON. The caller must have authenticated the viewer, whose client asks the other nodes.
    */
-  view(node: ObservingNode, client: Inspector): Promise<string> {
+  async view(node: ObservingNode, client: Inspector, seesQuota: (prefix: string) => boolean): Promise<string> {
     if (this.#latest === undefined || (!this.#isCollecting && this.#now() >= this.#latest.staleAtMs)) {
       this.#isCollecting = true;
       this.#latest = {
         staleAtMs: this.#now() + reuseMsOf(node.knownLayout),
-        json: this.#collect(node, client).finally(() => (this.#isCollecting = false)),
+        bodies: new Map(),
+        observation: this.#collect(node, client).finally(() => (this.#isCollecting = false)),
       };
     }
-    return this.#latest.json;
+    const latest = this.#latest;
+    const observation = await latest.observation;
+    const key = viewQuotas(observation.answers)
+      .map(({ prefix }) => seesQuota(prefix))
+      .join();
+    const body = latest.bodies.get(key) ?? JSON.stringify(summarize(observation, seesQuota));
+    latest.bodies.set(key, body);
+    return body;
   }
 
-  async #collect(node: ObservingNode, client: Inspector): Promise<string> {
+  async #collect(node: ObservingNode, client: Inspector): Promise<Observation> {
     const layout = node.knownLayout;
     const own = parseNodeStatus(JSON.stringify(node.status())) as NodeStatus;
     const answers = layout === undefined ? [] : await this.#ask(client, layout, own);
     this.#remember(answers.flatMap(({ status, atMs }) => (status === undefined ? [] : eventsOf(status, atMs))));
-    return JSON.stringify(summarize({ own, layout, answers, events: this.#events, nowMs: this.#now() }));
+    return { own, layout, answers, events: this.#events, nowMs: this.#now() };
   }
 
-  async #ask(client: Inspector, layout: Layout, own: NodeStatus): Promise<TimedAnswer[]> {
-    const self = { id: own.node, address: own.address, status: own, trouble: undefined, atMs: this.#now() };
-    const others = layout.nodes.filter(({ id }) => id !== own.node);
-    const answers = await this.#poller.poll(client, layout, others);
-    return others.length < layout.nodes.length ? [self, ...answers] : answers;
+  #ask(client: Inspector, layout: Layout, own: NodeStatus): Promise<Observation['answers']> {
+    const self = { id: own.node, status: own, trouble: undefined, atMs: this.#now() };
+    return Promise.all(
+      layout.nodes.map(async (node) =>
+        node.id === own.node
+          ? { ...self, address: formatAddress(node.address) }
+          : this.#collector.poll(askThrough(client), layout, node),
+      ),
+    );
   }
 
   /** An event keeps the time at which it was first reported. */

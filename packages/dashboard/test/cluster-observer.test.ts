@@ -52,14 +52,18 @@ class Rig {
     return Promise.resolve(parseNodeStatus(JSON.stringify(this.status(port))) as NodeStatus);
   }
 
-  async view(afterMs = 1000): Promise<ClusterView> {
+  async findings(): Promise<string> {
+    return (await this.view()).findings.map(({ text }) => text).join('\n');
+  }
+
+  async view(afterMs = 1000, seesQuota = (_prefix: string) => true): Promise<ClusterView> {
     this.nowMs += afterMs;
-    return JSON.parse(await this.#observer.view(this, this)) as ClusterView;
+    return JSON.parse(await this.#observer.view(this, this, seesQuota)) as ClusterView;
   }
 }
 
 test.each<[string, (rig: Rig) => unknown, number[]]>([
-  ['omits caughtUp, as older releases do', () => undefined, [3, 3, 3, 3]],
+  ['omits caughtUp', () => undefined, [3, 3, 3, 3]],
   ['is down', (rig) => rig.down.add(2), [2, 2, 3, 3]],
   ['has a full disk', (rig) => rig.fields.set(2, { diskFull: true }), [2, 2, 3, 3]],
   ['has no replicas yet', (rig) => rig.fields.set(2, { groups: [] }), [2, 2, 3, 3]],
@@ -90,17 +94,33 @@ describe('quotas', () => {
     isEstimate,
   });
 
-  test('are listed fullest first, warn from 80 % on, and leave the cluster healthy', async () => {
+  test('are listed fullest first, and warn from 80 % on', async () => {
     const rig = new Rig(1);
     rig.fields.set(1, { quotas: [quota('a', 79), quota('b', 80), quota('c', 120), null, { prefix: 1 }] });
     expect(await rig.view()).toMatchObject({
-      health: { level: 'healthy' },
+      health: { level: 'degraded' },
+      findings: [
+        { text: expect.stringMatching(/"b" is 80 % full/) },
+        { text: expect.stringMatching(/"c" is reached/) },
+      ],
       quotas: [
         { prefix: 'c', share: 1.2, isNearlyFull: true },
         { prefix: 'b', isNearlyFull: true },
         { prefix: 'a', isNearlyFull: false },
       ],
     });
+  });
+
+  test('that a viewer may not see leave no trace in its view, although viewers share the answers', async () => {
+    const rig = new Rig();
+    rig.fields.set(1, { quotas: [quota('mine/', 1), quota('theirs/', 90)] });
+    const [all, mine] = await Promise.all([rig.view(), rig.view(0, (prefix) => prefix === 'mine/')]);
+    expect(all).toMatchObject({
+      health: { level: 'degraded' },
+      findings: [{ text: expect.stringContaining('theirs/') }],
+    });
+    expect(mine).toMatchObject({ health: { level: 'healthy' }, findings: [], quotas: [{ prefix: 'mine/' }] });
+    expect(rig.asked).toEqual([2, 3]);
   });
 
   test('come from a node with the latest layout and complete figures', async () => {
@@ -129,20 +149,20 @@ describe('health', () => {
 
   test('a full disk and a learner are faults', async () => {
     const rig = new Rig(9);
-    rig.fields.set(6, { diskFull: true, diskStalled: true });
+    rig.fields.set(7, { diskFull: true, diskStalled: true });
     rig.groupFields.set(5, { learner: true });
-    expect((await rig.view()).health.sentence).toBe(
-      'n6 has a full disk and n5 is recovering lost data, but all 3 partitions are available.',
-    );
+    expect((await rig.view()).health.sentence).toBe('n5 and n7 have faults, but all 3 partitions are available.');
+    expect(await rig.findings()).toMatch(/n5 at db:5 is recovering lost data.*\nn7 at db:7 has a full disk/);
   });
 
   test('low disk space is a fault, and stops growing writes on a majority', async () => {
     const [one, two] = [new Rig(3), new Rig(3)];
     one.fields.set(2, { diskLow: true });
-    expect((await one.view()).health.sentence).toMatch(/^n2 is low on disk space, but/);
+    expect((await one.view()).health.sentence).toMatch(/^n2 has a fault, but/);
+    expect(await one.findings()).toContain('n2 is low on disk space');
     for (const node of [2, 3]) two.fields.set(node, { diskLow: true });
     expect((await two.view()).health.sentence).toBe(
-      'n2 and n3 are low on disk space, so the cluster refuses writes that add data; delete keys or free disk space.',
+      'n2 and n3 have faults, so the cluster refuses writes that add data.',
     );
   });
 
@@ -156,7 +176,8 @@ describe('health', () => {
     report(5000);
     const { level, sentence } = (await rig.view()).health;
     expect(level).toBe('degraded');
-    expect(sentence).toMatch(/available\. A transaction has locked keys .* for 5 s: it waits for its home, group 2\.$/);
+    expect(sentence).toBe('All 3 nodes are up and all 3 partitions are available, with 1 warning.');
+    expect(await rig.findings()).toMatch(/^a transaction has locked keys .* for 5 s: it waits for its home, group 2$/);
   });
 
   test('reports an election as "no leader", not as a lost quorum', async () => {
@@ -214,17 +235,19 @@ test('a slow disk degrades the health, which names its node', async () => {
   rig.fields.set(2, { slowDisk: { syncMs: 600, peerSyncMs: 2 } });
   expect((await rig.view()).health).toEqual({
     level: 'degraded',
-    sentence: expect.stringMatching(/^n2 has a slow disk, but/),
+    sentence: expect.stringMatching(/^n2 has a fault, but/),
   });
+  expect(await rig.findings()).toContain('n2 at db:2 has a slow disk');
 });
 
-test('a damaged file degrades the health, which names the node and the file', async () => {
+test('a damaged file degrades the health, and the findings name the node and the file', async () => {
   const rig = new Rig();
-  rig.fields.set(2, { scrub: { damage: [{ part: 'state', finding: '/data/state/table-1 is missing' }] } });
-  expect((await rig.view()).health).toEqual({
-    level: 'degraded',
-    sentence: expect.stringContaining('n2 has a damaged file: /data/state/table-1 is missing'),
-  });
+  const finding = '/data/state/table-1 is missing';
+  rig.fields.set(2, { scrub: { damage: [{ part: 'state', finding }] }, warnings: [`a file is damaged: ${finding}`] });
+  expect((await rig.view()).health.level).toBe('degraded');
+  expect(await rig.findings()).toMatch(
+    /^n2 at db:2 has a damaged file.*\nn2: a file is damaged: .*table-1 is missing$/,
+  );
 });
 
 test('events are merged, newest first, and outlive the node that reported them', async () => {
@@ -259,9 +282,9 @@ test('the view of a large cluster is small, and is collected less often', async 
   expect(rig.asked).toHaveLength(49);
 });
 
-test('after a recent rebuild, the health still names the node and the file', async () => {
+test('after a recent rebuild, a finding still names the node and the file', async () => {
   const rig = new Rig();
   const lastRebuild = { atMs: Date.now(), damage: [{ part: 'state', finding: 'table-1 is missing' }] };
   rig.fields.set(2, { scrub: { lastRebuild } });
-  expect((await rig.view()).health.sentence).toMatch(/n2 had a damaged file.*table-1/);
+  expect(await rig.findings()).toMatch(/n2 at db:2 had a damaged file.*table-1/);
 });

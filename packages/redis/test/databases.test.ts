@@ -7,7 +7,6 @@ import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { RespClient } from '@kvorum/test-support/redis/resp-client';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { KeyCounts } from '../src/services/key-counts.ts';
-import { MemberReports } from '../src/services/cluster/member-reports.ts';
 import { OwnCluster } from '../src/services/cluster/own-cluster.ts';
 import { Revisions } from '../src/services/cluster/revisions.ts';
 
@@ -43,7 +42,7 @@ it('isolates keys with the same name in different databases, and shows native cl
 it('counts the keys of each database for INFO, and recounts only after an interval', async () => {
   using redis = await gateway.open();
   const own = new OwnCluster({ layout: () => client.layout, connect: () => client });
-  const counts = new KeyCounts(own, new Revisions(own, new MemberReports(own)));
+  const counts = new KeyCounts(own, new Revisions(own));
   expect(counts.read()).toEqual([]);
   await last(redis, `rpush paged ${'x'.repeat(5000)}, select 10, mset a 1 b 1, copy a a db 11, copy a a db 15`);
   await expect

@@ -7,7 +7,6 @@ import { afterAll, afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { KeyCounts } from '../src/services/key-counts.ts';
-import { MemberReports } from '../src/services/cluster/member-reports.ts';
 import { OwnCluster } from '../src/services/cluster/own-cluster.ts';
 import { Revisions } from '../src/services/cluster/revisions.ts';
 
@@ -115,7 +114,7 @@ it('`expires` counts each key with a TTL once across pages, and `avg_ttl` falls 
 it('shares one count among callers, and reports no outdated counts while a count is slow', async () => {
   const { client } = cluster;
   const own = new OwnCluster({ layout: () => client.layout, connect: () => client });
-  const revisions = new Revisions(own, new MemberReports(own));
+  const revisions = new Revisions(own);
   const counts = new KeyCounts(own, revisions);
   let release = (): void => undefined;
   const slow = vi.spyOn(revisions, 'refresh').mockImplementation(() => new Promise((resolve) => (release = resolve)));
@@ -132,7 +131,7 @@ it('shares one count among callers, and reports no outdated counts while a count
 it('keeps the counts current after a late count, until no INFO has come for two hours', async () => {
   const { client } = cluster;
   const own = new OwnCluster({ layout: () => client.layout, connect: () => client });
-  const revisions = new Revisions(own, new MemberReports(own));
+  const revisions = new Revisions(own);
   const counts = new KeyCounts(own, revisions);
   const begun = vi.spyOn(revisions, 'refresh');
   const at = (minutes: number) => performance.now() + minutes * 60_000;
@@ -176,7 +175,7 @@ it('TTLs are counted only after the finalize, even if no key has changed since',
   const { client } = cluster;
   let layout = { ...client.layout!, clusterVersion: 5 };
   const own = new OwnCluster({ layout: () => layout, connect: () => client });
-  const counts = new KeyCounts(own, new Revisions(own, new MemberReports(own)));
+  const counts = new KeyCounts(own, new Revisions(own));
   const keysAndTtls = async () => {
     await counts.refresh(Number.MAX_VALUE, WAIT_MS_MAX);
     return [counts.read()[4], counts.ttlsOf(4, 0).count];
@@ -192,7 +191,7 @@ it("a first count trusts no revision of the node's own replicas, and is reported
   const client = await fresh.connect();
   await Promise.all([...'abcdefgh'].map((key) => client.put(key, 'value')));
   const own = new OwnCluster({ layout: () => client.layout, revisionOf: () => 0, connect: () => client });
-  const counts = new KeyCounts(own, new Revisions(own, new MemberReports(own)));
+  const counts = new KeyCounts(own, new Revisions(own));
   const parts = Object.getPrototypeOf(transactionPartsOf(client));
   vi.spyOn(parts, 'countWithTtlsIn').mockImplementationOnce(() => {
     throw new KvorumError('unavailable', 'the partition has no quorum');

@@ -1,7 +1,6 @@
 /** Adds one backup to a place: checks the stream, publishes it, reads it back, records the success, and prunes. */
-import { checkBackup, missingPagesText, TAKEN_DURING_RESTORE } from '@kvorum/client/internal';
+import { checkBackup, missingPagesText, surveyCluster, TAKEN_DURING_RESTORE } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
-import { viewCluster } from '../cluster/cluster-view.ts';
 import { viewRestore } from '../cluster/restore-view.ts';
 import type { CommandContext } from '../command.ts';
 import { layoutOf } from '../command.ts';
@@ -106,7 +105,7 @@ async function* checked(
 /** A backup of half the keys would become the latest one of its cluster. */
 async function refuseDuringRestore(context: CommandContext): Promise<void> {
   const { client, signal, timeoutMs } = context;
-  const { groups } = await viewCluster(client, await layoutOf(context), { signal, timeoutMs });
+  const { groups } = await surveyCluster(client, await layoutOf(context), { signal, timeoutMs });
   if (viewRestore(groups) !== undefined)
     throw new KvorumError(
       'conflict',

@@ -69,7 +69,6 @@ function showAge(ageMs: number): string {
 
 function notesOn({ node, state, groups, connections }: NodeClients): string[] {
   if (state === 'no-answer') return [`${node} does not answer`];
-  if (state === 'older-release') return [`${node} runs an older release, which keeps no list of its clients`];
   const unlisted = connections - groups.reduce((sum, group) => sum + group.connections, 0);
   return unlisted > 0 ? [`${node} has ${unlisted} more connections in smaller groups`] : [];
 }

@@ -2,16 +2,12 @@
  * An unfinished restore, as the groups report it.
  */
 import type { RestoreStatus } from '@kvorum/client';
-import type { GroupView } from './cluster-view.ts';
+import type { GroupView } from '@kvorum/client/internal';
 import { counted } from '../text/counted.ts';
 
 /** Sums up the groups; undefined if none has a marker. */
 export function viewRestore(groups: readonly GroupView[]): RestoreStatus | undefined {
-  const markers = groups.flatMap(({ reports }) => {
-    // A member that lags may still have the marker of a finished restore.
-    const [latest] = reports.toSorted((a, b) => b.status.appliedIndex - a.status.appliedIndex);
-    return latest?.status.restore ?? [];
-  });
+  const markers = groups.flatMap(({ latest }) => latest?.restore ?? []);
   const [first] = markers;
   if (first === undefined) return undefined;
   const restored = markers.reduce((sum, marker) => sum + marker.restored, 0);

@@ -46,8 +46,6 @@ function resultOf({ state, detail = '', readBytes = 0 }: NodeScrub): string {
     case 'damaged':
     case 'unfinished':
       return `${state}: ${detail}`;
-    case 'older-release':
-      return 'runs a release before 0.6; use "kvorum server inspect" on its machine';
     case 'no-answer':
       return 'does not answer';
   }

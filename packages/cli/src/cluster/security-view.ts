@@ -2,8 +2,8 @@
  * How far a cluster is secured, and the next step.
  */
 import type { SecurityStatus } from '@kvorum/client';
+import type { NodeView } from '@kvorum/client/internal';
 import { nodeName } from '@kvorum/common';
-import type { NodeView } from './cluster-view.ts';
 import type { Paint } from '../text/style.ts';
 
 export interface SecurityView {
@@ -11,18 +11,13 @@ export interface SecurityView {
    * `partial`: only some members have certificates. `unenforced`: all that answer do, and `enforce` is still to be run.
    */
   readonly state: 'open' | 'partial' | 'unenforced' | 'enforced';
-  /** Of each member that answers, by node name. */
+  /** The security status of each member that answers, by node name. */
   readonly nodes: Readonly<Record<string, SecurityStatus>>;
 }
 
-/** A node that reports nothing runs a release without security. */
-const OPEN: SecurityStatus = { mode: 'open', enforced: false, tokenTableVersion: 0 };
-/** Nodes confirm their token table several times a second. */
-const TABLE_AGE_MS_MAX = 10_000;
-
 export function viewSecurity(members: readonly Pick<NodeView, 'id' | 'status'>[]): SecurityView {
   const entries = members.flatMap(({ id, status }) =>
-    status ? [[nodeName(id), status.security ?? OPEN] as const] : [],
+    status?.security ? [[nodeName(id), status.security] as const] : [],
   );
   return { state: stateOf(entries.map(([, security]) => security)), nodes: Object.fromEntries(entries) };
 }
@@ -49,7 +44,5 @@ export function securityRows({ state, nodes }: SecurityView, paint: Paint): stri
     ),
     enforced: paint('green', 'TLS and tokens, enforced'),
   }[state];
-  const lagging = where(({ tokenTableAgeMs = 0 }) => tokenTableAgeMs > TABLE_AGE_MS_MAX);
-  const warning = `the token table is out of date on ${lagging}; revocations do not arrive there`;
-  return [['security', summary], ...(lagging === '' ? [] : [['tokens', paint('red', warning)]])];
+  return [['security', summary]];
 }

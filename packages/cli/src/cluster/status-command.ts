@@ -3,44 +3,32 @@
  * the quotas.
  */
 import type { ChangeProgress } from '@kvorum/client';
-import type { LeadersView } from '@kvorum/client/internal';
-import type { GroupId, Layout, NodeLayout } from '@kvorum/common';
+import type { ClusterView } from '@kvorum/client/internal';
+import { surveyCluster } from '@kvorum/client/internal';
+import type { GroupId, NodeLayout } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import type { Vitals } from '@kvorum/common/internal';
 import { fieldsOf, showSize } from '@kvorum/common/internal';
-import type { ClusterView } from './cluster-view.ts';
-import { viewCluster } from './cluster-view.ts';
 import { layoutOf } from '../command.ts';
 import type { Report } from '../output/report.ts';
 import type { Paint } from '../text/style.ts';
 import { titled } from '../text/table.ts';
-import { escapeControls } from '../text/terminal-text.ts';
 import { counted } from '../text/counted.ts';
 import { progressTable } from './change-text.ts';
-import { LOW_DISK } from './disk-warnings.ts';
 import { leadersText } from './leaders-text.ts';
 import { quotaLines } from './quota-commands.ts';
 import type { ClusterCommandContext } from './run-command.ts';
 import { securityRows, viewSecurity } from './security-view.ts';
-import { reportForming, reportStatus } from './status-report.ts';
+import { LOW_DISK, reportForming, reportStatus } from './status-report.ts';
 
 /** The fields that `cluster status --json` adds to those of `client status`. */
-interface Placement {
+interface Placement extends Pick<ClusterView, 'leaders' | 'spares' | 'removed'> {
   /** The size of the smallest group. */
   readonly replication: number;
-  readonly leaders: LeadersView;
   readonly members: readonly Member[];
-  readonly spares: readonly Outsider[];
-  /** The former members that still run and are no spares. */
-  readonly removed: readonly Outsider[];
   readonly change: ChangeProgress;
   /** The groups that `recover` has restarted. */
   readonly recovered: readonly GroupId[];
-}
-
-interface Outsider {
-  readonly address: string;
-  readonly zone?: string | undefined;
 }
 
 interface Member extends Pick<NodeLayout, 'id' | 'zone' | 'leaving'> {
@@ -50,7 +38,7 @@ interface Member extends Pick<NodeLayout, 'id' | 'zone' | 'leaving'> {
   readonly trouble: string | undefined;
   readonly replicas: number;
   readonly leaders: number;
-  /** The node's memory use and budget. Absent if the node is down, or of a release before 0.4. */
+  /** The node's memory use and budget. Absent if the node is down. */
   readonly memory: { readonly residentBytes: number; readonly budgetBytes: number } | undefined;
 }
 
@@ -60,19 +48,15 @@ export async function runStatus(context: ClusterCommandContext): Promise<Report>
   const { client, output, signal } = context;
   const forming = await reportForming(context);
   if (forming !== undefined) return forming;
-  const first = await viewCluster(client, await layoutOf(context), context);
+  const first = await surveyCluster(client, await layoutOf(context), context);
   // The first node to answer may have had an old layout.
   const change = await client.cluster.progress({ signal });
   const layout = await client.ready({ signal });
-  const view = layout.epoch === first.epoch ? first : await viewCluster(client, layout, context);
-  const placement = placementOf(layout, view, change);
+  const view = layout.epoch === first.layout.epoch ? first : await surveyCluster(client, layout, context);
+  const placement = placementOf(view, change);
   const security = viewSecurity(view.nodes);
   const paint = output.paintData;
-  const warnings = [...view.faults.map(({ text }) => escapeControls(text)), ...view.warnings];
-  const summary = reportStatus({ ...view, warnings }, paint, [
-    ...securityRows(security, paint),
-    ...placementRows(placement, paint),
-  ]);
+  const summary = reportStatus(view, paint, [...securityRows(security, paint), ...placementRows(placement, paint)]);
   const lines = [
     ...summary.lines,
     '',
@@ -83,7 +67,8 @@ export async function runStatus(context: ClusterCommandContext): Promise<Report>
   return { json: { ...summary.json, ...placement, security, quotas: view.quotas, faults: view.faults }, lines };
 }
 
-function placementOf(layout: Layout, { nodes, faults, leaders }: ClusterView, change: ChangeProgress): Placement {
+function placementOf(view: ClusterView, change: ChangeProgress): Placement {
+  const { layout, nodes, faults, leaders, spares, removed } = view;
   const members = nodes.map(({ id, address, status, trouble, holds, leads }): Member => {
     const { zone, leaving } = layout.nodes.find((node) => node.id === id) ?? {};
     const { residentBytes, memoryBudgetBytes: budgetBytes } = fieldsOf<Vitals>(status?.raw['vitals']);
@@ -107,17 +92,12 @@ function placementOf(layout: Layout, { nodes, faults, leaders }: ClusterView, ch
       memory: hasMemory ? { residentBytes, budgetBytes } : undefined,
     };
   });
-  const outsiders = (kind: 'spares' | 'removed'): Outsider[] => {
-    const found = new Map(nodes.flatMap(({ status }) => status?.[kind] ?? []).map((node) => [node.address, node]));
-    for (const { address, up } of members) if (up) found.delete(address);
-    return [...found.values()];
-  };
   return {
     replication: Math.min(...layout.groups.map((group) => group.members.length)),
     leaders,
     members,
-    spares: outsiders('spares'),
-    removed: outsiders('removed'),
+    spares,
+    removed,
     change,
     recovered: layout.groups.flatMap(({ id, recovery }) => (recovery === undefined ? [] : id)),
   };

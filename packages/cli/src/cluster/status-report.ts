@@ -2,11 +2,11 @@
  * The summary of a cluster's health, which `kvorum client status` and `kvorum cluster status` share.
  */
 import type { NodeStatus } from '@kvorum/client';
-import type { TransactionView } from '@kvorum/client/internal';
+import type { ClusterView, Finding, TransactionView } from '@kvorum/client/internal';
+import { viewStartup } from '@kvorum/client/internal';
 import type { KvorumError } from '@kvorum/common';
 import { formatAddress, METADATA_GROUP } from '@kvorum/common';
-import type { ClusterView } from './cluster-view.ts';
-import { countLed, groupTroubles } from './cluster-view.ts';
+import { countLed, groupTroubles } from './group-troubles.ts';
 import type { Caller } from '../command.ts';
 import type { Report } from '../output/report.ts';
 import { backupRows, revertRows } from './recovery-rows.ts';
@@ -14,8 +14,12 @@ import { restoreRows, viewRestore } from './restore-view.ts';
 import type { Paint } from '../text/style.ts';
 import { alignColumns } from '../text/table.ts';
 import { escapeControls } from '../text/terminal-text.ts';
-import { versionRows } from './version-view.ts';
+import { versionRows, viewVersions } from './version-view.ts';
 import { counted } from '../text/counted.ts';
+
+export const LOW_DISK = 'low on disk space';
+
+const COLOURS = { healthy: 'green', degraded: 'yellow', forming: 'yellow', unavailable: 'red' } as const;
 
 /** How long a report of a forming cluster waits for the other servers. */
 const MEMBER_WAIT_MS = 1000;
@@ -57,32 +61,26 @@ async function hasMember({ client, signal, timeoutMs }: Caller): Promise<boolean
   return answers.some((answer) => answer.status === 'fulfilled' && answer.value.state === 'member');
 }
 
-function formingReport(address: string, { state, present = 1, wanted = 0, joinProblem }: NodeStatus): Report {
-  // Only the server that forms the cluster knows its size.
-  const fact =
-    wanted === 0
-      ? `the cluster is being formed, or ${address} has not joined it yet`
-      : `the cluster is being formed: ${present} of ${wanted} nodes have joined at ${address}`;
-  const remedy =
-    wanted === 0
-      ? 'Start the servers that its --seeds or -s name, and ask one of them for the status'
-      : 'Start the other servers, with this address in their --seeds or -s';
-  const cause = joinProblem === undefined ? '' : `: ${escapeControls(joinProblem)}`;
-  const text = `no group has a leader yet${cause}. ${remedy}. If this server had data, start it on its own data directory instead`;
+function formingReport(address: string, status: NodeStatus): Report {
+  const { state, present = 1, wanted = 0 } = status;
+  const { health, findings } = viewStartup(status);
+  const texts = findings.map(textOf);
+  const outages = texts.map((text) => ({ cause: 'forming', groups: [], text }));
   return {
-    json: {
-      command: 'status',
-      state,
-      address,
-      nodes: { present, wanted },
-      outages: [{ cause: 'forming', groups: [], text }],
-    },
-    lines: [fact, text],
+    json: { command: 'status', state, address, health, nodes: { present, wanted }, outages },
+    lines: [`${address}: ${escapeControls(health.sentence)}`, ...texts],
   };
 }
 
+function textOf({ text }: Finding): string {
+  return escapeControls(text);
+}
+
 export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly string[][] = []) {
-  const { clusterId, epoch, versions, nodes, groups, outages, transactions, backup, revert, warnings } = view;
+  const { layout, health, findings, nodes, groups, outages, transactions, backup, revert } = view;
+  const { clusterId, epoch } = layout;
+  const warnings = findings.filter(({ kind }) => kind !== 'outage').map(textOf);
+  const versions = viewVersions(view);
   const up = nodes.filter((node) => node.status !== undefined).length;
   const led = countLed(groups);
   const restore = viewRestore(groups);
@@ -91,6 +89,7 @@ export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly
   const judge = (good: boolean, text: string): string => paint(good ? 'green' : 'red', text);
   const facts = alignColumns([
     ['cluster', clusterId],
+    ['health', paint(COLOURS[health.level], `${health.level}. ${health.sentence}`)],
     ['epoch', String(epoch)],
     ['protocol', groups.find(({ id }) => id !== METADATA_GROUP)?.protocol ?? ''],
     ['nodes', judge(up === nodes.length, `${up} of ${nodes.length} up`)],
@@ -108,6 +107,7 @@ export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly
     state: 'formed',
     clusterId,
     epoch,
+    health,
     nodes: { up, total: nodes.length },
     groups: { withLeader: led, total: groups.length },
     troubles,

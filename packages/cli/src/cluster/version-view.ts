@@ -1,9 +1,8 @@
 /**
  * The versions in a cluster, and the next step of an upgrade.
  */
-import type { Layout } from '@kvorum/common';
+import type { ClusterView } from '@kvorum/client/internal';
 import { clusterVersionOf, nodeName } from '@kvorum/common';
-import type { NodeStatus } from '@kvorum/client';
 
 export interface VersionView {
   readonly clusterVersion: number;
@@ -13,22 +12,15 @@ export interface VersionView {
   readonly upgrade: 'none' | 'in-progress' | 'ready';
 }
 
-/** A node that reports no versions runs this release. */
-const UNVERSIONED = { release: '0.1.0', clusterVersion: 1 };
-
-/** `statuses` are those of the members that answer. */
-export function viewVersions(layout: Layout, statuses: readonly NodeStatus[]): VersionView {
+export function viewVersions({ layout, nodes }: ClusterView): VersionView {
+  const statuses = nodes.flatMap(({ status }) => status ?? []);
   // The client's cached layout may be older than the nodes'.
   const clusterVersion = Math.max(
     clusterVersionOf(layout),
     ...statuses.flatMap((status) => status.clusterVersion ?? []),
   );
-  const releases = Object.fromEntries(
-    statuses.map(({ node, release }) => [nodeName(node), release ?? UNVERSIONED.release]),
-  );
-  const upgraded = statuses.filter(
-    ({ clusterVersionMax = UNVERSIONED.clusterVersion }) => clusterVersionMax > clusterVersion,
-  );
+  const releases = Object.fromEntries(statuses.map(({ node, release }) => [nodeName(node), release ?? 'unknown']));
+  const upgraded = statuses.filter(({ clusterVersionMax = 0 }) => clusterVersionMax > clusterVersion);
   if (upgraded.length === 0) return { clusterVersion, releases, upgrade: 'none' };
   return { clusterVersion, releases, upgrade: upgraded.length === layout.nodes.length ? 'ready' : 'in-progress' };
 }

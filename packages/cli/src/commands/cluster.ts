@@ -3,12 +3,11 @@
  */
 import type { GroupStatus } from '@kvorum/client';
 import { keyBytes } from '@kvorum/client';
+import type { ClusterView, GroupView, NodeView } from '@kvorum/client/internal';
+import { surveyCluster } from '@kvorum/client/internal';
 import { groupOfKey, keyHash, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { nodeNames } from '@kvorum/common/internal';
-import type { ClusterView, GroupView, NodeView } from '../cluster/cluster-view.ts';
-import { viewCluster } from '../cluster/cluster-view.ts';
-import { LOW_DISK } from '../cluster/disk-warnings.ts';
-import { reportForming, reportStatus } from '../cluster/status-report.ts';
+import { LOW_DISK, reportForming, reportStatus } from '../cluster/status-report.ts';
 import { keyArgument, sections } from '../arguments/command-spec.ts';
 import type { CommandContext } from '../command.ts';
 import { defineCommand, layoutOf } from '../command.ts';
@@ -32,7 +31,7 @@ const where = defineCommand({
     const layout = await layoutOf(context);
     const group = groupOfKey(layout, stored);
     const hash = hexHash(keyHash(layout, stored));
-    const { nodes, groups } = await viewCluster(context.client, layout, context);
+    const { nodes, groups } = await surveyCluster(context.client, layout, context);
     const { members: ids = [], leader = 0 } = groups.find(({ id }) => id === group) ?? {};
     const members = ids.map((id) => ({ id, address: nodes.find((node) => node.id === id)?.address ?? '' }));
     return {
@@ -142,7 +141,7 @@ function identifier(word: Word, form: RegExp, what: string): number {
 }
 
 async function view(context: CommandContext): Promise<ClusterView> {
-  return viewCluster(context.client, await layoutOf(context), context);
+  return surveyCluster(context.client, await layoutOf(context), context);
 }
 
 function nodesTable(nodes: readonly NodeView[], paint: Paint): string[] {

@@ -4,7 +4,8 @@
  */
 import { formatAddress } from '@kvorum/common';
 import type { Client } from '@kvorum/client';
-import { groupTroubles, viewCluster } from '../cluster/cluster-view.ts';
+import { surveyCluster } from '@kvorum/client/internal';
+import { groupTroubles } from '../cluster/group-troubles.ts';
 
 export interface Health {
   /** The node this session talks to; undefined while none answers. */
@@ -76,7 +77,7 @@ export class HealthWatch {
         await this.#client.ready(options);
         return;
       }
-      const { groups } = await viewCluster(this.#client, layout, options);
+      const { groups } = await surveyCluster(this.#client, layout, options);
       if (!this.#stopped.signal.aborted)
         this.#update({ address: this.#connectedAddress(), troubles: groupTroubles(groups) });
     } catch {

@@ -25,7 +25,7 @@ export interface ScrubRequest {
 }
 
 interface Outcome {
-  readonly state: 'clean' | 'damaged' | 'started' | 'unfinished' | 'older-release' | 'no-answer';
+  readonly state: 'clean' | 'damaged' | 'started' | 'unfinished' | 'no-answer';
   /** The damage and its remedy, or the reason why the pass did not finish. */
   readonly detail?: string;
   readonly damage?: readonly Damage[];
@@ -63,10 +63,7 @@ async function scrubNode(
 ): Promise<Outcome> {
   const reply = await ask(context, address, { type: 'scrub' }, context.timeoutMs);
   if (reply instanceof KvorumError) return { state: 'no-answer' };
-  if (reply.type === 'refused') {
-    if (reply.code === 'unsupported-version') return { state: 'older-release' };
-    throw new KvorumError(reply.code, `${nodeName(id)}: ${reply.message}`);
-  }
+  if (reply.type === 'refused') throw new KvorumError(reply.code, `${nodeName(id)}: ${reply.message}`);
   const first = reply.type === 'status' ? parseNodeStatus(reply.json) : undefined;
   if (first === undefined) return { state: 'no-answer' };
   if (!request.wait) return { state: 'started' };

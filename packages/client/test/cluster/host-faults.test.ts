@@ -19,7 +19,7 @@ function faultsOf(report: object, directions: string[]) {
     const status = parseNodeStatus(JSON.stringify({ node: id, nodes }));
     return { id, address: `${hostOf(id)}:700${id}`, status, trouble: undefined };
   });
-  return nodeFaults(answers).map(({ node, cause }) => `${node} ${cause}`);
+  return nodeFaults(answers, 0).map(({ node, cause }) => `${node} ${cause}`);
 }
 
 it.each<[string, string[], object, string[]]>([

@@ -17,6 +17,7 @@ function faultsOf(own: object | undefined, reports: Record<string, object>) {
       const status = fields && parseNodeStatus(JSON.stringify({ node: id, nodes, ...fields }));
       return { id, address: `host${id}:7000`, status, trouble: undefined };
     }),
+    Date.now(),
   );
 }
 

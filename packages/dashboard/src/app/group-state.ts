@@ -5,7 +5,7 @@ export function isServing({ state }: GroupView): boolean {
   return state === 'ok' || state === 'leader does not answer';
 }
 
-export function isUnderReplicated({ members, inSync = members.length }: GroupView): boolean {
+export function isUnderReplicated({ members, inSync }: GroupView): boolean {
   return inSync < members.length;
 }
 

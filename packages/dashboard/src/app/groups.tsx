@@ -58,7 +58,7 @@ function GroupTable({ groups, down }: Props): JSX.Element {
           <tbody>
             {troubledFirst
               .slice((page - 1) * PAGE_GROUPS, page * PAGE_GROUPS)
-              .map(({ id, state, leader, members, inSync = members.length, ballot }) => (
+              .map(({ id, state, leader, members, inSync, ballot }) => (
                 <tr key={id}>
                   <th scope="row">
                     {id} {id === 0 && <span class="muted">metadata</span>}

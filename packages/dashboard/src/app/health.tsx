@@ -1,4 +1,4 @@
-/** The cluster's health in one sentence, or the fact that the serving node no longer tells. */
+/** The cluster's health in one sentence and its findings, or the fact that the serving node no longer tells. */
 import type { JSX } from 'preact';
 import type { ClusterView, GroupView } from '../view/cluster-view.ts';
 import { Badge, ToneIcon } from './badge.tsx';
@@ -68,6 +68,16 @@ export function Health({ view, failure }: Props): JSX.Element {
             </div>
           )}
         </dl>
+      )}
+      {view && failure === undefined && view.findings.length > 0 && (
+        <ul class="findings" aria-label="Findings">
+          {view.findings.map(({ kind, text }) => (
+            <li key={text}>
+              <Badge tone={kind === 'outage' ? 'bad' : 'warn'}>{kind}</Badge>
+              <span>{text}</span>
+            </li>
+          ))}
+        </ul>
       )}
     </section>
   );

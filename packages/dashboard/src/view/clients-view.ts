@@ -9,6 +9,6 @@ export interface ClientRow extends ClientGroup {
 /** @internal */
 export interface ClientsView {
   readonly clients: readonly ClientRow[];
-  /** The nodes that do not answer, or run a release before 0.4. */
+  /** The nodes that do not answer. */
   readonly unlisted: readonly string[];
 }

@@ -21,6 +21,8 @@ export interface ClusterView {
   readonly epoch: number;
   readonly clusterVersion: number;
   readonly health: Health;
+  /** Each problem with its remedy, worst first. The texts quote the nodes, and are not escaped. @internal */
+  readonly findings: readonly { readonly kind: 'outage' | 'fault' | 'warning'; readonly text: string }[];
   readonly nodes: readonly NodeView[];
   /** Group 0 holds the metadata. Groups 1 to N are the partitions: equal arcs of the hash ring, in order. */
   readonly groups: readonly GroupView[];
@@ -34,7 +36,7 @@ export interface ClusterView {
     readonly preferred?: number | undefined;
     readonly node?: number | undefined;
   };
-  /** The quotas, fullest first. They do not affect `health`. @internal */
+  /** The quotas, fullest first. @internal */
   readonly quotas?: readonly QuotaView[];
   /** The age of the last complete backup, null if none is recorded. Absent if it is unknown. @internal */
   readonly backup?: { readonly ageMs: number | null; readonly overdue: boolean } | undefined;
@@ -90,7 +92,7 @@ export interface NodeReport {
   readonly diskState: 'ok' | 'low' | 'stalled' | 'full';
   /** True if the disk is so much slower than most others that the node gives up leadership. */
   readonly diskSlow?: boolean;
-  /** Absent on releases before 0.2.0. */
+  /** Absent if the node's figures are malformed. */
   readonly vitals?: Vitals | undefined;
 }
 
@@ -102,8 +104,8 @@ export function latencyBoundMs(bucket: number): number {
 export interface GroupView {
   readonly id: number;
   readonly members: readonly number[];
-  /** The number of members that answer and have a current copy. Absent from the view of a release before 0.3.0. */
-  readonly inSync?: number | undefined;
+  /** The number of members that answer and have a current copy. */
+  readonly inSync: number;
   /** 0 if it has none. With a leaderless protocol that is normal, so check `state`. */
   readonly leader: number;
   readonly state: 'ok' | 'no leader' | 'no majority' | 'leader does not answer' | 'does not serve';

@@ -13,6 +13,7 @@ function viewAt(takenAtMs: number, ...nodes: (Partial<Vitals> | undefined)[]): C
     epoch: 1,
     clusterVersion: 2,
     health: { level: 'healthy', sentence: '' },
+    findings: [],
     nodes: nodes.map((counts, index) => ({
       id: index + 1,
       address: '',

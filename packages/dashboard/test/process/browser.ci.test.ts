@@ -506,11 +506,12 @@ describePage('the dashboard', () => {
     await page.evaluate('window.fetch = direct');
   });
 
-  it('warns of a quota that is nearly full, and stays healthy', async () => {
+  it('warns of a quota that is nearly full', async () => {
     await signIn(cluster.security.adminToken);
     await client.cluster.setQuota('u/<i>', { bytes: 375, keys: 10 });
     await shows('.quotas li', 'u/<i>Nearly full300 B of 375 B · 1 of 10 keys · 80 %');
-    await shows('.health.good', '1 quota full or nearly full');
+    await shows('.health.warn', '1 quota full or nearly full');
+    await shows('.findings', 'the quota of "u/<i>" is 80 % full; delete keys');
     await activate('.health a');
     await shows('.quotas:target', 'Nearly full');
   });
@@ -534,7 +535,7 @@ describePage('the dashboard', () => {
     await shows('.health', 'Last backupnone');
     await recordBackup(client, { ageMs: 3 * 3_600_000, everyMs: 1 });
     await shows('.health dl .warn', 'Last backup3 h ago');
-    await shows(HEALTH, 'A backup is due every 1ms');
+    await shows('.findings', 'a backup is due every 1ms');
     await shows('.health', /Revert window\d+ (s|min)/);
     await recordBackup(client, { everyMs: 0 });
   });
@@ -551,6 +552,7 @@ describePage('the dashboard', () => {
     await page.reload();
     await shows('.health.bad', '1 of 3');
     await shows(HEALTH, /quorum|majority/);
+    await shows('.findings', /To lose nothing, start or reconnect n\d, n\d/);
     await shows('.health dl', /Partitions serving0 of 3.*Metadata groupnot serving/);
     await press('Show table');
     // On a busy machine, the survivor may have handed over all of its groups before the kills.

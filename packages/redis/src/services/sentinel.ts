@@ -6,10 +6,9 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Address } from '@kvorum/common';
-import { formatAddress, isSameAddress, nodeName } from '@kvorum/common';
+import { formatAddress, isSameAddress, nodeName, parseAddress } from '@kvorum/common';
 import { Glob } from '../data/glob.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
-import type { MemberReports } from './cluster/member-reports.ts';
 import type { Subscriber } from './pubsub/message-hub.ts';
 import type { KnownPort, OwnCluster } from './cluster/own-cluster.ts';
 import type { SubscriptionKind } from './pubsub/sentinel-channels.ts';
@@ -27,7 +26,6 @@ const CONFIRMATION_CHECK_MS = 20;
 export class Sentinel {
   readonly name: string;
   readonly #cluster: OwnCluster;
-  readonly #reports: MemberReports;
   readonly #subscriptions = sentinelSubscriptions.map((each) => ({ ...each, subscribers: new Set<Subscriber>() }));
   #announced: Address | undefined;
   /** Whether the announced primary has since been announced as down. */
@@ -35,10 +33,9 @@ export class Sentinel {
   #knownPorts: readonly KnownPort[] = [];
   #knownReplicas: readonly Replica[] = [];
 
-  constructor(name: string, cluster: OwnCluster, reports: MemberReports) {
+  constructor(name: string, cluster: OwnCluster) {
     this.name = name;
     this.#cluster = cluster;
-    this.#reports = reports;
   }
 
   get others(): readonly KnownPort[] {
@@ -62,9 +59,10 @@ export class Sentinel {
     const { directory, layout } = this.#cluster;
     if (directory?.isMember !== false) return directory?.primary;
     const answers = (layout?.nodes ?? []).map(async (member) => {
-      const { redisPrimary } = await this.#reports.of(member, REPORT_AGE_MS_MAX);
-      if (redisPrimary === undefined) throw new Error('the member names no primary');
-      return { address: redisPrimary, isUp: true };
+      const { redisPrimary } = await this.#cluster.statusOf(member, REPORT_AGE_MS_MAX);
+      const address = typeof redisPrimary === 'string' ? parseAddress(redisPrimary) : undefined;
+      if (address === undefined) throw new Error('the member names no primary');
+      return { address, isUp: true };
     });
     return Promise.any(answers).catch(() => undefined);
   }

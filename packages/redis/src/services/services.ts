@@ -6,7 +6,6 @@ import { Cursors } from './cursors.ts';
 import { ExpiryEvents } from './pubsub/expiry-events.ts';
 import { KeptPrefixes } from './kept-prefixes.ts';
 import { KeyCounts } from './key-counts.ts';
-import { MemberReports } from './cluster/member-reports.ts';
 import { MessageHub } from './pubsub/message-hub.ts';
 import { OrphanedJobs } from './orphaned-jobs.ts';
 import type { GatewayNode } from './cluster/own-cluster.ts';
@@ -53,18 +52,17 @@ export class Services {
     this.cluster = new OwnCluster(node);
     this.cursors = new Cursors(this.cluster, cursorBytes);
     this.keptPrefixes = new KeptPrefixes(this.cluster);
-    const reports = new MemberReports(this.cluster);
-    const revisions = new Revisions(this.cluster, reports);
+    const revisions = new Revisions(this.cluster);
     this.keyCounts = new KeyCounts(this.cluster, revisions);
     this.orphans = new OrphanedJobs(this.cluster);
     this.scripts = new Scripts(this.cluster, redisCacheBytes - cursorBytes);
     this.subscribers = new SubscriberCounts(this.cluster);
-    this.sentinel = new Sentinel(sentinelName, this.cluster, reports);
+    this.sentinel = new Sentinel(sentinelName, this.cluster);
     this.hub = new MessageHub(this.cluster, this.subscribers, timings.redisWaitMs, sentinelName, onError);
     this.expiries = new ExpiryEvents(this.cluster, this.hub, timings.redisWaitMs, onError);
     this.blocked = new BlockedClients(this.cluster, timings.redisWaitMs);
     this.#onError = onError;
-    const choice = new CollectorChoice(this.cluster, reports);
+    const choice = new CollectorChoice(this.cluster);
     const dependencies = { cluster: this.cluster, revisions, choice, onError };
     const sources = [
       new UnlinkedPages(this.cluster, revisions),

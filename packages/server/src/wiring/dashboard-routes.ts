@@ -6,7 +6,7 @@ import type { ObservingNode } from '@kvorum/dashboard';
 import { busiestClients, ClusterObserver, dashboardPage } from '@kvorum/dashboard';
 import type { Route } from '@kvorum/http';
 import { route } from '@kvorum/http';
-import { withVisibleQuotas } from '../core/node/access/visible-quotas.ts';
+import { seesQuota } from '../core/node/access/visible-quotas.ts';
 
 export interface Viewer {
   readonly isReadOnly: boolean;
@@ -43,12 +43,11 @@ export function dashboardRoutes(node: ObservingNode, viewerOf: (request: Incomin
       responses: { 200: { description: 'A `ClusterView`.', contentType: 'application/json' } },
       handle: async ({ client, request }) => {
         const { isReadOnly, prefixes } = viewerOf(request);
-        const view = await observer.view(node, client);
         return {
           status: 200,
-          // The read-only flag goes in a header, because viewers share the body.
+          // The read-only flag goes in a header, because viewers share bodies.
           headers: { 'content-type': 'application/json', 'kvorum-read-only': String(isReadOnly) },
-          body: prefixes.length === 0 ? view : JSON.stringify(withVisibleQuotas(prefixes, JSON.parse(view) as object)),
+          body: await observer.view(node, client, (prefix) => seesQuota(prefixes, prefix)),
         };
       },
     }),

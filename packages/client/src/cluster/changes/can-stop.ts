@@ -6,7 +6,7 @@
  * survey holds answers that may be as old as a timeout.
  */
 import type { NodeId } from '@kvorum/common';
-import { formatAddress, isSameAddress, KvorumError, nodeName, parseAddress } from '@kvorum/common';
+import { formatAddress, isSameAddress, nodeName, parseAddress } from '@kvorum/common';
 import { canonicalHost, Topology } from '@kvorum/common/internal';
 import { delay } from '../../adapters/system-clock.ts';
 import { badRequest } from '../../calls/options/arguments.ts';
@@ -14,14 +14,14 @@ import { parseSeed } from '../../calls/options/seeds.ts';
 import type { StopBlocker, StopVerdict } from '../cluster.ts';
 import { stopBlockers } from './stop-blockers.ts';
 import type { ClusterContext, Survey } from '../status/survey.ts';
-import { ask, statusAt, survey } from '../status/survey.ts';
+import { fetchLayout, statusAt, survey } from '../status/survey.ts';
 
 /** Followers get about a second to apply what was decided when the check began. */
 const POLLS_MAX = 10;
 const POLL_MS = 100;
 
 export async function canStop(context: ClusterContext, node: NodeId | string): Promise<StopVerdict> {
-  let latest = await survey(context, context.timeoutMs);
+  let latest: Survey = await survey(context, context.timeoutMs);
   const nodes = await resolveNodes(context, latest, String(node));
   let earlier: Survey | undefined;
   let blockers: readonly StopBlocker[] = [
@@ -50,10 +50,7 @@ async function askAgain(context: ClusterContext, { layout, statuses }: Survey): 
     }),
   );
   const [newest] = answers.flat().sort((a, b) => b.status.epoch - a.status.epoch);
-  if (newest !== undefined && newest.status.epoch > layout.epoch) {
-    const reply = await ask(context, newest.address, { type: 'layout' }, timeoutMs);
-    if (!(reply instanceof KvorumError)) core.adoptLayout(newest.address, reply);
-  }
+  if (newest !== undefined && newest.status.epoch > layout.epoch) await fetchLayout(context, newest.address, timeoutMs);
   return {
     layout: core.layout ?? layout,
     statuses: new Map(answers.flat().map(({ status }) => [status.node, status])),

@@ -1,12 +1,12 @@
 /**
- * Derives the state of each group from the statuses of the nodes, for the command line and the dashboard. Stateless.
+ * Derives the state of each group from the statuses of the nodes. Stateless.
  */
 import type { GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { hasLeader, METADATA_GROUP } from '@kvorum/common';
 import { rangeOf } from '@kvorum/common/internal';
 import type { GroupStatus, NodeStatus } from './node-status.ts';
-import type { NodeAnswer } from './survey.ts';
-import { statusesOf } from './survey.ts';
+import type { NodeAnswer } from './node-answer.ts';
+import { statusesOf } from './node-answer.ts';
 
 /** @internal */
 export type GroupState = 'ok' | 'no leader' | 'no majority' | 'leader does not answer' | 'does not serve';
@@ -29,6 +29,8 @@ export interface GroupView {
   readonly appliedIndex: number;
   /** The status of each replica that answered. */
   readonly reports: readonly { readonly node: NodeId; readonly status: GroupStatus }[];
+  /** The status of the replica that has applied the most. One that lags may show what has already ended. */
+  readonly latest: GroupStatus | undefined;
 }
 
 /** @internal */
@@ -63,6 +65,7 @@ function viewGroup(
     decidedIndex: most((status) => status.decidedIndex),
     appliedIndex: most((status) => status.appliedIndex),
     reports,
+    latest: reports.map(({ status }) => status).sort((a, b) => b.appliedIndex - a.appliedIndex)[0],
   };
 }
 

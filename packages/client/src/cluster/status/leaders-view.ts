@@ -1,8 +1,9 @@
-/** The setting of the leaders, and its present effect, for the status and the dashboard. Pure. */
+/** The setting of the leaders, and its present effect. Pure. */
 import type { Layout, NodeId } from '@kvorum/common';
-import { METADATA_GROUP } from '@kvorum/common';
+import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { leaderRanking } from '@kvorum/common/internal';
 import type { GroupView } from './group-views.ts';
+import type { NodeAnswer } from './node-answer.ts';
 
 /** @internal */
 export interface LeadersView {
@@ -21,4 +22,15 @@ export function viewLeaders(layout: Layout, groups: readonly GroupView[]): Leade
     return hosted.length > 0 && hosted.every(({ leader, state }) => leader === node && state === 'ok');
   };
   return { mode: 'single', preferred: layout.singleLeader.preferred, node: leaderRanking(layout).find(leadsAll) };
+}
+
+/** Warns if Redis clients cannot connect to the node that is meant to lead. A stand-in is no reason for a warning. */
+export function leaderWarnings({ preferred, node }: LeadersView, answers: readonly NodeAnswer[]): string[] {
+  if (node === undefined || (preferred ?? node) !== node) return [];
+  const withPort = answers.filter(({ status }) => status?.raw['redisPort'] !== undefined).map(({ id }) => id);
+  if (withPort[0] === undefined || withPort.includes(node)) return [];
+  return [
+    `${nodeName(node)} is the single leader but has no Redis port, so every Redis command takes a detour; ` +
+      `start it with --redis-port, or run "kvorum cluster set leaders single ${nodeName(withPort[0])}"`,
+  ];
 }

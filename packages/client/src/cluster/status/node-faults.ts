@@ -8,7 +8,7 @@ import type { NodeId } from '@kvorum/common';
 import { nodeName, parseAddress } from '@kvorum/common';
 import type { NodeStatus, PeerStatus, Unchecked } from '@kvorum/common/internal';
 import { canonicalHost, describeRebuild, fieldsOf, scrubStatusOf } from '@kvorum/common/internal';
-import type { NodeAnswer } from './survey.ts';
+import type { NodeAnswer } from './node-answer.ts';
 
 /** @internal */
 export interface NodeFault {
@@ -20,7 +20,7 @@ export interface NodeFault {
 }
 
 /** Describes the fault of a node, or returns false if it does not have that fault. */
-type Diagnosis = (node: NodeAnswer, peers: PeerReports) => string | false;
+type Diagnosis = (node: NodeAnswer, peers: PeerReports, wallMs: number) => string | false;
 
 const CAUSES = {
   down: ({ id, status }, peers) =>
@@ -59,18 +59,22 @@ const CAUSES = {
     const ends = peers.mutual(id, (peer) => peer.impairment === 'erratic').filter((other) => !peers.isLossy(other));
     return ends.length > 0 && `has a slow or lossy link to ${ends.map(nodeName).join(', ')}; check it for packet loss`;
   },
-  'recent-damage': ({ status }) => describeRebuild(scrubStatusOf(status?.raw['scrub']), Date.now()) ?? false,
+  'recent-damage': ({ status }, _peers, wallMs) =>
+    describeRebuild(scrubStatusOf(status?.raw['scrub']), wallMs) ?? false,
+  recovering: ({ status }) =>
+    status?.groups.some(({ learner }) => learner === true) === true &&
+    'is recovering lost data, and does not vote until it has caught up; keep the other members running',
   unreachable: ({ status }) =>
     status === undefined && 'does not answer here, although other nodes reach it; check the network to it',
 } satisfies Record<string, Diagnosis>;
 
 /** @internal */
-export function nodeFaults(answers: readonly NodeAnswer[]): NodeFault[] {
+export function nodeFaults(answers: readonly NodeAnswer[], wallMs: number): NodeFault[] {
   const peers = new PeerReports(answers);
   return answers.flatMap((answer) => {
     const { id: node, address } = answer;
     for (const cause of Object.keys(CAUSES) as NodeFault['cause'][]) {
-      const fault = CAUSES[cause](answer, peers);
+      const fault = CAUSES[cause](answer, peers, wallMs);
       if (fault !== false) return { node, address, cause, text: `${nodeName(node)} at ${address} ${fault}` };
     }
     return [];

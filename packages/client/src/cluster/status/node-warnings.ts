@@ -3,13 +3,15 @@
  */
 import { nodeName } from '@kvorum/common';
 import type { NodeStatus, PeerStatus } from '@kvorum/common/internal';
-import { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset, fieldsOf } from '@kvorum/common/internal';
-import type { NodeAnswer } from './survey.ts';
+import { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset, fieldsOf, nodeNames } from '@kvorum/common/internal';
+import type { NodeAnswer } from './node-answer.ts';
 
 type Answers = readonly Pick<NodeAnswer, 'id' | 'status'>[];
 
 /** The most clocks that a warning describes. More are only counted. */
 const CLOCKS_NAMED_MAX = 3;
+/** Nodes confirm their token table several times a second. */
+const TOKEN_TABLE_AGE_MS_MAX = 10_000;
 
 /**
  * The faults that the nodes foresee. Nodes that say the same share a sentence. The text is the nodes' own, and is not
@@ -38,6 +40,13 @@ export function clockSkewText(answers: Answers): string | undefined {
   if (skewed.length === 0) return undefined;
   const facts = skewed.length > CLOCKS_NAMED_MAX ? `the clocks of ${skewed.length} nodes disagree` : skewed.join(', ');
   return `${facts}; ${CLOCK_REMEDY}`;
+}
+
+export function staleTokensText(answers: Answers): string | undefined {
+  const stale = answers.filter(({ status }) => (status?.security?.tokenTableAgeMs ?? 0) > TOKEN_TABLE_AGE_MS_MAX);
+  if (stale.length === 0) return undefined;
+  const names = nodeNames(stale.map(({ id }) => id));
+  return `the token table is out of date on ${names}, so revocations do not arrive there; check that the metadata group has a leader, and the network to it`;
 }
 
 function listOf(value: unknown): unknown[] {

@@ -1,6 +1,5 @@
 /**
- * Explains why groups have no working leader, with the remedy that loses least. It reads only what the nodes of every
- * release report. Pure functions.
+ * Explains why groups have no working leader, with the remedy that loses least. Pure functions.
  *
  * Invariants: each group that does not serve gets exactly one cause; a remedy that loses nothing precedes one that may
  * lose writes; a command is named only if this cluster accepts it.
@@ -10,8 +9,8 @@ import { METADATA_GROUP, METADATA_PROTOCOL } from '@kvorum/common';
 import { nodeNames, supports } from '@kvorum/common/internal';
 import type { GroupView } from './group-views.ts';
 import { votersOf } from './recovery-plan.ts';
-import type { NodeAnswer, Survey } from './survey.ts';
-import { statusesOf } from './survey.ts';
+import type { NodeAnswer, Survey } from './node-answer.ts';
+import { statusesOf } from './node-answer.ts';
 
 /** @internal */
 export interface Outage {
@@ -65,7 +64,7 @@ function membersOf(survey: Survey, answers: readonly NodeAnswer[], { id, reports
   const hindranceOf = (node: NodeId): Hindrance | undefined => {
     const status = statuses.get(node);
     if (status === undefined) {
-      if (answers.find((answer) => answer.id === node)?.isDisplaced === true) return 'displaced';
+      if (answers.find((answer) => answer.id === node)?.displacedBy !== undefined) return 'displaced';
       // A node that only this client cannot reach still votes.
       return reports.some((report) => reaches(survey, report.node, node)) ? undefined : 'silent';
     }

@@ -2,8 +2,8 @@
  * The quotas as the nodes' statuses report them, which needs no quorum. Stateless.
  */
 import type { NodeStatus, QuotaStatus } from '@kvorum/common/internal';
-import { fieldsOf } from '@kvorum/common/internal';
-import type { NodeAnswer } from './survey.ts';
+import { fieldsOf, filledShareOf, QUOTA_WARNING_SHARE } from '@kvorum/common/internal';
+import type { NodeAnswer } from './node-answer.ts';
 
 /**
  * Returns the quotas and their use. Each node reports the whole cluster's; this takes the report with the latest
@@ -22,6 +22,16 @@ export function viewQuotas(answers: readonly Pick<NodeAnswer, 'status'>[]): Quot
         b.epoch - a.epoch || b.quotas.length - a.quotas.length || a.estimates - b.estimates || b.bytes - a.bytes,
     )[0]?.quotas ?? []
   );
+}
+
+/** Warns of the quotas that are reached, or nearly so. */
+export function quotaWarnings(quotas: readonly QuotaStatus[]): string[] {
+  return quotas.flatMap((quota) => {
+    const share = filledShareOf(quota);
+    if (share < QUOTA_WARNING_SHARE) return [];
+    const state = share < 1 ? `${Math.floor(100 * share)} % full` : 'reached, so writes that add data are refused';
+    return `the quota of "${quota.prefix}" is ${state}; delete keys, or raise it with "kvorum cluster set quota"`;
+  });
 }
 
 function isQuota(value: unknown): value is QuotaStatus {

@@ -8,7 +8,7 @@ import type { ClusterChange, GroupId, GroupLayout, NodeId } from '@kvorum/common
 import { formatAddress } from '@kvorum/common';
 import type { GroupStatus } from './node-status.ts';
 import type { GroupRecoveryPlan, RecoveryPlan } from '../cluster.ts';
-import type { Survey } from './survey.ts';
+import type { Survey } from './node-answer.ts';
 
 export type Recovery = Extract<ClusterChange, { type: 'recover' }>;
 

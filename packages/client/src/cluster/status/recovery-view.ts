@@ -3,7 +3,7 @@ import type { Layout } from '@kvorum/common';
 import { showDuration } from '@kvorum/common';
 import type { BackupStatus, GroupStatus, NodeStatus, RevertReach, Unchecked } from '@kvorum/common/internal';
 import { BACKUP_RECORD_GROUP, dataGroups, fieldsOf } from '@kvorum/common/internal';
-import type { NodeAnswer } from './survey.ts';
+import type { NodeAnswer } from './node-answer.ts';
 
 type Answers = readonly Pick<NodeAnswer, 'status'>[];
 

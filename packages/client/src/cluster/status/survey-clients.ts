@@ -21,10 +21,8 @@ export interface ClientsRequest {
 export interface NodeClients extends ClientList {
   readonly node: string;
   readonly address: string;
-  /**
-   * How the node answered. The list is empty unless the state is `ok`. A node of a release before 0.4 keeps no list.
-   */
-  readonly state: 'ok' | 'older-release' | 'no-answer';
+  /** How the node answered. The list is empty unless the state is `ok`. */
+  readonly state: 'ok' | 'no-answer';
 }
 
 /** How long to wait for a node that its peers suspect. */
@@ -40,7 +38,6 @@ export async function surveyClients(context: ClusterContext, request: ClientsReq
     if (reply === undefined || reply instanceof KvorumError) return { ...empty, state: 'no-answer' };
     if (reply.type === 'clients') return { ...empty, state: 'ok', ...(JSON.parse(reply.json) as ClientList) };
     if (reply.type !== 'refused') return { ...empty, state: 'no-answer' };
-    if (reply.code === 'unsupported-version') return { ...empty, state: 'older-release' };
     throw new KvorumError(reply.code, `${empty.node}: ${reply.message}`);
   };
   const answers = selectMembers(layout.nodes, request.node).map(askNode);

@@ -3,8 +3,8 @@
  *
  * Invariant: a survey holds only answers from exactly the nodes that its layout names.
  */
-import type { Address, Layout, NodeId, NodeLayout, ReplyBody, RequestBody } from '@kvorum/common';
-import { formatAddress, isSameAddress, KvorumError, nodeName } from '@kvorum/common';
+import type { Address, Layout, ReplyBody, RequestBody } from '@kvorum/common';
+import { formatAddress, isSameAddress, KvorumError } from '@kvorum/common';
 import type { ClientCore } from '../../core/index.ts';
 import { asking } from '../../core/procedures/requests.ts';
 import { throwIfAborted, toPromise } from '../../calls/boundary/bridge.ts';
@@ -12,6 +12,12 @@ import type { CallOptions } from '../../calls/key-value.ts';
 import type { NodeStatus } from './node-status.ts';
 import { parseNodeStatus } from './node-status.ts';
 import { askAll } from './ask-all.ts';
+import type { ClusterView } from './cluster-view.ts';
+import { viewCluster } from './cluster-view.ts';
+import type { NodeAnswer, Survey, Target } from './node-answer.ts';
+import { serverOf, statusesOf } from './node-answer.ts';
+import type { Inspector } from './status-collector.ts';
+import { askThrough } from './status-collector.ts';
 
 export interface ClusterContext {
   readonly core: Pick<ClientCore, 'ask' | 'layout' | 'adoptLayout' | 'submit' | 'cancel'> &
@@ -23,140 +29,52 @@ export interface ClusterContext {
   readonly signal: AbortSignal | undefined;
 }
 
-export interface Survey {
-  readonly layout: Layout;
-  /** The status of each member that answers. */
-  readonly statuses: ReadonlyMap<NodeId, NodeStatus>;
-}
-
-/** The status of a node, or the reason why there is none. @internal */
-export interface NodeAnswer {
-  readonly id: NodeId;
-  readonly address: string;
-  readonly status: NodeStatus | undefined;
-  readonly trouble: string | undefined;
-  /** Present if another server answers at the node's address, such as one on an empty data directory. */
-  readonly isDisplaced?: true;
-}
-
-/** The response from an address, whichever node gave it. Only a server of the surveyed cluster has a `status`. */
-interface Finding {
-  readonly status: NodeStatus | undefined;
-  readonly trouble?: string;
-  readonly isDisplaced?: true;
-}
-
-/** How a survey reaches the cluster: through the client's core, or through its public interface. */
-interface Surveyor {
-  readonly seeds: readonly Address[];
-  readonly timeoutMs: number;
-  layout(): Layout;
-  find(address: Address, timeoutMs: number): Promise<Finding>;
-  /** Makes `layout` return the layout of the node at `address`. Without it, the survey keeps to one layout. */
-  fetchLayout?(address: Address): Promise<void>;
-}
-
-interface Inspector {
-  inspect(address: Address, options?: CallOptions): Promise<NodeStatus>;
-}
+export type { Survey };
 
 const STATUS_TIMEOUT_MS = 1000;
 
 /** Surveys the cluster's nodes. `firstAttemptMs` is how long to wait for a node that its peers suspect. */
-export async function survey(context: ClusterContext, firstAttemptMs?: number): Promise<Survey> {
-  const { core } = context;
-  const surveyor: Surveyor = {
-    ...context,
-    layout: () => core.layout ?? context.layout,
-    find: async (address, timeoutMs) => ({ status: await statusAt(context, address, timeoutMs) }),
-    fetchLayout: (address) => fetchLayout(context, address, attemptMsAt(context, address, STATUS_TIMEOUT_MS)),
-  };
-  const { layout, answers } = await runSurvey(surveyor, firstAttemptMs);
+export async function survey(
+  context: ClusterContext,
+  firstAttemptMs?: number,
+): Promise<Survey & { readonly answers: readonly NodeAnswer[] }> {
+  const { core, timeoutMs } = context;
+  const askStatus = (address: Address, attemptMs: number) => requestStatus(context, address, attemptMs);
+  const keyOf = ({ id, address }: Target): string => `${id} ${formatAddress(address)}`;
+  const known = new Map<string, NodeAnswer>();
+  let layout = core.layout ?? context.layout;
+  // A seed may know a newer layout than any node of the cached one.
+  const seeds = context.seeds.filter((seed) => !layout.nodes.some(({ address }) => isSameAddress(address, seed)));
+  let nodes: Target[] = [...layout.nodes, ...seeds.map((address, place) => ({ id: -1 - place, address }))];
+  while (nodes.length > 0) {
+    const answers = await askAll(askStatus, { clusterId: layout.clusterId, nodes }, timeoutMs, firstAttemptMs);
+    for (const [place, node] of nodes.entries()) known.set(keyOf(node), answers[place] as NodeAnswer);
+    const epochs = answers.map((answer) => serverOf(layout, answer)?.epoch ?? 0);
+    const epoch = Math.max(...epochs);
+    const { address } = nodes[epochs.indexOf(epoch)] as Target;
+    if (epoch > layout.epoch) await fetchLayout(context, address, attemptMsAt(context, address, STATUS_TIMEOUT_MS));
+    layout = core.layout ?? layout;
+    nodes = layout.nodes.filter((node) => !known.has(keyOf(node)));
+  }
   if (core.denial !== undefined) throw new KvorumError('unauthenticated', core.denial.message);
-  return { layout, statuses: statusesOf(answers) };
+  const answers = layout.nodes.flatMap((node) => known.get(keyOf(node)) ?? []);
+  return { layout, answers, statuses: statusesOf(answers) };
 }
 
-/** Surveys the members of one layout. Rejects only if `signal` is aborted. */
-export async function surveyMembers(
+/** Asks the members of one layout, and returns their view of the cluster. Rejects only if `signal` is aborted. */
+export async function surveyCluster(
   client: Inspector,
   layout: Layout,
   { signal, timeoutMs }: CallOptions & { readonly timeoutMs: number },
-): Promise<NodeAnswer[]> {
-  const find: Surveyor['find'] = (address, timeoutMs) => inspectAt(client, layout, address, { signal, timeoutMs });
-  return (await runSurvey({ seeds: [], timeoutMs, layout: () => layout, find })).answers;
-}
-
-/** Asks one member, once. Rejects only if `options.signal` is aborted. @internal */
-export async function askNode(
-  client: Inspector,
-  layout: Layout,
-  node: NodeLayout,
-  options: CallOptions,
-): Promise<NodeAnswer> {
-  return answerOf(layout, node, await inspectAt(client, layout, node.address, options));
-}
-
-export function statusesOf(answers: readonly NodeAnswer[]): Map<NodeId, NodeStatus> {
-  return new Map(answers.flatMap(({ id, status }) => (status === undefined ? [] : [[id, status] as const])));
-}
-
-async function runSurvey(
-  surveyor: Surveyor,
-  firstAttemptMs?: number,
-): Promise<{ layout: Layout; answers: NodeAnswer[] }> {
-  const findings = new Map<string, Finding & { readonly address: Address }>();
-  for (;;) {
-    const layout = surveyor.layout();
-    const known = [...surveyor.seeds, ...layout.nodes.map(({ address }) => address)];
-    const unasked = new Map(known.map((address) => [formatAddress(address), address]));
-    for (const name of findings.keys()) unasked.delete(name);
-    if (unasked.size === 0) {
-      const answers = layout.nodes.map((node) =>
-        answerOf(layout, node, findings.get(formatAddress(node.address)) as Finding),
-      );
-      return { layout, answers };
-    }
-    const targets = [...unasked.values()].map((address) => ({
-      address,
-      id: layout.nodes.findLast((node) => isSameAddress(node.address, address))?.id,
-    }));
-    const results = await askAll(
-      targets,
-      async ({ address }, attemptMs) => ({ address, ...(await surveyor.find(address, attemptMs)) }),
-      surveyor.timeoutMs,
-      firstAttemptMs,
-    );
-    for (const result of results) findings.set(formatAddress(result.address), result);
-    const [newest] = [...findings.values()].sort((a, b) => (b.status?.epoch ?? 0) - (a.status?.epoch ?? 0));
-    if (newest?.status !== undefined && newest.status.epoch > layout.epoch)
-      await surveyor.fetchLayout?.(newest.address);
-  }
-}
-
-async function inspectAt(client: Inspector, layout: Layout, address: Address, options: CallOptions): Promise<Finding> {
+): Promise<ClusterView> {
+  const ended = new AbortController();
+  const askStatus = askThrough(client, AbortSignal.any([ended.signal, signal ?? []].flat()));
   try {
-    const status = await client.inspect(address, options);
-    return status.clusterId === layout.clusterId ? { status } : otherServer(status, layout);
-  } catch (error) {
-    if (options.signal?.aborted) throw error;
-    return { status: undefined, trouble: (error as KvorumError).message.replace(`${formatAddress(address)}: `, '') };
+    return viewCluster(layout, await askAll(askStatus, layout, timeoutMs), Date.now());
+  } finally {
+    // A request to a silent node would delay the client's `close`.
+    ended.abort();
   }
-}
-
-function answerOf(layout: Layout, { id, address }: NodeLayout, found: Finding): NodeAnswer {
-  const { status, trouble, isDisplaced } =
-    found.status === undefined || found.status.node === id ? found : otherServer(found.status, layout);
-  return { id, address: formatAddress(address), status, trouble, ...(isDisplaced && { isDisplaced }) };
-}
-
-function otherServer(status: NodeStatus, layout: Layout): Finding {
-  return { status: undefined, trouble: `${whoIs(status, layout)} answers at its address`, isDisplaced: true };
-}
-
-/** Names a server that answered in place of the expected node. */
-function whoIs({ clusterId, node }: NodeStatus, layout: Layout): string {
-  if (clusterId === layout.clusterId) return node === 0 ? 'a server that waits as a spare' : nodeName(node);
-  return clusterId === '' ? 'a server without a cluster' : `cluster ${clusterId}`;
 }
 
 /** Gives the core the layout of the node at `address`, if that node answers. */
@@ -180,9 +98,20 @@ export async function statusAt(
   address: Address,
   timeoutMs = attemptMsAt(context, address, STATUS_TIMEOUT_MS),
 ): Promise<NodeStatus | undefined> {
+  const status = await requestStatus(context, address, timeoutMs);
+  return status instanceof KvorumError || status.clusterId !== context.layout.clusterId ? undefined : status;
+}
+
+async function requestStatus(
+  context: ClusterContext,
+  address: Address,
+  timeoutMs: number,
+): Promise<NodeStatus | KvorumError> {
   const reply = await ask(context, address, { type: 'status' }, timeoutMs);
-  const status = !(reply instanceof KvorumError) && reply.type === 'status' ? parseNodeStatus(reply.json) : undefined;
-  return status?.clusterId === context.layout.clusterId ? status : undefined;
+  if (reply instanceof KvorumError) return reply;
+  if (reply.type === 'refused') return new KvorumError(reply.code, reply.message);
+  const status = reply.type === 'status' ? parseNodeStatus(reply.json) : undefined;
+  return status ?? new KvorumError('unavailable', 'the server sent a malformed status');
 }
 
 /**

@@ -1,12 +1,9 @@
-/**
- * Sums up what the nodes report about transactions across partitions, for the command line and the dashboard.
- * Stateless.
- */
+/** Sums up what the nodes report about transactions across partitions. Stateless. */
 import type { GroupId } from '@kvorum/common';
 import type { TransactionAttempts } from '@kvorum/common/internal';
 import { PARTS_HOME } from '@kvorum/common/internal';
 import type { GroupView } from './group-views.ts';
-import type { NodeAnswer } from './survey.ts';
+import type { NodeAnswer } from './node-answer.ts';
 
 export interface TransactionView {
   /** The total over the nodes that answer, each counted since its own start. */
@@ -28,10 +25,7 @@ const STUCK_MS = 5000;
 const PART_STUCK_MS = 150_000;
 
 export function viewTransactions(answers: readonly NodeAnswer[], groups: readonly GroupView[]): TransactionView {
-  // A member that lags may still have intents that are finished.
-  const latest = groups.flatMap(
-    ({ reports }) => reports.map(({ status }) => status).sort((a, b) => b.appliedIndex - a.appliedIndex)[0] ?? [],
-  );
+  const latest = groups.flatMap((group) => group.latest ?? []);
   const [oldestIntent = null] = latest
     .flatMap(({ group, oldestIntentHome: home, oldestIntentAgeMs: ageMs = 0 }) =>
       home === undefined ? [] : { group, home, ageMs },

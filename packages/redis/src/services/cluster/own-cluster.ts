@@ -1,13 +1,14 @@
 /**
  * The cluster as the gateway uses it for its own data, with the node's rights.
  *
- * State: the node's client, which connects on first use.
+ * State: the node's client, which connects on first use, and the members' latest statuses.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
+import { askThrough, StatusCollector } from '@kvorum/client/internal';
 import type { Address, GroupId, Layout, NodeId, NodeLayout, Version } from '@kvorum/common';
 import { clusterVersionOf, KvorumError } from '@kvorum/common';
-import type { HistoryLimits, KeyScope, QuotaStatus } from '@kvorum/common/internal';
+import type { HistoryLimits, KeyScope, NodeStatus, QuotaStatus, Unchecked } from '@kvorum/common/internal';
 import { dataGroups, filledShareOf, QUOTA_WARNING_SHARE, supports } from '@kvorum/common/internal';
 import type { Shape } from '../../data/draft-host.ts';
 import { UNANNOUNCED_STEPS_MAX } from '../../limits.ts';
@@ -58,8 +59,12 @@ export interface GatewayNode {
   connect(): Client;
 }
 
+/** The timeout is short even for a silent member, because `close` waits for the requests. */
+const STATUS_TIMEOUTS = { attemptMs: 1000, attemptMsMax: 1000 };
+
 export class OwnCluster {
   readonly #node: GatewayNode;
+  readonly #statuses = new StatusCollector(STATUS_TIMEOUTS);
   #client: Client | undefined;
   #isClosed = false;
 
@@ -93,6 +98,14 @@ export class OwnCluster {
 
   get earlierMembers(): readonly NodeLayout[] {
     return this.#node.earlierMembers?.() ?? [];
+  }
+
+  /** Asks the member, unless its last status is younger than `ageMsMax`. A silent member's status has no fields. */
+  async statusOf(member: NodeLayout, ageMsMax: number): Promise<Unchecked<NodeStatus>> {
+    const { layout } = this;
+    if (layout === undefined) return {};
+    const { status } = await this.#statuses.poll(askThrough(this.client), layout, member, { ageMsMax });
+    return status?.raw ?? {};
   }
 
   localRevisionOf(group: GroupId, scope: KeyScope): Version | undefined {

@@ -6,19 +6,20 @@
  */
 import type { GroupId, NodeLayout, Version } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
-import type { HistoryLimits, KeyScope } from '@kvorum/common/internal';
-import type { MemberReports, ScopeRevisions } from './member-reports.ts';
+import type { GroupStatus, HistoryLimits, KeyScope, Unchecked } from '@kvorum/common/internal';
+import { fieldsOf } from '@kvorum/common/internal';
 import type { OwnCluster } from './own-cluster.ts';
+
+/** For each scope, a revision after which none of its keys has changed. */
+type ScopeRevisions = Readonly<Record<KeyScope, Version>>;
 
 export class Revisions {
   readonly #cluster: OwnCluster;
-  readonly #reports: MemberReports;
   readonly #reported = new Map<GroupId, ScopeRevisions>();
   readonly #reportedLimits = new Map<GroupId, HistoryLimits>();
 
-  constructor(cluster: OwnCluster, reports: MemberReports) {
+  constructor(cluster: OwnCluster) {
     this.#cluster = cluster;
-    this.#reports = reports;
   }
 
   /** Returns the partitions whose revision is above the one in `seen`, with the new revision. */
@@ -47,16 +48,24 @@ export class Revisions {
       unasked.sort((a, b) => missingAt(b) - missingAt(a));
       const member = unasked.shift();
       if (member === undefined || missingAt(member) === 0) return;
-      const { revisions, historyLimits } = await this.#reports.of(member, ageMsMax);
-      for (const [group, limits] of historyLimits) this.#reportedLimits.set(group, limits);
-      for (const [group, reported] of revisions) {
-        const { all, hidden } = this.#reported.get(group) ?? reported;
-        this.#reported.set(group, {
-          all: Math.max(all, reported.all),
-          hidden: Math.max(hidden, reported.hidden),
-        });
-      }
-      missing = missing.filter(({ id }) => !revisions.has(id));
+      const status = await this.#cluster.statusOf(member, ageMsMax);
+      const replicas = [status.groups].flat().map(fieldsOf<GroupStatus>);
+      const current = replicas.filter(({ caughtUp }) => caughtUp === true);
+      for (const replica of current) this.#learn(replica);
+      missing = missing.filter(({ id }) => !current.some(({ group }) => group === id));
     }
   }
+
+  #learn(replica: Unchecked<GroupStatus>): void {
+    const { group, revision, keysRevision: all = revision, hiddenKeysRevision: hidden = all, historyLimits } = replica;
+    if (typeof group !== 'number' || typeof all !== 'number' || typeof hidden !== 'number') return;
+    const known = this.#reported.get(group) ?? { all, hidden };
+    this.#reported.set(group, { all: Math.max(known.all, all), hidden: Math.max(known.hidden, hidden) });
+    if (areLimits(historyLimits)) this.#reportedLimits.set(group, historyLimits);
+  }
+}
+
+function areLimits(value: unknown): value is HistoryLimits {
+  const { bytes, ageMs, sinceMs } = fieldsOf<HistoryLimits>(value);
+  return [bytes, ageMs, sinceMs].every((field) => typeof field === 'number');
 }

@@ -4,7 +4,6 @@
  * which only wastes work. Stateless.
  */
 import type { NodeLayout } from '@kvorum/common';
-import type { MemberReports } from '../cluster/member-reports.ts';
 import type { OwnCluster } from '../cluster/own-cluster.ts';
 
 const CHOICE_MS = 30_000;
@@ -13,11 +12,9 @@ const URGENT_CHOICE_MS = 4000;
 
 export class CollectorChoice {
   readonly #cluster: OwnCluster;
-  readonly #reports: MemberReports;
 
-  constructor(cluster: OwnCluster, reports: MemberReports) {
+  constructor(cluster: OwnCluster) {
     this.#cluster = cluster;
-    this.#reports = reports;
   }
 
   async isSelf(): Promise<boolean> {
@@ -27,11 +24,16 @@ export class CollectorChoice {
     if (!hasFullQuota) return false;
     const successor = await this.#firstAble(earlierMembers.filter((member) => member !== chosen));
     if (successor !== undefined) return false;
-    return !(await this.#reports.of(chosen, URGENT_CHOICE_MS)).canCollect;
+    return !(await this.#canCollect(chosen, URGENT_CHOICE_MS));
   }
 
   async #firstAble(members: readonly NodeLayout[]): Promise<NodeLayout | undefined> {
-    for (const member of members) if ((await this.#reports.of(member, CHOICE_MS)).canCollect) return member;
+    for (const member of members) if (await this.#canCollect(member, CHOICE_MS)) return member;
     return undefined;
+  }
+
+  async #canCollect(member: NodeLayout, ageMsMax: number): Promise<boolean> {
+    const { redisPort, reachesQuorum } = await this.#cluster.statusOf(member, ageMsMax);
+    return redisPort !== undefined && reachesQuorum === true;
   }
 }

@@ -1,34 +1,40 @@
-/** What `status` says about nodes that are low on disk space. Pure. */
-import type { GroupView, NodeStatus } from '@kvorum/client';
+/** The warnings about nodes that are low on disk space. Pure. */
 import type { NodeId } from '@kvorum/common';
-import { METADATA_GROUP, nodeName } from '@kvorum/common';
-import { refusesGrowth } from '@kvorum/common/internal';
+import { nodeName } from '@kvorum/common';
+import { nodeNames, refusesGrowth } from '@kvorum/common/internal';
+import type { GroupView } from './group-views.ts';
+import type { NodeAnswer } from './node-answer.ts';
+import type { NodeStatus } from './node-status.ts';
 
-interface Answer {
-  readonly id: NodeId;
-  readonly status: NodeStatus | undefined;
+/** @internal */
+export function diskStateOf({ diskFull, diskStalled, diskLow }: NodeStatus): 'ok' | 'low' | 'stalled' | 'full' {
+  if (diskFull === true) return 'full';
+  if (diskStalled) return 'stalled';
+  return diskLow === true ? 'low' : 'ok';
 }
 
-export const LOW_DISK = 'low on disk space';
+/** Counts the partitions that refuse writes that add data. */
+export function countRefusing(answers: readonly NodeAnswer[], groups: readonly GroupView[]): number {
+  const disks = new Map(answers.map(({ id, status }) => [id, status && diskStateOf(status)]));
+  const diskOf = (node: NodeId) => disks.get(node);
+  return groups.filter(({ id, members }) => refusesGrowth(id, members.map(diskOf))).length;
+}
 
-export function diskWarnings(answers: readonly Answer[], groups: readonly GroupView[]): string[] {
+export function diskWarnings(answers: readonly NodeAnswer[], groups: readonly GroupView[]): string[] {
   const low = answers.filter(({ status }) => status?.diskLow === true).map(({ id }) => id);
   if (low.length === 0) return [];
-  const diskOf = (node: NodeId): 'low' | 'ok' | undefined =>
-    low.includes(node) ? 'low' : answers.find(({ id }) => id === node)?.status && 'ok';
-  const partitions = groups.filter(({ id }) => id !== METADATA_GROUP);
-  const refusing = partitions.filter(({ id, members }) => refusesGrowth(id, members.map(diskOf)));
+  const refusing = countRefusing(answers, groups);
   const effect =
-    refusing.length === 0
+    refusing === 0
       ? 'writes continue on the other nodes'
-      : `${refusing.length} of ${partitions.length} partitions refuse writes that add data`;
-  const names = `${low.map(nodeName).join(', ')} ${low.length === 1 ? 'is' : 'are'}`;
+      : `${refusing} of ${groups.length - 1} partitions refuse writes that add data`;
+  const names = `${nodeNames(low)} ${low.length === 1 ? 'is' : 'are'}`;
   const canWrite = (node: NodeId): boolean =>
     answers.some(({ id, status }) => id === node && status !== undefined && canVote(status));
   const full = answers
     .filter(({ status }) => status?.diskFull === true)
     .map(({ id }) => noSpaceAt(id, groups, canWrite));
-  return [`${names} ${LOW_DISK}: ${effect}; delete keys or free disk space`, ...full];
+  return [`${names} low on disk space: ${effect}; delete keys or free disk space`, ...full];
 }
 
 function canVote({ diskFull, diskStalled, groups }: NodeStatus): boolean {

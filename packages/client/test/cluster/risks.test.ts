@@ -1,8 +1,8 @@
-import type { NodeStatus } from '@kvorum/client';
-import { viewGroups } from '@kvorum/client';
 import type { Layout } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import { viewRisks } from '../src/cluster/risks.ts';
+import { viewGroups } from '../../src/cluster/status/group-views.ts';
+import type { NodeStatus } from '../../src/cluster/status/node-status.ts';
+import { viewRisks } from '../../src/cluster/status/risks.ts';
 
 /** One node per character of `zones`, where "-" is no zone. `statuses` has null for a node that is down. */
 function risks(zones: string, members: number[], statuses: Record<number, object | null> = {}): string[] {

@@ -1,12 +1,14 @@
 /**
- * The warnings of `status` about a cluster that still serves: the failures that it would not survive, and the replicas
+ * The warnings about a cluster that still serves: the failures that it would not survive, and the replicas
  * that self-healing cannot rebuild. Pure functions.
  */
-import type { GroupView, NodeAnswer } from '@kvorum/client';
 import type { Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { METADATA_PROTOCOL, nodeName, parseAddress } from '@kvorum/common';
 import { nodeNames, supports, Topology } from '@kvorum/common/internal';
-import { counted } from '../text/counted.ts';
+import type { GroupView } from './group-views.ts';
+import type { NodeAnswer } from './node-answer.ts';
+import { outsidersOf } from './node-answer.ts';
+import { pluralize } from './pluralize.ts';
 
 interface Voting {
   readonly size: number;
@@ -69,7 +71,7 @@ function nodeRisk(votings: readonly Voting[]): string | undefined {
   const atRisk = votings.filter((voting) => criticalIn(voting).length > 0);
   if (atRisk.length === 0) return undefined;
   const nodes = [...new Set(atRisk.flatMap(criticalIn))].sort((a, b) => a - b);
-  return `the loss of ${nodes.map(nodeName).join(' or ')} would cost a quorum (${counted(atRisk.length, 'group')} at risk); ${nodeRemedy(atRisk)}`;
+  return `the loss of ${nodes.map(nodeName).join(' or ')} would cost a quorum (${pluralize(atRisk.length, 'group')} at risk); ${nodeRemedy(atRisk)}`;
 }
 
 function nodeRemedy(atRisk: readonly Voting[]): string {
@@ -88,7 +90,7 @@ function zoneRisk({ nodes }: Layout, votings: readonly Voting[]): string | undef
   if (critical.length === 0) return undefined;
   const atRisk = votings.filter((voting) => critical.some((zone) => costs(zone, voting)));
   return (
-    `the loss of zone ${critical.join(' or ')} would cost a quorum (${counted(atRisk.length, 'group')} at risk); ` +
+    `the loss of zone ${critical.join(' or ')} would cost a quorum (${pluralize(atRisk.length, 'group')} at risk); ` +
     (zones.length < 3
       ? 'run members in three zones, then "kvorum cluster rebalance"'
       : 'once all members and links are up, run "kvorum cluster rebalance"')
@@ -114,7 +116,7 @@ function hostRisk(topology: Topology, votings: readonly Voting[]): string | unde
   const critical = topology.hosts.filter((host) => votings.some((voting) => costs(host, voting)));
   if (critical.length === 0) return undefined;
   const atRisk = votings.filter((voting) => critical.some((host) => costs(host, voting)));
-  return `the loss of host ${critical.join(' or ')} would cost a quorum (${counted(atRisk.length, 'group')} at risk); ${hostRemedy(topology, atRisk)}`;
+  return `the loss of host ${critical.join(' or ')} would cost a quorum (${pluralize(atRisk.length, 'group')} at risk); ${hostRemedy(topology, atRisk)}`;
 }
 
 function hostRemedy(topology: Topology, atRisk: readonly Voting[]): string {
@@ -134,6 +136,7 @@ function hostRemedy(topology: Topology, atRisk: readonly Voting[]): string {
 function healingRisks(layout: Layout, answers: readonly NodeAnswer[], working: ReadonlySet<NodeId>): string[] {
   if (!supports(layout, 'changes') || layout.groups.some(({ protocol }) => protocol !== METADATA_PROTOCOL)) return [];
   const down = answers.filter(({ status }) => status === undefined).map(({ id }) => id);
+  if (down.length === 0) return [];
   const low = answers.filter(({ status }) => status?.diskLow === true).map(({ id }) => id);
   const spares = sparesOf(answers);
   const topology = new Topology([...layout.nodes, ...spares]);
@@ -143,7 +146,7 @@ function healingRisks(layout: Layout, answers: readonly NodeAnswer[], working: R
   const withoutHost = new Set<NodeId>();
   for (const { members } of layout.groups) {
     const missing = members.filter((node) => down.includes(node));
-    // Without a quorum no target helps, and `status` says so already.
+    // Without a quorum no target helps, and an outage says so already.
     if (2 * missing.length >= members.length) continue;
     const waiting = missing.filter((node) => staying.includes(node));
     const healed = topology.refill(members, (node) => waiting.includes(node), targets);
@@ -172,9 +175,7 @@ function healingRisks(layout: Layout, answers: readonly NodeAnswer[], working: R
 
 /** The waiting spares as nodes. Their ids are negative, and so are those of no member. */
 function sparesOf(answers: readonly NodeAnswer[]): Pick<NodeLayout, 'id' | 'address' | 'zone'>[] {
-  const reported = answers.flatMap(({ status }) => status?.spares ?? []);
-  const zones = new Map(reported.map(({ address, zone }) => [address, zone]));
-  return [...zones].flatMap(([text, zone], place) => {
+  return outsidersOf(answers, 'spares').flatMap(({ address: text, zone }, place) => {
     const address = parseAddress(text);
     return address === undefined ? [] : { id: -1 - place, address, ...(zone && { zone }) };
   });

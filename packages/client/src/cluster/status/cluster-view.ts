@@ -1,0 +1,114 @@
+/**
+ * The cluster as its nodes together describe it: the facts, the findings with their remedies, and the verdict. The
+ * command line and the dashboard only format this view. Pure.
+ *
+ * Invariant: the cluster is `healthy` exactly if the view has no finding.
+ */
+import type { GroupId, Layout, NodeId } from '@kvorum/common';
+import type { OutsiderStatus, QuotaStatus } from '@kvorum/common/internal';
+import { diskWarnings } from './disk-warnings.ts';
+import type { GroupView } from './group-views.ts';
+import { viewGroups } from './group-views.ts';
+import type { Finding, Health } from './health.ts';
+import { healthOf } from './health.ts';
+import type { LeadersView } from './leaders-view.ts';
+import { leaderWarnings, viewLeaders } from './leaders-view.ts';
+import type { NodeAnswer } from './node-answer.ts';
+import { outsidersOf } from './node-answer.ts';
+import type { NodeFault } from './node-faults.ts';
+import { nodeFaults } from './node-faults.ts';
+import { clockSkewText, foreseenFaults, staleTokensText } from './node-warnings.ts';
+import type { Outage } from './outages.ts';
+import { viewOutages } from './outages.ts';
+import { quotaWarnings, viewQuotas } from './quota-view.ts';
+import type { BackupView, RevertView } from './recovery-view.ts';
+import { missedBackupsText, viewBackup, viewRevert } from './recovery-view.ts';
+import { viewRisks } from './risks.ts';
+import type { TransactionView } from './transaction-view.ts';
+import { stuckIntentText, viewTransactions } from './transaction-view.ts';
+
+/** @internal */
+export interface NodeView extends NodeAnswer {
+  readonly suspectedBy: readonly NodeId[];
+  readonly leads: readonly GroupId[];
+  readonly holds: readonly GroupId[];
+}
+
+/** @internal */
+export interface ClusterView {
+  readonly layout: Layout;
+  readonly health: Health;
+  /** The texts of the outages, the faults and the warnings, in that order. */
+  readonly findings: readonly Finding[];
+  readonly outages: readonly Outage[];
+  readonly faults: readonly NodeFault[];
+  readonly nodes: readonly NodeView[];
+  readonly groups: readonly GroupView[];
+  readonly spares: readonly OutsiderStatus[];
+  /** The former members that still run and are no spares. */
+  readonly removed: readonly OutsiderStatus[];
+  readonly leaders: LeadersView;
+  readonly transactions: TransactionView;
+  readonly quotas: readonly QuotaStatus[];
+  readonly backup: BackupView | undefined;
+  readonly revert: RevertView | undefined;
+}
+
+/**
+ * `answers` has one entry for each node of the layout, in its order. A quota that `seesQuota` rejects leaves no trace
+ * in the view. @internal
+ */
+export function viewCluster(
+  layout: Layout,
+  answers: readonly NodeAnswer[],
+  wallMs: number,
+  seesQuota: (prefix: string) => boolean = () => true,
+): ClusterView {
+  const groups = viewGroups(layout, answers);
+  const leaders = viewLeaders(layout, groups);
+  const transactions = viewTransactions(answers, groups);
+  const quotas = viewQuotas(answers).filter(({ prefix }) => seesQuota(prefix));
+  const backup = viewBackup(answers);
+  const outages = viewOutages(layout, answers, groups);
+  const faults = nodeFaults(answers, wallMs);
+  const warnings = [
+    ...diskWarnings(answers, groups),
+    ...quotaWarnings(quotas),
+    ...leaderWarnings(leaders, answers),
+    stuckIntentText(transactions, groups),
+    clockSkewText(answers),
+    staleTokensText(answers),
+    missedBackupsText(backup),
+    ...foreseenFaults(answers),
+    ...viewRisks(layout, answers, groups),
+  ].filter((warning) => warning !== undefined);
+  return {
+    layout,
+    health: healthOf({ layout, answers, groups, outages, faults, warnings }),
+    findings: [
+      ...outages.map(({ text }): Finding => ({ kind: 'outage', text })),
+      ...faults.map(({ text }): Finding => ({ kind: 'fault', text })),
+      ...warnings.map((text): Finding => ({ kind: 'warning', text })),
+    ],
+    outages,
+    faults,
+    nodes: answers.map((answer) => viewNode(answer, answers, groups)),
+    groups,
+    spares: outsidersOf(answers, 'spares'),
+    removed: outsidersOf(answers, 'removed'),
+    leaders,
+    transactions,
+    quotas,
+    backup,
+    revert: viewRevert(layout, answers, wallMs),
+  };
+}
+
+function viewNode(node: NodeAnswer, answers: readonly NodeAnswer[], groups: readonly GroupView[]): NodeView {
+  return {
+    ...node,
+    suspectedBy: answers.filter(({ status }) => status?.suspected.includes(node.id)).map(({ id }) => id),
+    leads: groups.filter(({ leader }) => leader === node.id).map(({ id }) => id),
+    holds: groups.filter(({ members }) => members.includes(node.id)).map(({ id }) => id),
+  };
+}

@@ -1,0 +1,20 @@
+/** The verdict on a node that has no layout to show, because its cluster is being formed. Pure. */
+import { pluralize } from './pluralize.ts';
+import type { ClusterView } from './cluster-view.ts';
+import { verdict } from './health.ts';
+import type { NodeStatus } from './node-status.ts';
+
+/** @internal */
+export function viewStartup({ present, wanted, joinProblem }: NodeStatus): Pick<ClusterView, 'health' | 'findings'> {
+  // Only the server that forms the cluster knows its size.
+  const isForming = present !== undefined && wanted !== undefined;
+  const fact = isForming
+    ? `the cluster is forming, with ${present} of ${pluralize(wanted, 'node')} present`
+    : (joinProblem ?? 'this node is waiting to join a cluster');
+  const remedy = isForming
+    ? 'Start the other servers, with this address in their --seeds or -s'
+    : 'Start the servers that its --seeds or -s name, and ask one of them for the status';
+  const cause = joinProblem === undefined ? '' : `: ${joinProblem}`;
+  const text = `no group has a leader yet${cause}. ${remedy}. If this server had data, start it on its own data directory instead`;
+  return { health: verdict('forming', fact), findings: [{ kind: 'outage', text }] };
+}
