@@ -7,7 +7,6 @@ import type { Command } from 'commander';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { parseLevel } from '@kvorum/client';
 import { simulateCommand } from '../../../simulations/src/cli/flags.ts';
-import { longRunCommand } from '../../../simulations/src/cli/long-run-flags.ts';
 import { labCommand } from '../../../simulations/src/lab/flags.ts';
 import { parseExpiry } from '../../cli/src/access/expiry.ts';
 import { parseHistoryChange } from '../../cli/src/cluster/history-commands.ts';
@@ -140,7 +139,6 @@ const settings: [string, Read, Rule][] = [
   ['HTTP ttl of a key', http(expiryQuery.ttl), {}],
   ['HTTP ttl of a lease', http(leaseTtl), lease],
   ['simulate --seconds', simulation(() => simulateCommand([]), 'seconds', SECOND), seconds],
-  ['simulate:long --seconds', simulation(() => longRunCommand([]), 'seconds', SECOND), seconds],
   ['lab --seconds', simulation(labCommand, 'seconds', SECOND), seconds],
   ['lab --delay', simulation(labCommand, 'delay', 1), delay],
   ['a delay in a cluster file', parseDelay, delay],

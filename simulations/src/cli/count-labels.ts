@@ -1,6 +1,5 @@
 /**
- * Readable labels for what runs count and measure. The names themselves are stable: `--require-counts` takes them, and
- * a long run saves them.
+ * Readable labels for what runs count and measure. The names themselves are stable: `--require-counts` takes them.
  */
 
 /** By the name of a time or a share in `RunResult.counts`. */

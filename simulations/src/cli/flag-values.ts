@@ -123,9 +123,9 @@ function isDirectory(path: string): boolean {
 }
 
 /** Refuses positional arguments, and suggests the flag that names scenarios. */
-export function refuseArguments(command: Command, flag: string): void {
+export function refuseArguments(command: Command): void {
   if (command.args.length === 0) return;
-  const usage = `${invocation(command.name())} ${flag} ${command.args.join(',')}`;
+  const usage = `${invocation(command.name())} --scenario ${command.args.join(',')}`;
   command.error(`error: unexpected "${command.args.join(' ')}": scenarios are named by a flag, as in "${usage}"`);
 }
 

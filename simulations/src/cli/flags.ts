@@ -165,7 +165,7 @@ export function simulateCommand(scenarios: readonly Scenario[]): Command {
  */
 export function readFlags(command: Command, argv: readonly string[], scenarios: readonly Scenario[]): Flags {
   const parsed = command.parse(argv, { from: 'user' }).opts<Parsed>();
-  refuseArguments(command, '--scenario');
+  refuseArguments(command);
   const problem = parsed.link === undefined ? contradiction(parsed) : besideLink(command);
   if (problem !== undefined) command.error(`error: ${problem}`);
   const { seconds, nodes, protocol, clients, operations, without, branches } = parsed;

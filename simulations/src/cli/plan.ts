@@ -9,11 +9,6 @@ export interface Batch {
   readonly options: Omit<RunOptions, 'seed'>;
 }
 
-export interface PlannedTask extends Task {
-  /** The task's index in the whole plan, from 0. */
-  readonly place: number;
-}
-
 export interface Extras {
   /** The percentage of each batch's runs that are repeated, rounded up. */
   readonly repeatPercent: number;
@@ -25,15 +20,13 @@ export interface Extras {
 export function* plannedTasks(
   batches: readonly Batch[],
   { repeatPercent, detailed, reached = false }: Extras,
-): Generator<PlannedTask> {
-  let place = 0;
+): Generator<Task> {
   for (const { scenario, firstSeed, seeds, options } of batches) {
     const repeats = Math.ceil((seeds * repeatPercent) / 100);
     for (let i = 0; i < seeds; i += 1) {
       // The repeated runs are spread evenly. If there is only one, it is the last.
       const repeat = Math.floor(((i + 1) * repeats) / seeds) > Math.floor((i * repeats) / seeds);
-      yield { place, scenario, options: { ...options, seed: firstSeed + i }, repeat, detailed, reached };
-      place += 1;
+      yield { scenario, options: { ...options, seed: firstSeed + i }, repeat, detailed, reached };
     }
   }
 }

@@ -17,22 +17,19 @@ export interface Figures {
   readonly faults: number;
   readonly simulatedMs: number;
   readonly failures: number;
-  /** The runs and the simulated time from before the command was resumed. */
-  readonly doneBefore: number;
-  readonly simulatedMsBefore: number;
 }
 
 export function progressText(figures: Figures, elapsedMs: number, now: Date): string {
-  const { label, done, total, operations, faults, failures, doneBefore } = figures;
+  const { label, done, total, operations, faults, failures } = figures;
   // A coverage stage runs further seeds than planned until it has reached everything, so its end is unknown.
-  const canEstimate = done > doneBefore && done <= total;
-  const leftMs = canEstimate ? ((total - done) * elapsedMs) / (done - doneBefore) : undefined;
+  const canEstimate = done > 0 && done <= total;
+  const leftMs = canEstimate ? ((total - done) * elapsedMs) / done : undefined;
   return [
     `${label}: ${count(done)} of ${several(total, 'seed')}`,
     ...(failures > 0 ? [`${count(failures)} failed`] : []),
     `${count(operations)} operations checked`,
     several(faults, 'fault'),
-    `${speed(figures.simulatedMs - figures.simulatedMsBefore, elapsedMs)} real time`,
+    `${speed(figures.simulatedMs, elapsedMs)} real time`,
     ...(leftMs === undefined ? [] : [`ends ${clockTime(new Date(now.getTime() + leftMs))}, in ${duration(leftMs)}`]),
   ].join(', ');
 }

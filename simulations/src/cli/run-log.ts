@@ -4,7 +4,7 @@ import type { Output } from './console.ts';
 import { failureLine, failureText } from './failure-text.ts';
 import { progressText } from './progress.ts';
 import type { Tally } from './tally.ts';
-import { addOutcome, totalOf } from './tally.ts';
+import { addOutcome, emptyTally, totalOf } from './tally.ts';
 import type { Outcome, Task } from './task.ts';
 
 /** The number of failures that are printed in full. One bug fails many seeds, so each further failure gets one line. */
@@ -15,25 +15,17 @@ export interface RunLogSettings {
   readonly commit: string;
   /** The number of runs that were requested. */
   readonly wanted: number;
-  /** The tally to add to, which may already hold earlier runs. */
-  readonly tally: Tally;
   readonly output: Output;
 }
 
 export class RunLog {
-  readonly tally: Tally;
+  readonly tally: Tally = emptyTally();
   readonly #settings: RunLogSettings;
   readonly #startedMs = performance.now();
-  readonly #doneBefore: number;
-  readonly #simulatedMsBefore: number;
   #printed = 0;
 
   constructor(settings: RunLogSettings) {
     this.#settings = settings;
-    this.tally = settings.tally;
-    const { runs, simulatedMs } = totalOf(settings.tally);
-    this.#doneBefore = runs;
-    this.#simulatedMsBefore = simulatedMs;
   }
 
   get elapsedMs(): number {
@@ -70,8 +62,6 @@ export class RunLog {
       faults,
       simulatedMs,
       failures: runs - passed,
-      doneBefore: this.#doneBefore,
-      simulatedMsBefore: this.#simulatedMsBefore,
     };
     return progressText(figures, this.elapsedMs, new Date());
   }

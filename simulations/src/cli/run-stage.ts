@@ -10,7 +10,7 @@ import { plannedTasks } from './plan.ts';
 import { RunLog } from './run-log.ts';
 import { runTasks } from './run-tasks.ts';
 import type { Surroundings } from './simulate.ts';
-import { emptyTally, totalOf } from './tally.ts';
+import { totalOf } from './tally.ts';
 
 /** Further seeds run in whole rounds, so that the same seeds run whichever process is faster. */
 const RUNS_PER_ROUND_MIN = 2;
@@ -21,8 +21,8 @@ export async function runStage(stage: Stage, known: readonly Scenario[], surroun
   const { lanes, interrupted, output, commit } = surroundings;
   const { firstSeed = 1, seeds, overrides = {}, operationsMin = 0, missing = () => [] } = stage;
   const scenarios = stage.scenarios.map((name) => scenarioNamed(name, known));
-  const tally = emptyTally();
-  const log = new RunLog({ scenarios, commit, wanted: scenarios.length * seeds, tally, output });
+  const log = new RunLog({ scenarios, commit, wanted: scenarios.length * seeds, output });
+  const { tally } = log;
   let nextSeed = firstSeed;
   const runSeeds = async (seeds: number, repeatPercent: number): Promise<void> => {
     const batches = scenarios.map(({ name, seconds }) => ({

@@ -18,7 +18,7 @@ import { firedFaults, shrink } from './shrink.ts';
 import { Steering } from './steering.ts';
 import { summaryText } from './summary.ts';
 import type { Tally } from './tally.ts';
-import { emptyTally, marksNeverHit, totalOf } from './tally.ts';
+import { marksNeverHit, totalOf } from './tally.ts';
 import type { Outcome, Task } from './task.ts';
 import { NOT_REPEATABLE } from './task.ts';
 
@@ -39,7 +39,7 @@ export async function simulate(flags: Flags, surroundings: Surroundings): Promis
     options: { seconds, ...flags.overrides },
   }));
   const wanted = runsOf(batches);
-  const log = new RunLog({ scenarios: flags.chosen, commit, wanted, tally: emptyTally(), output });
+  const log = new RunLog({ scenarios: flags.chosen, commit, wanted, output });
   // The first failure is enough to shrink.
   const enough = new AbortController();
   let failing: Failing | undefined;

@@ -37,10 +37,6 @@ export function sourceText({ commit, changes }: Source): string {
   return changes === '' ? commit : `${commit} with local changes ${changes}`;
 }
 
-export function sameSource(a: Source, b: Source): boolean {
-  return a.commit === b.commit && a.changes === b.changes;
-}
-
 function git(...words: string[]): string {
   return execFileSync('git', words, {
     cwd: fileURLToPath(ROOT),

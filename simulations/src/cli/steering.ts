@@ -8,7 +8,7 @@
 import type { RunOptions } from '../run/run.ts';
 import type { Branch } from '../world/random-stream.ts';
 import { RandomStream, randomParts } from '../world/random-stream.ts';
-import type { Batch, PlannedTask } from './plan.ts';
+import type { Batch } from './plan.ts';
 import { plannedTasks } from './plan.ts';
 import type { Outcome, Task } from './task.ts';
 
@@ -46,7 +46,7 @@ export class Steering {
   }
 
   /** Yields as many tasks as were planned. Some are unchanged, and the others branch from the runs known by then. */
-  *tasks(repeatPercent: number): Generator<PlannedTask> {
+  *tasks(repeatPercent: number): Generator<Task> {
     for (const task of plannedTasks(this.#batches, { repeatPercent, detailed: false })) {
       const options = this.#random.chance(FRESH_RATE) ? undefined : this.#near(task.scenario);
       yield { ...task, reached: true, options: options ?? task.options };

@@ -1,8 +1,4 @@
-/**
- * The totals of many runs. They are plain data, so that a long run can save them, and do not depend on the order in
- * which runs end.
- */
-import { faultKinds } from '../faults/nemesis.ts';
+/** The totals of many runs. They do not depend on the order in which runs end. */
 import { complaintKind } from './complaint-kind.ts';
 import { measurementLabel } from './count-labels.ts';
 import { milliseconds, percent } from './figures.ts';
@@ -91,10 +87,6 @@ export function marksNeverHit(tally: Tally): string[] {
   return Object.keys(tally.marks)
     .filter((name) => tally.marks[name] === 0)
     .sort();
-}
-
-export function faultsNeverFired(tally: Tally): string[] {
-  return faultKinds.filter((kind) => (tally.faults[kind] ?? 0) === 0);
 }
 
 /** The seeds of the failed runs, in ascending order. */

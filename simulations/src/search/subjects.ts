@@ -1,12 +1,14 @@
 /**
  * The subjects of a search. Each is an endless supply of trials, in which its scenarios, stories or mutants take turns.
  */
-import { REPEAT_PERCENT } from '../cli/long-run.ts';
 import type { Outcome } from '../cli/task.ts';
 import type { Scenario } from '../run/run.ts';
 import { stories } from './stories.ts';
 import type { ScenarioTrial, Trial } from './trial.ts';
 import { CRASHES } from './trial.ts';
+
+/** The share of trials that run twice, to check that they are deterministic. */
+const REPEAT_PERCENT = 5;
 
 export interface Subject {
   readonly name: string;

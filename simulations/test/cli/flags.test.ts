@@ -6,7 +6,6 @@ import { describe, expect, it } from 'vitest';
 import type { Flags } from '../../src/cli/flags.ts';
 import { readFlags, simulateCommand } from '../../src/cli/flags.ts';
 import { seedOfCommit } from '../../src/cli/flag-values.ts';
-import { longRunCommand, longRunText, readLongRunFlags } from '../../src/cli/long-run-flags.ts';
 import { sourceNow } from '../../src/cli/source.ts';
 import { scenarioNamed } from './outcomes.ts';
 
@@ -155,70 +154,5 @@ describe('simulate', () => {
     const command = simulateCommand(scenarios).configureOutput({ writeOut: (text) => (help += text) });
     command.outputHelp();
     expect(help).toContain('npm run simulate -- --scenario chaos-5 --seed 7 --shrink');
-  });
-});
-
-describe('simulate:long', () => {
-  const read = (line: string): ReturnType<typeof readLongRunFlags> => {
-    const command = longRunCommand(scenarios)
-      .exitOverride()
-      .configureOutput({ writeErr: () => undefined });
-    return readLongRunFlags(command, line.split(' ').filter(Boolean));
-  };
-
-  it('runs 100,000 seeds, half of them of each chaos scenario', () => {
-    const plan = read('');
-    const { batches } = plan;
-    expect(batches).toEqual([
-      { scenario: 'chaos-3', firstSeed: 1, seeds: 50_000, options: { seconds: 60 } },
-      { scenario: 'chaos-5', firstSeed: 1, seeds: 50_000, options: { seconds: 60 } },
-    ]);
-    expect(longRunText(plan, scenarios)).toBe('npm run simulate:long -- --seeds 100000 --scenarios chaos-3,chaos-5');
-  });
-
-  it('gives the remainder of an uneven split of seeds to the first scenarios', () => {
-    const plan = read('--seeds 3 --scenarios leader-crash,formation --seconds 5');
-    const { batches } = plan;
-    expect(batches.map(({ scenario, seeds }) => [scenario, seeds])).toEqual([
-      ['leader-crash', 2],
-      ['formation', 1],
-    ]);
-    expect(longRunText(plan, scenarios)).toContain('--seconds 5');
-  });
-
-  it('parses --first-seed and --steer, and repeats them in its command line', () => {
-    const line = '--seeds 10 --scenarios chaos-3 --first-seed 1001 --steer';
-    const plan = read(line);
-    expect(plan).toMatchObject({ steer: true, batches: [{ firstSeed: 1001, seeds: 10 }] });
-    expect(longRunText(plan, scenarios)).toBe(`npm run simulate:long -- ${line}`);
-  });
-
-  it.each([
-    '--seeds 4 --scenarios leader-crash,chaos-3 --seconds 10',
-    '--seeds 21 --scenarios formation,leader-crash,chaos-3,chaos-5',
-  ])('prints a command that repeats "%s"', (line) => {
-    expect(longRunText(read(line), scenarios)).toBe(`npm run simulate:long -- ${line}`);
-  });
-
-  it('gives chaos twenty times the seeds of the others', () => {
-    const { batches } = read('--seeds 420 --scenarios chaos-5,formation,leader-crash');
-    expect(batches.map(({ scenario, seeds }) => [scenario, seeds])).toEqual([
-      ['chaos-5', 382],
-      ['formation', 19],
-      ['leader-crash', 19],
-    ]);
-  });
-
-  it.each([
-    ['--scenarios chaos-3,chaos-9', /Did you mean chaos-3/],
-    ['--scenarios chaos-3,chaos-3', /twice/],
-    ['chaos-3', /"npm run simulate:long -- --scenarios chaos-3"/],
-    ['--restart --append-now', /would leave --append-now nothing/],
-  ])('refuses "%s"', (line, problem) => {
-    expect(() => read(line)).toThrow(problem);
-  });
-
-  it('lists its default scenarios in the help', () => {
-    expect(longRunCommand(scenarios).helpInformation()).toContain('(default: chaos-3,chaos-5)');
   });
 });

@@ -10,8 +10,6 @@ const figures = {
   faults: 1234,
   simulatedMs: 3_420_000,
   failures: 0,
-  doneBefore: 0,
-  simulatedMsBefore: 0,
 };
 
 describe('progress', () => {
@@ -29,11 +27,6 @@ describe('progress', () => {
 
   it('shows the number of failures', () => {
     expect(progressText({ ...figures, failures: 2 }, 57_000, now)).toContain('57 of 500 seeds, 2 failed, ');
-  });
-
-  it('estimates speed and end only from the work done since resuming', () => {
-    const text = progressText({ ...figures, doneBefore: 47, simulatedMsBefore: 2_820_000 }, 10_000, now);
-    expect(text).toContain('60x real time, ends 14:37, in 7 min');
   });
 });
 
