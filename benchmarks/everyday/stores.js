@@ -23,7 +23,6 @@ async function startKvorum(checkout = THIS_CHECKOUT) {
     name: checkout === THIS_CHECKOUT ? 'Kvorum' : `Kvorum (${path.basename(checkout)})`,
     pids: cluster.pids,
     redisPort: (await cluster.status(0)).redisPort,
-    client,
     get: (key) => client.get(key),
     put: (key, value) => client.put(key, value),
     putWithTtl: (key, value, ttlMs) => client.put(key, value, { ttlMs }),

@@ -12,7 +12,7 @@ import { labWorld } from './lab-world.ts';
 
 /**
  * The CPU costs per frame and per byte, fitted to real servers. There a single read takes 57 µs, and a read in a batch
- * of 100 takes 12.8 µs, with a reply of 100 bytes (`npm run bench -- follower-reads`, also with `--outstanding 12`).
+ * of 100 takes 12.8 µs, with a reply of 100 bytes.
  */
 const FRAME_US = 22;
 const BYTE_US = 0.07;
