@@ -4,11 +4,21 @@ import { rolldown } from 'rolldown';
 
 export const fromRoot = (relative) => fileURLToPath(new URL(`../../${relative}`, import.meta.url));
 
+/** Rolldown follows only the global `require`. It bundles what a module requires, and still runs it at the first call. */
+const FOLLOW_REQUIRE = {
+  name: 'follow-require',
+  transform: {
+    filter: { id: /packages[\\/]cli[\\/]dist[\\/]/, code: 'createRequire' },
+    handler: (code) => code.replace('const require = createRequire(import.meta.url);', ''),
+  },
+};
+
 /** Returns the chunks that were written. */
 export async function writeBundle(input, output) {
   // The CommonJS build of a dependency may require its parts by computed names, which a bundler cannot follow.
   const resolve = { mainFields: ['module', 'main'] };
-  const build = await rolldown({ platform: 'node', resolve, checks: { pluginTimings: false }, ...input });
+  const plugins = [FOLLOW_REQUIRE, ...(input.plugins ?? [])];
+  const build = await rolldown({ platform: 'node', resolve, checks: { pluginTimings: false }, ...input, plugins });
   try {
     return (await build.write(output)).output;
   } finally {

@@ -1,5 +1,5 @@
 /** Suggests names for a mistyped one. */
-import { editDistance } from '@kvorum/common/internal';
+import leven from 'leven';
 
 const SHOWN_MAX = 3;
 
@@ -9,7 +9,7 @@ export function nearNames(word: string, names: readonly string[]): string[] {
   const typed = word.toLowerCase();
   const lettersMax = Math.max(2, Math.floor(typed.length / 3));
   return names
-    .map((name) => ({ name, distance: name.startsWith(typed) ? 0 : editDistance(typed, name) }))
+    .map((name) => ({ name, distance: name.startsWith(typed) ? 0 : leven(typed, name) }))
     .filter(({ distance }) => distance <= lettersMax)
     .sort((a, b) => a.distance - b.distance)
     .slice(0, SHOWN_MAX)
