@@ -191,7 +191,19 @@ export default tseslint.config(
   },
   {
     files: ['packages/server/src/adapters/**/*.ts'],
-    rules: forbidImports('@kvorum/*', '!@kvorum/common', '../../wiring/*'),
+    rules: {
+      'no-restricted-imports': [
+        'error',
+        {
+          patterns: [
+            {
+              regex: '^@kvorum/(?!common(/internal)?$|client/text/internal$)|^\\.\\./\\.\\./wiring/',
+              message: 'See "Who may import whom" in CONTRIBUTING.md.',
+            },
+          ],
+        },
+      ],
+    },
   },
   {
     files: ['packages/server/src/**/*.ts', 'packages/local/src/**/*.ts'],

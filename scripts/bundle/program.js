@@ -18,7 +18,8 @@ const REQUEST_PATH =
   /packages[\\/](?:(?:common|consensus)[\\/]dist|server[\\/]dist[\\/](?:core|adapters[\\/]storage))[\\/]/;
 /** Salvage shares a few modules with the gateways, whose request paths would otherwise be split around those. */
 const GATEWAY_CHUNKS = [
-  { name: 'client', test: /packages[\\/]client[\\/]dist[\\/]/ },
+  // Every server reads text files, also one that needs no client.
+  { name: 'client', test: /packages[\\/]client[\\/]dist[\\/](?!adapters[\\/]text[\\/])/ },
   { name: 'redis', test: /packages[\\/]redis[\\/]dist[\\/]/ },
 ];
 

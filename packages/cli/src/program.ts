@@ -43,8 +43,8 @@ const PARALLEL_MAX = 1000;
 
 const moreHelp = `
 Commands: "kvorum client help" lists them, "kvorum client help TOPIC|COMMAND" has details. Without a COMMAND: a prompt on a
-terminal, else a script from standard input, a line at a time. A script is UTF-8 or UTF-16 with any line ending. A comment
-begins with # and needs a line of its own.
+terminal, else a script from standard input, a line at a time. A script is UTF-8, or UTF-16 with a byte order mark, and
+has any line ending. A comment begins with # and needs a line of its own.
 
 Values: @FILE is the content of a file ("~" is the home directory), "-" is standard input. After "--" every word
 of the command is taken verbatim: put -- dir 'D:\\build\\x64'. An argument that is not UTF-8 is refused. At the prompt, in

@@ -182,7 +182,7 @@ describe('scripts as editors save them', () => {
   const encodings = {
     'UTF-8': (text: string) => Buffer.from(text),
     'UTF-16LE': (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le'),
-    'UTF-16BE': (text: string) => Buffer.from(text, 'utf16le').swap16(),
+    'UTF-16BE': (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
   };
 
   describe.each(Object.entries(encodings))('%s', (_name, encode) => {

@@ -84,6 +84,13 @@ it('reads the token file again for each connection, and keeps the last token whi
   expect(server.authorizations).toEqual(['Bearer first', 'Bearer second', 'Bearer second']);
 });
 
+it('refuses a token file in UTF-16 without a byte order mark', async () => {
+  const server = await secured();
+  const tokenFile = file('unmarked', '');
+  writeFileSync(tokenFile, token, 'utf16le');
+  await expect(open({ servers: server.name, tokenFile })).rejects.toThrow('UTF-16 without a byte order mark');
+});
+
 it.each<ConnectOptions>([{ token }, { tls: true }, { tls: { caFile } }])(
   'never falls back to plaintext (%#)',
   async (options) => {

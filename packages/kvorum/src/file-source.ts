@@ -6,9 +6,12 @@
 import type { Node as JsonNode, ParseError } from 'jsonc-parser';
 import { findNodeAtLocation, getNodeValue, parseTree } from 'jsonc-parser';
 import { parse as parseToml, TomlError } from 'smol-toml';
+import { expandHome } from '@kvorum/cli/internal';
+import type { TextFile } from '@kvorum/client/text/internal';
+import { OversizedFile, readTextFile, UnsupportedEncoding } from '@kvorum/client/text/internal';
 import { explainJsonError, explainTomlError } from './syntax-errors.ts';
-import type { TextFile } from './text-file.ts';
-import { readTextFile } from './text-file.ts';
+
+const FILE_BYTES_MAX = 256 * 1024;
 
 /** The error for a file that cannot be read or is invalid. Its message is meant for the file's author. */
 export class FileProblem extends Error {}
@@ -128,16 +131,20 @@ export function readSource(file: string): { readonly root: Field } {
   const isJson = /\.json$/i.test(file) || text.trimStart().startsWith('{');
   const source = isJson ? jsonSource(file, text) : tomlSource(file, text);
   // Bytes in another encoding do no harm in a comment.
-  if (malformed !== undefined && JSON.stringify(source.value).includes('\ufffd')) throw new FileProblem(malformed);
+  if (malformed !== undefined && JSON.stringify(source.value).includes('\ufffd'))
+    throw new FileProblem(`${file}:${malformed}`);
   if (!isTable(source.value)) throw new FileProblem(`${file}:1: it must be an object with fields`);
   return { root: new Field(source, []) };
 }
 
 function readText(file: string): TextFile {
   try {
-    return readTextFile(file);
+    const { text, malformed } = readTextFile(expandHome(file), FILE_BYTES_MAX);
+    // An error at the end of the text belongs to the last line.
+    return { text: text.replace(/\n$/, ''), malformed };
   } catch (error) {
-    throw new FileProblem((error as Error).message);
+    const isRefused = error instanceof OversizedFile || error instanceof UnsupportedEncoding;
+    throw new FileProblem(`${file} ${isRefused ? '' : 'cannot be read: '}${(error as Error).message}`);
   }
 }
 

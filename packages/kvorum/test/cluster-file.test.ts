@@ -136,7 +136,7 @@ describe('a cluster file', () => {
     ['CRLF', (text: string) => text.replaceAll('\n', '\r\n')],
     ['CR', (text: string) => text.replaceAll('\n', '\r')],
     ['UTF-16LE', (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le')],
-    ['UTF-16BE', (text: string) => Buffer.from(text, 'utf16le').swap16()],
+    ['UTF-16BE', (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16()],
   ])('saved with %s', (_how, save) => {
     it('gives the same cluster as plain UTF-8', () => {
       expect(read(save(toml), 'CLUSTER.TOML')).toEqual(wanted);
@@ -161,6 +161,7 @@ describe('a cluster file', () => {
     ['cluster.json', '```json\n{}', 'remove the Markdown code fence'],
     ['cluster.toml', '// note', 'a comment begins with "#"'],
     ['cluster.toml', Buffer.from('fffe000061000000', 'hex'), 'cluster.toml is UTF-32; save it as UTF-8'],
+    ['cluster.toml', Buffer.from('\n# 上海', 'utf16le'), 'UTF-16 without a byte order mark'],
     ['cluster.json', '{“nodes”: {}}', 'U+201C is a curly quote'],
     ['cluster.json', '{"nodes": [1,\n]}', 'remove the trailing comma before "]"'],
     ['cluster.json', '// note\n{}', 'JSON has no comments'],

@@ -14,7 +14,6 @@ import {
   mkdirSync,
   openSync,
   readdirSync,
-  readFileSync,
   realpathSync,
   renameSync,
   rmdirSync,
@@ -22,6 +21,10 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
+import { OversizedFile, readTextFile, UnsupportedEncoding } from '@kvorum/client/text/internal';
+import { SetupError } from './setup-error.ts';
+
+const FILE_BYTES_MAX = 4 * 2 ** 20;
 
 export const FILES: Readonly<Record<'caCert' | 'caKey' | 'adminToken' | 'adminHash' | 'nodeCert' | 'nodeKey', string>> =
   {
@@ -46,7 +49,13 @@ export function hostFolders(directory: string): string[] {
 }
 
 export function read(folder: string, name: string): string {
-  return readFileSync(path.join(folder, name), 'utf8');
+  const file = path.join(folder, name);
+  try {
+    return readTextFile(file, FILE_BYTES_MAX).text;
+  } catch (error) {
+    const isRefused = error instanceof OversizedFile || error instanceof UnsupportedEncoding;
+    throw isRefused ? new SetupError(`${file} ${error.message}`) : error;
+  }
 }
 
 /** The new contents of some files of a folder, by name. */

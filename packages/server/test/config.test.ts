@@ -181,7 +181,7 @@ describe('the file', () => {
   it.each([
     ['a byte order mark', Buffer.from(`\ufeff${text}`)],
     ['UTF-16LE', Buffer.from(`\ufeff${text}`, 'utf16le')],
-    ['UTF-16BE without a mark', Buffer.from(text, 'utf16le').swap16()],
+    ['UTF-16BE', Buffer.from(`\ufeff${text}`, 'utf16le').swap16()],
     ['CR line endings', Buffer.from(text.replaceAll('\n', ''))],
   ])('may have %s', (_name, bytes) => {
     expect(parse(writeConfig(bytes))).toMatchObject({ port: 7000, dataDir: pathOf('dätä') });
@@ -199,7 +199,8 @@ describe('the file', () => {
     ['security-transition = "false"', '"security-transition" in FILE must be true or false'],
     ['security-dir = ""', `"security-dir" in FILE has the invalid value ''`],
     ['\nhost = db-1', 'FILE:2:8: invalid TOML'],
-    [Buffer.from('zone = "ä"', 'latin1'), 'FILE is not UTF-8 text'],
+    [Buffer.from('\nzone = "ä"', 'latin1'), 'FILE:2: the line is not UTF-8'],
+    [Buffer.from('zone = "a"', 'utf16le'), 'FILE is binary data, UTF-16 without a byte order mark'],
     ['#'.repeat(300_000), 'FILE is larger than 256 KiB'],
   ])('is refused, case %#', (content, message) => {
     expect(() => parse([...writeConfig(content), '-p', '1'])).toThrow(

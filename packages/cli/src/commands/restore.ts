@@ -4,7 +4,7 @@ import { IncompleteRestoreError } from '@kvorum/client';
 import type { Summary } from '@kvorum/client/internal';
 import { keyCounts, ON_SUMMARY } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
-import { SavedTextDecoder, UnsupportedEncoding } from '@kvorum/common/internal';
+import { SavedTextDecoder, UnsupportedEncoding } from '@kvorum/client/text/internal';
 import { tokenCounts, tokenNotices } from '../access/token-report.ts';
 import { counted } from '../text/counted.ts';
 import type { Given } from '../arguments/command-arguments.ts';

@@ -1,8 +1,8 @@
 /**
  * Turns the bytes of a script into commands, and knows the line where each one began.
  */
+import { UnsupportedEncoding } from '@kvorum/client/text/internal';
 import { defaultLimits } from '@kvorum/common';
-import { UnsupportedEncoding } from '@kvorum/common/internal';
 import type { Open } from './command-reader.ts';
 import { CommandReader } from './command-reader.ts';
 import type { TextLine } from '../text/text-lines.ts';

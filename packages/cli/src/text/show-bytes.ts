@@ -22,11 +22,7 @@ export function showBytes(bytes: Uint8Array): string {
 
 /** The bytes as text; undefined where they are not UTF-8. */
 export function textOf(bytes: Uint8Array): string | undefined {
-  return tryDecode(() => {
-    // A leading byte order mark would be dropped by the decoder.
-    if (bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf) return `\ufeff${decodeUtf8(bytes.subarray(3))}`;
-    return decodeUtf8(bytes);
-  });
+  return tryDecode(() => decodeUtf8(bytes));
 }
 
 /** Text where it is UTF-8; else base64, marked: "encoding" for a value, "keyEncoding" for a key, and so on. */

@@ -3,8 +3,7 @@
  *
  * State: the unfinished line. Invariant: the lines do not depend on where the chunks end.
  */
-import type { Encoding } from '@kvorum/common/internal';
-import { replaceMalformed, SavedTextDecoder } from '@kvorum/common/internal';
+import { replaceMalformed, SavedTextDecoder } from '@kvorum/client/text/internal';
 
 export interface TextLine {
   /** Without its line ending. U+FFFD replaces what could not be decoded. */
@@ -12,7 +11,7 @@ export interface TextLine {
   /** The previous line ended with a CR that no LF followed. */
   readonly afterBareCr: boolean;
   /** Why `text` is not what was written. The text of a line that is too long is empty. */
-  readonly fault: 'too-long' | `not ${Encoding}` | undefined;
+  readonly fault: 'too-long' | `not ${string}` | undefined;
 }
 
 const LINE_ENDING = /\r\n|\r|\n/g;

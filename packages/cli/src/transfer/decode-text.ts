@@ -4,39 +4,51 @@
  */
 import { constants, gunzipSync } from 'node:zlib';
 import { fileKindOf } from '@kvorum/client/internal';
-import type { Encoding } from '@kvorum/common/internal';
-import { encodingOf, malformedAt, SavedTextDecoder, UnsupportedEncoding } from '@kvorum/common/internal';
+import { malformedAt, NUL_PROBLEM, SavedTextDecoder, UnsupportedEncoding } from '@kvorum/client/text/internal';
 import { BadInput } from './entry.ts';
 
 const SAMPLE_BYTES = 1024;
 
 const BACKUP_SIGNATURE = /^.{10}kvorum backup/s;
+/**
+ * A value may contain a NUL, but no line begins or ends with one. This rule finds UTF-16 that was appended to UTF-8, or
+ * whose first characters have the byte of a line ending, as U+4E0A does.
+ */
+const NUL_AT_LINE_ENDING = /\0[\r\n]|(?<=[\r\n])\0/;
 
 /** Drops a byte order mark. Throws a BadInput. */
 export async function* decodeText(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void, undefined> {
-  const decoder = new SavedTextDecoder((start) => detectEncoding(Buffer.from(start)), SAMPLE_BYTES);
+  const decoder = new SavedTextDecoder();
   let line = 1;
-  let afterCr = false;
+  /** The last character so far, because a pair such as CRLF may span two chunks. */
+  let last = '';
   const take = (chunk: Uint8Array, isLast: boolean): string => {
     const text = decoder.decode(chunk, isLast);
+    const joined = last + text;
+    const lineAt = (at: number): number => line + countLineEnds(joined.slice(0, at)) - countLineEnds(last);
+    const nul = joined.search(NUL_AT_LINE_ENDING);
+    if (nul !== -1) throw new BadInput(lineAt(nul), `the text ${NUL_PROBLEM}`);
     const malformed = malformedAt(text);
-    line +=
-      countLineEnds(malformed === -1 ? text : text.slice(0, malformed)) - Number(afterCr && text.startsWith('\n'));
-    if (text !== '') afterCr = text.endsWith('\r');
-    if (malformed === -1) return text;
-    if (decoder.encoding !== 'UTF-8')
-      throw new BadInput(line, `the text is not ${decoder.encoding}; it may be truncated`);
-    if (text.includes('\0')) throw new BadInput(undefined, 'it is binary data; import reads JSON, CSV and TSV');
-    throw new BadInput(
-      line,
-      'the text is not UTF-8; save the file as UTF-8, or convert it: iconv -f WINDOWS-1252 -t UTF-8',
-    );
+    if (malformed !== -1) throw new BadInput(lineAt(last.length + malformed), malformedProblem(decoder.encoding, text));
+    line = lineAt(joined.length);
+    last = joined.slice(-1);
+    return text;
   };
-  for await (const chunk of chunks) {
-    const text = take(chunk, false);
-    if (text !== '') yield text;
+  try {
+    for await (const chunk of refusingBinary(chunks)) {
+      const text = take(chunk, false);
+      if (text !== '') yield text;
+    }
+    yield take(new Uint8Array(0), true);
+  } catch (error) {
+    throw error instanceof UnsupportedEncoding ? new BadInput(undefined, `it ${error.message}`) : error;
   }
-  yield take(new Uint8Array(0), true);
+}
+
+function malformedProblem(encoding: string, text: string): string {
+  if (encoding !== 'UTF-8') return `the text is not ${encoding}; it may be truncated`;
+  if (text.includes('\0')) return `it ${NUL_PROBLEM}`;
+  return 'the text is not UTF-8; save the file as UTF-8, or convert it: iconv -f WINDOWS-1252 -t UTF-8';
 }
 
 /** Counts LF, CRLF and CR. */
@@ -47,16 +59,24 @@ export function countLineEnds(text: string): number {
   return count;
 }
 
-function detectEncoding(start: Buffer): Encoding {
-  const signature = start.toString('hex', 0, 3);
+/** Joins the first chunks into a sample, and refuses the kinds of file that it shows. */
+async function* refusingBinary(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
+  let start = Buffer.alloc(0);
+  for await (const chunk of chunks) {
+    if (start.length >= SAMPLE_BYTES) {
+      yield chunk;
+      continue;
+    }
+    start = Buffer.concat([start, chunk]);
+    if (start.length >= SAMPLE_BYTES) yield unlessBinary(start);
+  }
+  if (start.length < SAMPLE_BYTES) yield unlessBinary(start);
+}
+
+function unlessBinary(start: Buffer): Buffer {
   const problem = binaryProblem(start.subarray(0, SAMPLE_BYTES));
   if (problem !== undefined) throw new BadInput(undefined, `it is ${problem}`);
-  try {
-    const encoding = encodingOf(start);
-    return /^(?:fffe|feff|efbbbf)/.test(signature) ? encoding : (unmarkedUtf16(start) ?? encoding);
-  } catch (error) {
-    throw error instanceof UnsupportedEncoding ? new BadInput(undefined, `it ${error.message}`) : error;
-  }
+  return start;
 }
 
 function binaryProblem(sample: Buffer): string | undefined {
@@ -79,12 +99,4 @@ function gunzipStart(sample: Buffer): Buffer | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** The first character tells the encoding only if it is Latin. A line ending and a delimiter tell it for any script. */
-function unmarkedUtf16(start: Buffer): Encoding | undefined {
-  const sample = Buffer.from(start.subarray(0, Math.min(SAMPLE_BYTES, start.length - (start.length % 2))));
-  const isTable = (text: string): boolean => /[\r\n]/.test(text) && /[,;|\t]/.test(text);
-  if (isTable(sample.toString('utf16le'))) return 'UTF-16LE';
-  return isTable(sample.swap16().toString('utf16le')) ? 'UTF-16BE' : undefined;
 }

@@ -44,7 +44,6 @@ const writers: Record<string, (pairs: Pairs, end: string) => string> = {
 const encoders: ((text: string) => Buffer)[] = [
   (text) => Buffer.from(text),
   (text) => Buffer.from(`\ufeff${text}`),
-  (text) => Buffer.from(text, 'utf16le'),
   (text) => Buffer.from(`\ufeff${text}`, 'utf16le'),
   (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
 ];
@@ -158,10 +157,24 @@ test('keeps spaces and inner quotes of cells, and reads a leading {tag} as CSV r
   ]);
 });
 
-test.each(['設定', 'Настройки', '一覧'])('reads UTF-16 without a byte order mark under the title %s', async (title) => {
-  const bytes = Buffer.from(`${title}\r\nkey,value\r\na,1\r\n`, 'utf16le');
-  for (const input of [bytes, Buffer.from(bytes).swap16()])
-    expect((await parse(input, {}, 1)).pairs).toEqual([['a', '1']]);
+// Some titles are valid UTF-8 without a NUL. The characters 上, 不 and 本 have the bytes of LF, CR and a comma.
+test.each(['', '設定', 'Настройки', '一覧', '上海', '不', '本', 'я'.repeat(600)])(
+  'refuses UTF-16 without a byte order mark, title %#',
+  async (title) => {
+    for (const rows of ['\r\nkey,value\r\na,1\r\n', '\nключ,да', '\n{"a":"1"}']) {
+      const bytes = Buffer.from(title + rows, 'utf16le');
+      for (const input of [bytes, Buffer.from(bytes).swap16()])
+        for (const chunkBytes of [1, 7, 4096])
+          await expect(parse(input, {}, chunkBytes)).rejects.toThrow('UTF-16 without a byte order mark');
+    }
+  },
+);
+
+test('refuses UTF-16 that was appended to UTF-8, and reads a NUL inside a value', async () => {
+  const start = Buffer.from('key,value\na,x\0y\n');
+  expect((await parse(start)).pairs).toEqual([['a', 'x\0y']]);
+  const appended = Buffer.concat([start, Buffer.from('b,2\n', 'utf16le')]);
+  await expect(parse(appended)).rejects.toThrow(/line 3: .* UTF-16 without a byte order mark/);
 });
 
 test('reads an object whose only member is "command" as a key and a value', async () => {

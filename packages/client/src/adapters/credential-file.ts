@@ -4,12 +4,13 @@
  * State: the last valid content. Invariants: that content stays in use while the file is missing or half-written; a
  * pipe is read only once; no error quotes the content.
  */
-import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { KvorumError } from '@kvorum/common';
+import { UnsupportedEncoding } from './text/saved-text.ts';
+import { OversizedFile, readTextFile } from './text/text-file.ts';
 
 /** Several times the size of a system's CA bundle. */
 const FILE_BYTES_MAX = 1024 * 1024;
-const CHUNK_BYTES = 8192;
 
 const faults: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file',
@@ -28,18 +29,17 @@ export type Parse = (text: string) => string;
  * @throws `bad-request` if the file is unreadable or invalid now.
  */
 export function watchCredentialFile(file: string, what: string, parse: Parse): () => string {
+  const read = (): string => parse(readTextFile(file, FILE_BYTES_MAX).text.trim());
   let content: string;
   try {
-    content = parse(readText(file));
+    content = read();
   } catch (error) {
     // Without the system's error as the cause: it repeats the path, which may be a token given by mistake.
-    const { code, message } = error as NodeJS.ErrnoException;
-    const fault = code === undefined ? message : (faults[code] ?? code);
-    throw new KvorumError('bad-request', `cannot use ${what}: ${fault}`);
+    throw new KvorumError('bad-request', `cannot use ${what}: ${faultOf(error)}`);
   }
   return () => {
     try {
-      if (statSync(file).isFile()) content = parse(readText(file));
+      if (statSync(file).isFile()) content = read();
     } catch {
       // The file is being replaced.
     }
@@ -47,24 +47,9 @@ export function watchCredentialFile(file: string, what: string, parse: Parse): (
   };
 }
 
-function readText(file: string): string {
-  const descriptor = openSync(file, 'r');
-  try {
-    const chunks: Buffer[] = [];
-    for (let total = 0; total <= FILE_BYTES_MAX;) {
-      const chunk = Buffer.alloc(CHUNK_BYTES);
-      const length = readSync(descriptor, chunk);
-      if (length === 0) return decode(Buffer.concat(chunks));
-      chunks.push(chunk.subarray(0, length));
-      total += length;
-    }
-    throw new Error(`it is larger than ${FILE_BYTES_MAX} bytes`);
-  } finally {
-    closeSync(descriptor);
-  }
-}
-
-/** Windows PowerShell redirects output as UTF-16. */
-function decode(bytes: Buffer): string {
-  return bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8').trim();
+function faultOf(error: unknown): string {
+  const { code, message } = error as NodeJS.ErrnoException;
+  if (error instanceof OversizedFile) return `it ${message}`;
+  if (error instanceof UnsupportedEncoding) return `it ${message}, and a certificate or key in PEM format`;
+  return code === undefined ? message : (faults[code] ?? code);
 }

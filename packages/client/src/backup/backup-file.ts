@@ -1,6 +1,7 @@
 /**
  * Splits a stream of bytes into the blocks of a backup and verifies their checksums.
  */
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import type { KvorumError } from '@kvorum/common';
 import { crc32, decodeAll, DecodeError, FRAME_BYTES_MAX, Reader } from '@kvorum/common';
 import type { Block } from '../core/backup-blocks.ts';
@@ -77,13 +78,8 @@ function otherFileProblem(start: Uint8Array): string | undefined {
  * begins with a byte order mark.
  */
 function isText(sample: Uint8Array): boolean {
-  const [first = 0, second] = sample;
-  if (second === undefined) return false;
-  return (
-    (first === 0xff && second === 0xfe) ||
-    (first === 0xfe && second === 0xff) ||
-    sample.every((byte) => byte >= 0x20 || WHITESPACE.includes(byte))
-  );
+  if (sample.length < 2) return false;
+  return getBOMEncoding(sample) !== null || sample.every((byte) => byte >= 0x20 || WHITESPACE.includes(byte));
 }
 
 function joined(a: Uint8Array, b: Uint8Array): Uint8Array {

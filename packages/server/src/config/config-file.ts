@@ -4,12 +4,15 @@
  */
 import path from 'node:path';
 import { parse, TomlError } from 'smol-toml';
+import type { TextFile } from '@kvorum/client/text/internal';
+import { OversizedFile, readTextFile, UnsupportedEncoding } from '@kvorum/client/text/internal';
 import { closestName } from '@kvorum/common';
 import type { Kind, ServerOption } from './options.ts';
 import { configOption, serverOptions } from './options.ts';
-import { readText } from './read-text.ts';
 import type { Setting } from './setting.ts';
 import { ConfigError, expandHome, parseSetting, splitItems } from './setting.ts';
+
+const FILE_BYTES_MAX = 256 * 1024;
 
 const fileOptions = serverOptions.filter((option) => option !== configOption);
 
@@ -24,7 +27,9 @@ const EXPECTED: Readonly<Record<Kind, string>> = {
 };
 
 export function readConfigFile(file: string): Setting[] {
-  const table = parseToml(readText(file), file);
+  const { text, malformed } = readText(file);
+  if (malformed !== undefined) throw new ConfigError(`${file}:${malformed}`);
+  const table = parseToml(text, file);
   return Object.entries(table).map(([key, value]) => {
     if (isTable(value)) {
       throw new ConfigError(
@@ -33,6 +38,17 @@ export function readConfigFile(file: string): Setting[] {
     }
     return toSetting(findOption(key, file), value, file);
   });
+}
+
+function readText(file: string): TextFile {
+  try {
+    return readTextFile(file, FILE_BYTES_MAX);
+  } catch (error) {
+    const { message } = error as Error;
+    if (error instanceof OversizedFile || error instanceof UnsupportedEncoding)
+      throw new ConfigError(`${file} ${message}`);
+    throw new ConfigError(`cannot read the configuration file ${file}: ${message}`);
+  }
 }
 
 function parseToml(text: string, file: string): Record<string, unknown> {

@@ -1,5 +1,5 @@
 /** Reads the keys of --recipient and --identity. Invariant: no message quotes a key or a line of a key file. */
-import { SavedTextDecoder, UnsupportedEncoding } from '@kvorum/common/internal';
+import { decodeTextFile, UnsupportedEncoding } from '@kvorum/client/text/internal';
 import type { CommandContext } from '../../command.ts';
 import { readOnce } from '../../input/input-file.ts';
 import { UsageError } from '../../text/words.ts';
@@ -68,7 +68,7 @@ async function readKeyFile(file: string, context: CommandContext): Promise<Key[]
   if (/^(?:age-encryption\.org|-----BEGIN AGE)/.test(content))
     throw new UsageError(`the key file ${file} is encrypted; pipe "age --decrypt" of it to --identity -`);
   const keys = content
-    .split(/\r\n|\r|\n/)
+    .split('\n')
     .map((line, index) => ({ text: line.replace(/#.*/, '').trim(), origin: `line ${index + 1} of ${file}` }))
     .filter(({ text }) => text !== '');
   if (keys.length === 0) throw new UsageError(`${file} holds no key; "age-keygen" creates one`);
@@ -80,10 +80,10 @@ async function readText(file: string, context: CommandContext): Promise<string> 
   try {
     const bytes = await reader.take(FILE_BYTES_MAX);
     if (!(await reader.isAtEnd())) throw new UsageError(`${file} is too large to be a key file`);
-    return new SavedTextDecoder().decode(bytes, true);
+    return decodeTextFile(bytes).text;
   } catch (error) {
     if (error instanceof UnsupportedEncoding)
-      throw new UsageError(`cannot read the key file ${file}: ${error.message}`);
+      throw new UsageError(`cannot read the key file ${file}: it ${error.message}`);
     throw explainFileError(error, `cannot read the key file ${file}`);
   } finally {
     await reader.close();

@@ -5,9 +5,10 @@ import { X509Certificate } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import type { ConnectionOptions, SecureContext } from 'node:tls';
 import { checkServerIdentity, createSecureContext, rootCertificates } from 'node:tls';
+import { decodeTextFile, UnsupportedEncoding } from '@kvorum/client/text/internal';
 import { fileFault } from '../../process/file-fault.ts';
 import { UsageError } from '../../text/words.ts';
 import type { RedisUrl } from './parse-url.ts';
@@ -38,6 +39,8 @@ async function secureContextOf(options: URLSearchParams): Promise<SecureContext>
     const file = options.get(name);
     if (!file) return undefined;
     const pem = await reader(file).catch((error: NodeJS.ErrnoException) => {
+      if (error instanceof UnsupportedEncoding)
+        throw new UsageError(`${name} ${JSON.stringify(file)} is not in PEM format: it ${error.message}`);
       throw new UsageError(`cannot read ${name} ${JSON.stringify(file)}: ${fileFault(error)}`);
     });
     if (!pem.includes('-----BEGIN ')) throw new UsageError(`${name} ${JSON.stringify(file)} is not in PEM format`);
@@ -76,7 +79,7 @@ function isCertificate(pem: string): boolean {
 }
 
 async function readPem(file: string): Promise<string> {
-  return text(createReadStream(file, { end: PEM_BYTES_MAX }));
+  return decodeTextFile(await buffer(createReadStream(file, { end: PEM_BYTES_MAX }))).text;
 }
 
 async function readCaDirectory(directory: string): Promise<string> {
@@ -86,8 +89,8 @@ async function readCaDirectory(directory: string): Promise<string> {
   return pems.join('\n');
 }
 
-/** A directory of CAs often also has dangling links, and private keys that only their owner may read. */
+/** A directory of CAs often also has dangling links, binary certificates, and private keys that only their owner may read. */
 function unlessUnusable(error: NodeJS.ErrnoException): string {
-  if (['ENOENT', 'EACCES', 'EISDIR'].includes(error.code ?? '')) return '';
+  if (['ENOENT', 'EACCES', 'EISDIR'].includes(error.code ?? '') || error instanceof UnsupportedEncoding) return '';
   throw error;
 }

@@ -1,8 +1,9 @@
 /**
  * Reads the small files that secure a node.
  */
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
+import { OversizedFile, readTextFile, UnsupportedEncoding } from '@kvorum/client/text/internal';
 
 const FILE_BYTES_MAX = 4 * 2 ** 20;
 const CAUSES: Readonly<Record<string, string>> = {
@@ -16,15 +17,19 @@ export class UnusableSecurityFile extends Error {}
 /** `role` names the file in errors, such as "CA bundle". */
 export function readSecurityFile(file: string, role: string): string {
   try {
-    const stats = statSync(file);
     // A pipe or a device could block the event loop, and cannot be read again on reload.
-    if (!stats.isFile()) throw new Error('it is not a regular file');
-    if (stats.size > FILE_BYTES_MAX) throw new Error(`it is larger than ${FILE_BYTES_MAX / 2 ** 20} MiB`);
-    return readFileSync(file, 'utf8');
+    if (!statSync(file).isFile()) throw new Error('it is not a regular file');
+    return readTextFile(file, FILE_BYTES_MAX).text;
   } catch (error) {
-    const { code = '', message } = error as NodeJS.ErrnoException;
-    throw new UnusableSecurityFile(`cannot read the ${role} ${file}: ${CAUSES[code] ?? message}`);
+    throw new UnusableSecurityFile(`cannot read the ${role} ${file}: ${causeOf(error)}`);
   }
+}
+
+function causeOf(error: unknown): string {
+  const { code = '', message } = error as NodeJS.ErrnoException;
+  if (error instanceof OversizedFile) return `it ${message}`;
+  if (error instanceof UnsupportedEncoding) return `it ${message}, and a certificate or key in PEM format`;
+  return CAUSES[code] ?? message;
 }
 
 /**

@@ -87,12 +87,14 @@ describe('at start', () => {
 
   it('the admin hash may come from sha256sum or Windows, and a token in its place is not echoed', async () => {
     const file = path.join((await ca.host()).directory, 'hash');
-    const read = (text: string): string => {
+    const read = (text: string | Buffer): string => {
       writeFileSync(file, text);
       return readAdminHash(file);
     };
     const hash = 'ab'.repeat(32);
     for (const text of [hash, `${hash}  -\n`, `\ufeff${hash.toUpperCase()}\r\n`]) expect(read(text)).toBe(hash);
+    expect(read(Buffer.from(`\ufeff${hash}\r\n`, 'utf16le'))).toBe(hash);
+    expect(() => read(Buffer.from(hash, 'utf16le'))).toThrow('UTF-16 without a byte order mark');
     for (const text of ['', `${hash}0`, ca.adminToken]) expect(() => read(text)).toThrow(`${file} is not 64`);
     expect(() => read(ca.adminToken)).not.toThrow(ca.adminToken);
   });
