@@ -13,7 +13,7 @@ import type { ClientAccount } from '@kvorum/common/internal';
 import { Holdings, unlistedAccount } from '@kvorum/common/internal';
 import { createServerClock } from './data/server-clock.ts';
 import { Executor } from './execution/scheduling/executor.ts';
-import { LargeRequests } from './execution/scheduling/large-requests.ts';
+import { LargeRequests } from './execution/transaction/large-requests.ts';
 import type { DirectReads } from './execution/transaction/direct-reads.ts';
 import { ReadBudget } from './execution/transaction/read-budget.ts';
 import { Runners } from './execution/threads/runners.ts';

@@ -3,23 +3,39 @@ import type { Worker } from 'node:worker_threads';
 import { unlistedAccount } from '@kvorum/common/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { BatchThread } from '../src/execution/threads/batch-thread.ts';
-import type { Reader } from '../src/execution/transaction/reader.ts';
 import type { Batch } from '../src/execution/run-batch.ts';
 import type { ThreadTask } from '../src/execution/threads/thread-protocol.ts';
 import { STEP } from '../src/execution/threads/thread-protocol.ts';
 import { ordinaryLimits } from '../src/limits.ts';
 
-const BATCH = { ...ordinaryLimits(1024), steps: [] } as unknown as Batch;
+const BATCH = { ...ordinaryLimits(1024), steps: [], reads: new Map() } as unknown as Batch;
+
+function runAs(token: string, thread: BatchThread, batch = BATCH, read = async (_needs: readonly string[]) => {}) {
+  return thread.run(batch, { account: unlistedAccount([token]), deadlineMs: Infinity, mayAssume: true, read });
+}
 
 it("runs a token's script before the queued ones of a token that has had a turn", async () => {
   const postMessage = () => setImmediate(() => worker.emit('message', { type: 'done' }));
   const worker: EventEmitter = Object.assign(new EventEmitter(), { postMessage });
   const thread = new BatchThread(() => worker as unknown as Worker);
   let order = '';
-  const run = (token: string) =>
-    thread.run(unlistedAccount([token]), BATCH, Infinity, { arrived: [] } as unknown as Reader);
-  await Promise.all([...'aaaab'].map((token) => run(token).then(() => (order += token))));
+  await Promise.all([...'aaaab'].map((token) => runAs(token, thread).then(() => (order += token))));
   expect(order).toBe('abaaa');
+});
+
+it('sends a thread each read once, including those that arrive between its requests', async () => {
+  const reads = new Map([['named', undefined]]);
+  const messages = [['a'], ['a'], ['b', 'c']].map((needs) => ({ type: 'read', needs, guesses: [] }));
+  const answers: string[][] = [];
+  const postMessage = (message: ThreadTask | [string][]) => {
+    if (Array.isArray(message)) answers.push(message.map(([key]) => key));
+    if (answers.length === 2) reads.set('late guess', undefined);
+    setImmediate(() => worker.emit('message', messages.shift() ?? { type: 'done' }));
+  };
+  const worker: EventEmitter = Object.assign(new EventEmitter(), { postMessage });
+  const thread = new BatchThread(() => worker as unknown as Worker);
+  await runAs('a', thread, { ...BATCH, reads }, async (needs) => needs.forEach((key) => reads.set(key, undefined)));
+  expect(answers).toEqual([['a'], [], ['late guess', 'b', 'c']]);
 });
 
 it('stops a script only after the process has had CPU time for it', async () => {
@@ -30,7 +46,7 @@ it('stops a script only after the process has had CPU time for it', async () => 
   const postMessage = ({ shared }: ThreadTask) => Atomics.store(shared, STEP, 0);
   const worker = Object.assign(new EventEmitter(), { postMessage, terminate: vi.fn(async () => 0) });
   const thread = new BatchThread(() => worker as unknown as Worker);
-  const outcome = thread.run(unlistedAccount(['a']), BATCH, Infinity, { arrived: [] } as unknown as Reader);
+  const outcome = runAs('a', thread);
   await vi.advanceTimersByTimeAsync(2 * BATCH.runMs);
   expect(worker.terminate).not.toHaveBeenCalled();
   cpuUsage.mockImplementation(() => ({ user: (user += 1_000_000), system: 0 }));

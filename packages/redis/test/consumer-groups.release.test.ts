@@ -71,7 +71,7 @@ it('delivers a backlog of 100,000 entries in one reply, without a wasted run in 
   using runs = vi.spyOn(BatchThread.prototype, 'run');
   const reply = await redis.call('xreadgroup', 'group', 'g', 'c', 'streams', 'x', '>');
   expect(new Set(reply.match(/\d+-\d+/g)).size).toBe(100_000);
-  expect(runs.mock.calls.map(([, batch]) => batch.isLarge)).toEqual([true]);
+  expect(runs.mock.calls.map(([batch]) => batch.isLarge)).toEqual([true]);
   expect(await redis.call('xpending', 'x', 'g')).toContain(':100000\r\n');
 }, 180_000);
 

@@ -6,7 +6,7 @@ import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { ClientContext } from '../../client/src/calls/context.ts';
 import { Reader } from '../src/execution/transaction/reader.ts';
-import { LargeRequests } from '../src/execution/scheduling/large-requests.ts';
+import { LargeRequests } from '../src/execution/transaction/large-requests.ts';
 import { Store } from '../src/execution/transaction/store.ts';
 import { OutageWait } from '../src/session/outage-wait.ts';
 

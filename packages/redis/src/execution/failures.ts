@@ -15,18 +15,41 @@ import { error, fromBytes, ReplyError } from '../resp/reply.ts';
  */
 export type Replies = string[] & { readonly failure?: 'retryable' | 'unknown' };
 
+/** A refusal that counts only once its reads are validated, because they may never have existed together. */
+export interface Refused {
+  readonly type: 'refused';
+  readonly cause: KvorumError;
+  /** The keys that the refusal depends on. If undefined, any key that was read may be its cause. */
+  readonly used?: string[] | undefined;
+}
+
+/** Rethrows an error that no read can have caused, such as an outage. */
+export function asRefusal(cause: unknown): Refused {
+  if (!isNotApplied(cause) || !['too-large', 'forbidden', 'bad-request'].includes(cause.code)) throw cause;
+  return { type: 'refused', cause };
+}
+
 export function isExpected(cause: unknown): cause is KvorumError | ReplyError {
   return cause instanceof KvorumError || cause instanceof ReplyError;
 }
 
+export function isNotApplied(cause: unknown): cause is KvorumError {
+  return cause instanceof KvorumError && cause.outcome === 'not-applied';
+}
+
+/** Whether the error refuses a request for its own size, and not for a lack of space. */
+export function isTooLarge(cause: unknown): boolean {
+  return isNotApplied(cause) && cause.code === 'too-large' && !isSpaceRefusal(cause);
+}
+
 /** Whether a quota has refused a write, which has had no effect. */
 export function isOverQuota(cause: unknown): boolean {
-  return cause instanceof KvorumError && cause.reason === 'quota' && cause.outcome === 'not-applied';
+  return isNotApplied(cause) && cause.reason === 'quota';
 }
 
 /** Whether the caller's access token has refused the request, which has had no effect. */
 export function isForbidden(cause: unknown): boolean {
-  return cause instanceof KvorumError && cause.code === 'forbidden' && cause.outcome === 'not-applied';
+  return isNotApplied(cause) && cause.code === 'forbidden';
 }
 
 /** Returns the encoded reply, which is the same in both protocol versions. */

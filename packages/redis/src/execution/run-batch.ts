@@ -41,14 +41,21 @@ export interface Done {
   readonly mayUseSlack: boolean;
 }
 
-/** An outcome that ends the attempt. Without `used`, any key that was read may be the cause. */
-export type Ending =
-  | Done
-  | { readonly type: 'failed'; readonly code: ErrorCode; readonly message: string; readonly used?: string[] }
-  /** The step at `index` has exceeded a limit of its thread. */
-  | { readonly type: 'stopped'; readonly index: number; readonly reason: string; readonly used?: undefined };
+/** The step at `index` has exceeded a limit of its thread. */
+export interface Stopped {
+  readonly type: 'stopped';
+  readonly index: number;
+  readonly reason: string;
+  readonly used?: undefined;
+}
 
-export type Outcome = Ending | { readonly type: 'unread'; readonly needs: string[] } | { readonly type: 'out-of-time' };
+export type Outcome =
+  | Done
+  | Stopped
+  /** Without `used`, any key that was read may be the cause. */
+  | { readonly type: 'failed'; readonly code: ErrorCode; readonly message: string; readonly used?: string[] }
+  | { readonly type: 'unread'; readonly needs: string[] }
+  | { readonly type: 'out-of-time' };
 
 export interface Runner {
   readonly pageCache: DraftHost['pageCache'];

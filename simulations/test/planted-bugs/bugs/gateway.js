@@ -16,14 +16,14 @@ export const gatewayBugs = [
   mutant(
     'gateway-commit-checks-writes-only',
     'A commit checks only the versions of the keys that it writes.',
-    'Attempt.#commit',
+    'Committer.commit',
     'used.concat(slackKeys)',
     'used.filter((key) => changes.some((change) => change.key === key))',
   ),
   mutant(
     'gateway-commit-trusts-absence',
     'A commit does not check the keys that were absent.',
-    'Attempt.#commit',
+    'Committer.commit',
     'used.concat(slackKeys)',
     'used.filter((key) => values.get(key) !== undefined)',
   ),
@@ -32,14 +32,14 @@ export const gatewayBugs = [
   mutant(
     'gateway-reads-unvalidated',
     'An outcome that writes nothing is not validated.',
-    'Attempt.#validate',
+    'validateEnding',
     'await reader.settle(used, withTtl, mayPause)',
     'undefined',
   ),
   mutant(
     'gateway-errors-unvalidated',
     'The reads of a script that ends in an error are not validated.',
-    'Attempt.#validate',
+    'validateEnding',
     'await reader.settle(used, withTtl, mayPause)',
     "ending.replies?.some((reply) => reply.startsWith('-')) ? undefined : await reader.settle(used, withTtl, mayPause)",
   ),

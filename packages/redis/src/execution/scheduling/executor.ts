@@ -7,21 +7,20 @@
  * the key of a blocked client is answered after that client's pop.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { groupOfHash, keyHash, KvorumError } from '@kvorum/common';
+import type { KvorumError } from '@kvorum/common';
+import { groupOfHash, keyHash } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import type { Request, Step } from '../../commands/request.ts';
 import { isRequest, reduce } from '../../commands/request.ts';
 import { encodeReply } from '../../resp/encode-reply.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { toBytes } from '../../resp/reply.ts';
-import { failureReplies, isExpected } from '../failures.ts';
-import type { Done } from '../run-batch.ts';
-import type { TransactionHost } from '../transaction/attempt.ts';
-import { Oversized } from '../transaction/attempt.ts';
-import { transact } from '../transaction/transact.ts';
+import { failureReplies, isExpected, isNotApplied } from '../failures.ts';
+import type { TransactionHost } from '../transaction/host.ts';
+import type { LargeRequests } from '../transaction/large-requests.ts';
+import { exceeds, transact } from '../transaction/transact.ts';
 import type { Queued } from './key-queues.ts';
 import { KeyQueues } from './key-queues.ts';
-import type { LargeRequests } from './large-requests.ts';
 import { callNatively } from './native-calls.ts';
 
 export interface ExecutorHost extends TransactionHost {
@@ -106,7 +105,7 @@ export class Executor {
   #keysToQueueAt(requests: readonly Request[]): string[] {
     const keys = new Set<string>();
     for (const request of requests) {
-      if (!request.writes || this.#isLarge(request)) continue;
+      if (!request.writes || exceeds(request, this.host.runners.limits)) continue;
       for (const key of request.keys) keys.add(key);
     }
     return [...keys];
@@ -141,23 +140,24 @@ export class Executor {
       }
     };
     try {
-      const done = await this.#transact(steps, grow, jobs[0]?.closed);
+      const result = await transact(this.host, this.host.large, { steps, onWaited: grow, signal: jobs[0]?.closed });
+      // An `await` would retain the error while the jobs wait again. Its stack holds all that the attempt has read.
+      if (result.type === 'failed') return this.#splitOrFail(jobs, steps, result.cause);
       const { blocked } = this.host.store.services;
-      blocked.onGroupReads(done.groupReads);
-      const served = done.filled.size === 0 ? undefined : blocked.serve(done.filled.keys(), steps);
-      if (served === undefined) return this.#answer(jobs, done.replies);
-      void served.then(() => this.#answer(jobs, done.replies));
+      blocked.onGroupReads(result.groupReads);
+      const served = result.filled.size === 0 ? undefined : blocked.serve(result.filled.keys(), steps);
+      if (served === undefined) return this.#answer(jobs, result.replies);
+      void served.then(() => this.#answer(jobs, result.replies));
       // The pop must be queued before the batch releases its keys.
       await nextTurn();
-    } catch (cause) {
-      // An `await` would retain the error while the jobs wait again. Its stack holds all that the attempt has read.
-      return this.#retryOrFail(jobs, steps, cause);
+    } catch (bug) {
+      this.#fail(jobs, bug);
     }
   }
 
   /** Runs a failed batch again in a smaller form if that can help. Otherwise it answers the jobs with the failure. */
-  async #retryOrFail(jobs: readonly Job[], steps: readonly Step[], cause: unknown): Promise<void> {
-    if (cause instanceof KvorumError && cause.outcome === 'not-applied') {
+  async #splitOrFail(jobs: readonly Job[], steps: readonly Step[], cause: unknown): Promise<void> {
+    if (isNotApplied(cause)) {
       if (isCausedByOneRequest(cause) && steps.length > 1) return this.#runInHalves(jobs);
       if (cause.reason === 'quota') {
         const wasReduced = steps.some(reduce);
@@ -169,6 +169,10 @@ export class Executor {
         return;
       }
     }
+    this.#fail(jobs, cause);
+  }
+
+  #fail(jobs: readonly Job[], cause: unknown): void {
     for (const job of jobs) job.answer(this.#failureReplies(job.steps, cause));
   }
 
@@ -179,21 +183,6 @@ export class Executor {
       if (ownReplies.length > 0) answer(ownReplies);
       else void this.#submit(steps, extend, closed).then(answer);
     }
-  }
-
-  async #transact(steps: readonly Step[], grow: () => void, signal: Job['closed']): Promise<Done> {
-    const { large } = this.host;
-    try {
-      if (!steps.some((step) => this.#isLarge(step))) return await transact(this.host, steps, grow, signal);
-    } catch (cause) {
-      if (!(cause instanceof Oversized)) throw cause;
-    }
-    return large.run(this.host, (host) => transact(host, steps), steps);
-  }
-
-  #isLarge(step: Step): boolean {
-    const { keysMax, requestBytesMax } = this.host.runners.limits;
-    return isRequest(step) && (step.bytes > requestBytesMax || step.keys.length > keysMax);
   }
 
   async #runInHalves(jobs: readonly Job[]): Promise<void> {

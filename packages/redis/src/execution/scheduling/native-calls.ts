@@ -2,7 +2,7 @@
 import type { Client } from '@kvorum/client';
 import type { KeyStep } from '@kvorum/client/internal';
 import { forEachInSlices, formOf } from '@kvorum/client/internal';
-import { KvorumError } from '@kvorum/common';
+import type { KvorumError } from '@kvorum/common';
 import type { Arguments } from '../../commands/command.ts';
 import { argumentsOf } from '../../commands/command.ts';
 import type { Request } from '../../commands/request.ts';
@@ -16,10 +16,10 @@ import { needsChunks } from '../../data/writes.ts';
 import { BATCH_KEYS_MAX, REQUEST_BYTES_MAX } from '../../limits.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { error, fromBytes, OK, toBytes } from '../../resp/reply.ts';
-import { failAfterDeleting, isOverQuota } from '../failures.ts';
-import type { TransactionHost } from '../transaction/attempt.ts';
+import { failAfterDeleting, isNotApplied, isOverQuota } from '../failures.ts';
+import type { TransactionHost } from '../transaction/host.ts';
 import type { Store } from '../transaction/store.ts';
-import type { LargeRequests } from './large-requests.ts';
+import type { LargeRequests } from '../transaction/large-requests.ts';
 
 /**
  * A command as one call of the client. Its arguments have stored keys instead of names. Resolves with undefined if it
@@ -168,5 +168,5 @@ async function removeInHalves(client: Client, keys: readonly string[]): Promise<
 }
 
 function isRefusedWith(cause: unknown, code: KvorumError['code']): boolean {
-  return cause instanceof KvorumError && cause.code === code && cause.outcome === 'not-applied';
+  return isNotApplied(cause) && cause.code === code;
 }

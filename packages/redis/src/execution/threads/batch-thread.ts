@@ -11,11 +11,20 @@ import { Gate } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { isRequest } from '../../commands/request.ts';
-import type { Batch, Outcome } from '../run-batch.ts';
-import type { Reader } from '../transaction/reader.ts';
+import type { Reads } from '../../data/draft-host.ts';
+import type { Batch } from '../run-batch.ts';
 import { pack, unpack } from './pieces.ts';
 import type { ReadAnswer, ReadRequest, ThreadOutcome, ThreadTask } from './thread-protocol.ts';
 import { HAS_ASSUMED, IS_WAITING, STEP } from './thread-protocol.ts';
+
+export interface ThreadRun {
+  readonly account: ClientAccount;
+  readonly deadlineMs: number;
+  /** Whether the run may assume that keys are absent, instead of reading them. */
+  readonly mayAssume: boolean;
+  /** Resolves once the batch's `reads` have all of `needs`, and perhaps some of `guesses`. */
+  readonly read: (needs: readonly string[], guesses: readonly string[]) => Promise<void>;
+}
 
 /**
  * The interval at which a running batch is checked. A tick counts in proportion to the CPU time that the process got,
@@ -39,21 +48,10 @@ export class BatchThread {
   }
 
   /** Runs the batch in the thread. Rejects with `busy` if it gets no slot before `deadlineMs`. */
-  async run(account: ClientAccount, batch: Batch, deadlineMs: number, reader: Reader): Promise<Outcome> {
-    const result = await this.#runInSlot(account, batch, deadlineMs, reader);
-    if (result.type !== 'assumed') return result;
-    const { outcome, keys, expected } = result;
-    if (outcome === undefined || keys.length > 0) reader.mayAssume = false;
-    let areAbsent = reader.expectAbsent(expected);
-    if (areAbsent) areAbsent = await reader.areAbsent(keys);
-    if (areAbsent && outcome !== undefined) return outcome;
-    return { type: 'unread', needs: [] };
-  }
-
-  #runInSlot(account: ClientAccount, batch: Batch, deadlineMs: number, reader: Reader): Promise<ThreadOutcome> {
+  run(batch: Batch, run: ThreadRun): Promise<ThreadOutcome> {
     this.#batchCount += 1;
     return this.#gate
-      .run(account, deadlineMs - performance.now(), () => this.#runCopy(batch, deadlineMs, reader))
+      .run(run.account, run.deadlineMs - performance.now(), () => this.#runCopy(batch, run))
       .finally(() => {
         this.#batchCount -= 1;
       });
@@ -64,16 +62,16 @@ export class BatchThread {
     await this.#worker?.terminate();
   }
 
-  async #runCopy(whole: Batch, deadlineMs: number, reader: Reader): Promise<ThreadOutcome> {
-    const unsent = new UnsentReads(reader);
+  async #runCopy(whole: Batch, run: ThreadRun): Promise<ThreadOutcome> {
+    const unsent = new UnsentReads(whole.reads);
     const steps = whole.steps.map((step) => (isRequest(step) ? { ...step, keys: [], needed: [] } : step));
     const batch = { ...whole, steps };
-    if (!batch.isLarge) return this.#runNow(batch, deadlineMs, reader, unsent);
-    const outcome = await this.#runNow((await pack(batch)) as Batch, deadlineMs, reader, unsent);
+    if (!batch.isLarge) return this.#runNow(batch, run, unsent);
+    const outcome = await this.#runNow((await pack(batch)) as Batch, run, unsent);
     return (await unpack(outcome)) as ThreadOutcome;
   }
 
-  #runNow(batch: Batch, deadlineMs: number, reader: Reader, unsent: UnsentReads): Promise<ThreadOutcome> {
+  #runNow(batch: Batch, { deadlineMs, mayAssume, read }: ThreadRun, unsent: UnsentReads): Promise<ThreadOutcome> {
     if (this.#isClosed) throw new KvorumError('busy', 'the node is shutting down');
     const shared = this.#shared;
     this.#worker ??= this.#startWorker().on('error', () => undefined);
@@ -135,7 +133,7 @@ export class BatchThread {
       const onMessage = (message: ThreadOutcome | ReadRequest): void => {
         if (message.type === 'read') {
           pendingRead = message;
-          reader.load(message.needs, message.guesses).then(
+          read(message.needs, message.guesses).then(
             () => answer(message, true),
             () => answer(message, false),
           );
@@ -150,7 +148,7 @@ export class BatchThread {
       Atomics.store(shared, IS_WAITING, 0);
       Atomics.store(shared, HAS_ASSUMED, 0);
       worker.on('message', onMessage).on('error', onError).on('exit', onExit);
-      worker.postMessage({ batch, mayAssume: reader.mayAssume, shared } satisfies ThreadTask);
+      worker.postMessage({ batch, mayAssume, shared } satisfies ThreadTask);
     });
   }
 }
@@ -161,20 +159,26 @@ function cpuMs(): number {
   return (user + system) / 1000;
 }
 
-/** Tracks the reads that have arrived but have not been sent to the thread yet. */
+/** Tracks the reads that have arrived since the batch was sent. A map keeps them in the order of their arrival. */
 class UnsentReads {
-  readonly #reader: Reader;
-  #sentCount: number;
+  readonly #reads: Reads;
+  readonly #entries: ReturnType<Reads['entries']>;
+  readonly #sentAtStart: number;
+  #position = 0;
 
-  constructor(reader: Reader) {
-    this.#reader = reader;
-    this.#sentCount = reader.arrived.length;
+  constructor(reads: Reads) {
+    this.#reads = reads;
+    this.#entries = reads.entries();
+    this.#sentAtStart = reads.size;
   }
 
   take(): Exclude<ReadAnswer, false> {
-    const { arrived, values } = this.#reader;
-    const needs = arrived.slice(this.#sentCount);
-    this.#sentCount = arrived.length;
-    return needs.map((need) => [need, values.get(need)]);
+    const unsent: Exclude<ReadAnswer, false> = [];
+    // The iterator must not reach its end, where it would stop seeing new entries.
+    for (; this.#position < this.#reads.size; this.#position += 1) {
+      const { value } = this.#entries.next();
+      if (value !== undefined && this.#position >= this.#sentAtStart) unsent.push(value);
+    }
+    return unsent;
   }
 }

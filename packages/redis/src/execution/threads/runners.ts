@@ -1,33 +1,27 @@
 /**
- * Decides where a batch runs, and loads the keys that it turns out to need. Scripts run in their own thread. Other
- * batches run on the event loop, and move to a second thread if they take long or keep needing more reads, so that they
- * neither delay the node nor wait behind a runaway script.
+ * Decides where a batch runs. Scripts run in their own thread. Other batches run on the event loop, and slow ones in a
+ * second thread, so that they neither delay the node nor wait behind a runaway script.
  */
 import type { Worker } from 'node:worker_threads';
-import { KvorumError } from '@kvorum/common';
-import type { ClientAccount } from '@kvorum/common/internal';
 import { extended } from '@kvorum/common/internal';
 import { hasScript } from '../../commands/request.ts';
 import type { DraftHost } from '../../data/draft-host.ts';
 import type { RunLimits } from '../../limits.ts';
 import { arePlain } from '../plain-steps.ts';
-import type { Batch, Ending } from '../run-batch.ts';
+import type { Batch } from '../run-batch.ts';
 import { runBatch } from '../run-batch.ts';
-import type { Reader } from '../transaction/reader.ts';
+import type { ThreadRun } from './batch-thread.ts';
 import { BatchThread } from './batch-thread.ts';
 import { LoopTurns } from './loop-turns.ts';
 import { createPageCache } from './page-cache.ts';
+import type { ThreadOutcome } from './thread-protocol.ts';
 
-/**
- * The number of runs on the event loop after which a batch moves to the thread. That is enough for a change of a sorted
- * set, which descends two trees.
- */
-const RUNS_ON_LOOP_MAX = 8;
-/**
- * The most reads that a run on the event loop may lack. With more, the batch moves to the thread, because decoding them
- * cannot be interrupted.
- */
-const PAGES_ON_LOOP_MAX = 256;
+export interface Run extends ThreadRun {
+  /** Whether earlier runs have shown that the batch is too slow for the event loop. */
+  readonly isSlow: boolean;
+  /** See `Runner.holdReplies`. */
+  readonly holdReplies: (bytes: number) => void;
+}
 
 export class Runners {
   readonly limits: RunLimits;
@@ -43,31 +37,14 @@ export class Runners {
     this.#slowBatchThread = new BatchThread(startThread);
   }
 
-  async run(
-    account: ClientAccount,
-    input: Omit<Batch, keyof RunLimits>,
-    reader: Reader,
-    deadlineMs: number,
-  ): Promise<Ending> {
+  /** Runs the batch once. */
+  run(input: Omit<Batch, keyof RunLimits>, run: Run): Promise<ThreadOutcome> {
     const batch = extended(input, this.limits);
     const needsThread = batch.isLarge ? !arePlain(batch.steps) : hasScript(batch.steps);
-    let thread = needsThread ? this.#scriptThread : undefined;
-    const holdReplies = (bytes: number): void => reader.holdReplies(bytes);
-    for (let runs = 1; ; runs += 1) {
-      const outcome =
-        thread === undefined
-          ? await this.#turns.run((hasTime) => runBatch(batch, { pageCache: this.#pageCache, hasTime, holdReplies }))
-          : await thread.run(account, batch, deadlineMs, reader);
-      if (outcome.type === 'out-of-time' && thread !== undefined)
-        throw new KvorumError('too-large', 'the commands take too long together');
-      if (outcome.type !== 'unread' && outcome.type !== 'out-of-time') return outcome;
-      if (performance.now() > deadlineMs)
-        throw new KvorumError('busy', `reading its keys took more than ${batch.retryMs / 1000} s`);
-      if (outcome.type === 'unread') await reader.load(outcome.needs);
-      const isTooSlowForLoop =
-        outcome.type === 'out-of-time' || runs === RUNS_ON_LOOP_MAX || outcome.needs.length > PAGES_ON_LOOP_MAX;
-      if (isTooSlowForLoop) thread ??= this.#slowBatchThread;
-    }
+    if (needsThread) return this.#scriptThread.run(batch, run);
+    if (run.isSlow) return this.#slowBatchThread.run(batch, run);
+    const { holdReplies } = run;
+    return this.#turns.run((hasTime) => runBatch(batch, { pageCache: this.#pageCache, hasTime, holdReplies }));
   }
 
   async close(): Promise<void> {

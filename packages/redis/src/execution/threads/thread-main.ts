@@ -16,6 +16,8 @@ import { ReadAhead } from './read-ahead.ts';
 import type { ReadAnswer, ReadRequest, ThreadOutcome, ThreadTask } from './thread-protocol.ts';
 import { HAS_ASSUMED, IS_WAITING, STEP } from './thread-protocol.ts';
 
+const TOO_LONG = { type: 'failed', code: 'too-large', message: 'the commands take too long together' } as const;
+
 const port = parentPort as MessagePort;
 const readAhead = new ReadAhead();
 let lua: Lua | undefined;
@@ -43,7 +45,7 @@ async function run({ batch, mayAssume, shared }: ThreadTask): Promise<ThreadOutc
   let endMs = performance.now() + batch.runMs / 2;
   const assumptions = mayAssume ? new Assumptions(batch.keysMax) : undefined;
   pageCache ??= createPageCache(batch.resultBytesMax);
-  const outcome = runBatch(batch, {
+  const ran = runBatch(batch, {
     pageCache,
     // A batch that has run out of time ends between two steps, so that the executor splits it.
     hasTime: (index) => {
@@ -74,6 +76,7 @@ async function run({ batch, mayAssume, shared }: ThreadTask): Promise<ThreadOutc
       guesser.observe(draft, script, args, () => (lua as Lua).evaluate(draft, script, args)),
   });
   guesser.end();
+  const outcome = ran.type === 'out-of-time' ? TOO_LONG : ran;
   const keys = assumptions?.keys ?? [];
   return keys.length + expected.length > 0 ? { type: 'assumed', keys, expected, outcome } : outcome;
 }

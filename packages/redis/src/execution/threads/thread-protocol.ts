@@ -17,17 +17,18 @@ export interface ThreadTask {
 }
 
 /**
- * A thread's result. After assumptions, `outcome` counts only if `keys` and `expected` are absent, and is undefined if
- * the run was stopped. The gateway reads only `keys`; the commit or the validation checks `expected`.
+ * A run that has assumed keys to be absent. Its outcome counts only if they are. The gateway reads only `keys`; the
+ * commit or the validation checks `expected`.
  */
-export type ThreadOutcome =
-  | Outcome
-  | {
-      readonly type: 'assumed';
-      readonly keys: readonly string[];
-      readonly expected: readonly string[];
-      readonly outcome?: Outcome;
-    };
+export interface Assumed {
+  readonly type: 'assumed';
+  readonly keys: readonly string[];
+  readonly expected: readonly string[];
+  /** Undefined if the run was stopped. */
+  readonly outcome?: Outcome;
+}
+
+export type ThreadOutcome = Outcome | Assumed;
 
 export interface ReadRequest {
   readonly type: 'read';

@@ -31,6 +31,8 @@ export interface Conflict {
    * The keys that the attempt has tried to write; undefined if the attempt did not lose a commit to a competing writer.
    */
   readonly written: readonly string[] | undefined;
+  /** Whether the attempt has read and written more keys than a batch may have. */
+  readonly hasManyKeys: boolean;
 }
 
 /**
@@ -47,22 +49,23 @@ export class Claims {
   readonly lock: ScriptLock;
   readonly #store: Store;
   readonly #steps: readonly Step[];
-  readonly #hasManyKeys: () => boolean;
+  readonly #isLarge: boolean;
+  #hasManyKeys = (): boolean => false;
   #isReserved = false;
   #mustProlong = false;
   #prolongTimer: NodeJS.Timeout | undefined;
   #readOnlyStreak = 0;
 
-  constructor(store: Store, steps: readonly Step[], hasManyKeys: () => boolean) {
+  constructor(store: Store, steps: readonly Step[], isLarge: boolean) {
     this.#store = store;
     this.#steps = steps;
-    this.#hasManyKeys = hasManyKeys;
+    this.#isLarge = isLarge;
     this.reservation = store.parts.newReservation();
     // A batch in which every request has a WATCH does not wait, because a watched key would change meanwhile.
     const mayWait = steps.some((step) => isRequest(step) && step.writes) && !isWatchedOnly(steps);
     this.lock = new ScriptLock(store, mayWait ? steps : []);
     if (!mayWait) return;
-    if (!hasManyKeys()) {
+    if (!isLarge) {
       const hotKeys = store.hotKeys.take(new Set(neededBy(steps)));
       this.#want(hotKeys);
     } else if (!carryLongValue(steps)) {
@@ -89,10 +92,10 @@ export class Claims {
   }
 
   /**
-   * Waits for the lock and the reservation, and then adds `moreKeys` to the reservation. Never rejects for a missed
-   * deadline.
+   * Waits for the lock and the reservation, to which a large request adds the keys that it has used before its
+   * conflict. Never rejects for a missed deadline.
    */
-  async acquire(timeoutMs: number, onWaited: () => void, moreKeys: readonly string[]): Promise<void> {
+  async acquire(timeoutMs: number, onWaited: () => void, conflict: Conflict | undefined): Promise<void> {
     const { reservation } = this;
     const { parts } = this.#store;
     if (this.lock.isDue) await this.lock.take(timeoutMs, onWaited);
@@ -101,21 +104,27 @@ export class Claims {
     await parts.reserve(reservation, timeoutMs, onWaited);
     this.#isReserved = true;
     this.#prolongTimer = setInterval(() => {
-      if (this.#mustProlong || this.#hasManyKeys()) reservation.prolong();
+      if (this.#mustProlong || this.#isLarge || this.#hasManyKeys()) reservation.prolong();
     }, RESERVATION_MS / 4);
+    const moreKeys = this.#isLarge ? (conflict?.used ?? []) : [];
     for (let end = moreKeys.length; end > 0; end -= BATCH_KEYS_MAX) {
       const keys = moreKeys.slice(Math.max(0, end - BATCH_KEYS_MAX), end);
       await parts.widen(reservation, keys.map(toBytes));
     }
   }
 
+  /** Prolongs the reservation whenever the running attempt has many keys (rule 3). */
+  prolongWhile(hasManyKeys: () => boolean): void {
+    this.#hasManyKeys = hasManyKeys;
+  }
+
   /** Prepares the next attempt. Returns false if the transaction must fail instead. */
-  onConflict(conflict: Conflict, mayRepeat: boolean, mayQueue: boolean): boolean {
+  onConflict(conflict: Conflict, mayRepeat: boolean): boolean {
     const { changed, written } = conflict;
     // A MULTI whose WATCH is broken only reads from now on.
     const isReadOnly = written === undefined || breaksEveryWatch(this.#steps, changed);
     this.#readOnlyStreak = isReadOnly ? this.#readOnlyStreak + 1 : 0;
-    const canQueue = mayQueue && this.canQueue(changed);
+    const canQueue = !this.#isLarge && this.canQueue(changed);
     const action = nextAction({ readOnlyStreak: this.#readOnlyStreak, mayRepeat, canQueue });
     if (action !== 'retry') this.release();
     if (action === 'queue') this.lock.want();
@@ -140,8 +149,8 @@ export class Claims {
   }
 
   /** Returns the keys to reserve after the conflict (rule 2), and notes the hot ones. */
-  #keysToReserveAfter({ changed, used, written }: Conflict): readonly string[] {
-    if (this.#hasManyKeys()) return [...sharedKeysOf(this.#steps), ...changed];
+  #keysToReserveAfter({ changed, used, written, hasManyKeys }: Conflict): readonly string[] {
+    if (this.#isLarge || hasManyKeys) return [...sharedKeysOf(this.#steps), ...changed];
     // A conflict under the script lock means that the competing writer does not take the lock yet. Reserving one key
     // makes that writer conflict, after which it takes the lock too.
     const isOvertaken = changed.length >= LOCKING_KEYS_MIN && this.lock.isTaken;

@@ -5,12 +5,15 @@
 import type { Version } from '@kvorum/common';
 import { TRANSACTION_READ_BYTES_MAX } from '@kvorum/common';
 import { EXTENDED_TRANSACTION_BYTES_MAX, supports } from '@kvorum/common/internal';
+import type { Step } from '../../commands/request.ts';
+import { isRequest } from '../../commands/request.ts';
 import type { Change, Reads } from '../../data/draft-host.ts';
 import { isHiddenKey } from '../../data/names.ts';
 import type { Collection } from '../../data/value.ts';
 import { decodeLink } from '../../data/value.ts';
 import { largeCollectionIn, Writes } from '../../data/writes.ts';
 import { RESULT_BYTES_MAX } from '../../limits.ts';
+import { ignoreOutage } from '../../services/cluster/own-cluster.ts';
 import type { Store } from './store.ts';
 
 interface WholeCollection {
@@ -21,28 +24,37 @@ interface WholeCollection {
 
 /**
  * Moves the collections that make a request too large. `changes` are those that the request could not commit. Returns
- * whether a collection has moved, so that the request may fit now.
+ * the steps to run again, or undefined if no collection has moved or the cluster has failed.
  */
 export async function pageOut(
   store: Store,
+  steps: readonly Step[],
   reads: Reads,
   changes: readonly Change[],
-  onMoved: (key: string, before: Version, after: Version) => void,
-): Promise<boolean> {
-  const layout = await store.services.cluster.ready();
-  if (!supports(layout, 'hiddenKeys')) return false;
-  // New pages need no read.
-  const host = { reads, layout, resultBytesMax: RESULT_BYTES_MAX, fetch: () => undefined };
-  let hasMoved = false;
-  for (const { key, value, version } of collectionsToMove(reads, changes, store.budget.bytesMax)) {
-    const writes = new Writes({ ...host, pageCache: new Map() });
-    writes.addAsPages(key, largeCollectionIn(value) as Collection, 'keep');
-    await store.commit([[key, version]], writes.finish(), store.parts.newReservation(), ({ version: after }) => {
-      hasMoved = true;
-      onMoved(key, version, after);
-    });
+): Promise<Step[] | undefined> {
+  let pagedSteps: Step[] | undefined;
+  try {
+    const layout = await store.services.cluster.ready();
+    if (!supports(layout, 'hiddenKeys')) return undefined;
+    // New pages need no read.
+    const host = { reads, layout, resultBytesMax: RESULT_BYTES_MAX, fetch: () => undefined };
+    for (const { key, value, version } of collectionsToMove(reads, changes, store.budget.bytesMax)) {
+      const writes = new Writes({ ...host, pageCache: new Map() });
+      writes.addAsPages(key, largeCollectionIn(value) as Collection, 'keep');
+      await store.commit([[key, version]], writes.finish(), store.parts.newReservation(), (committed) => {
+        pagedSteps = (pagedSteps ?? steps).map((step) => keepWatching(step, key, version, committed.version));
+      });
+    }
+  } catch (cause) {
+    return ignoreOutage(cause);
   }
-  return hasMoved;
+  return pagedSteps;
+}
+
+/** Returns the step with a WATCH that the move of this key does not break. */
+function keepWatching(step: Step, key: string, before: Version, after: Version): Step {
+  if (!isRequest(step) || step.watched?.get(key) !== before) return step;
+  return { ...step, watched: new Map(step.watched).set(key, after) };
 }
 
 /**

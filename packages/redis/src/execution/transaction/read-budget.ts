@@ -114,11 +114,11 @@ export class ReadBudget {
   /** `fits` is asked whenever large work grows. */
   async #runWithin<Result>(fits: (bytes: number) => boolean, work: Work<Result>): Promise<Result> {
     let ownBytes = 0;
-    let hasFailed = false;
+    let hasEnded = false;
     try {
       const result = await work((bytes) => {
-        // The reads that outlast a failure would otherwise pile up until the last of them has arrived.
-        if (hasFailed) throw EXCEEDED;
+        // The reads that outlast the work would otherwise pile up until the last of them has arrived.
+        if (hasEnded) throw EXCEEDED;
         if (bytes <= ownBytes) return;
         checkResultBytes(bytes, this.bytesMax);
         this.#heldBytes += bytes - ownBytes;
@@ -128,13 +128,9 @@ export class ReadBudget {
       });
       if (ownBytes > SMALL_BYTES_MAX) this.room?.expect(ownBytes);
       return result;
-    } catch (cause) {
-      hasFailed = true;
-      throw cause;
     } finally {
+      hasEnded = true;
       this.#heldBytes -= ownBytes;
-      // Reads that are still in flight no longer count against the budget.
-      ownBytes = Infinity;
     }
   }
 }

@@ -39,7 +39,7 @@ const CHUNK_QUERY = queryOf('chunk', '');
 /** The result of a failed validation. */
 interface NewerSnapshot {
   /** A reader with the values of the validated keys at a later instant. */
-  readonly reader: Reader;
+  readonly snapshot: Reader;
   readonly changed: string[];
 }
 
@@ -51,8 +51,6 @@ export interface Shortcuts {
 
 export class Reader {
   readonly values = new Map<string, Stored | undefined>();
-  /** The keys of `values`, in order of arrival. */
-  readonly arrived: string[] = [];
   /** The keys that count as absent without having been read. */
   readonly expectedAbsent = new Set<string>();
   /** Whether a page was not the one that its parent names, or a chunk was gone. */
@@ -61,8 +59,6 @@ export class Reader {
   needsChunks = false;
   /** Whether a key has linked to a large value. */
   hasLink = false;
-  /** Whether the next run may assume that keys are absent. Wrong assumptions may cost one run at most. */
-  mayAssume = true;
   /** Whether any TTL was read. */
   hasReadTtls: boolean;
   readonly #store: Store;
@@ -176,7 +172,7 @@ export class Reader {
     for (const [need, stored] of this.values) {
       if (stored && parseQuery(need)?.[0] === 'page') next.#setValue(need, stored);
     }
-    return { reader: next, changed };
+    return { snapshot: next, changed };
   }
 
   /** Whether a direct read came from a replica that may have lost its leadership by then. */
@@ -339,7 +335,6 @@ export class Reader {
     this.#bytes += READ_BYTES + (stored?.value.length ?? 0);
     this.#hold(this.#bytes);
     this.values.set(need, stored);
-    this.arrived.push(need);
   }
 }
 

@@ -15,10 +15,10 @@ import { isRequest } from '../../commands/request.ts';
 import type { RunLimits } from '../../limits.ts';
 import { PLAIN_BYTES_MIN } from '../../limits.ts';
 import { arePlain, carryLongValue } from '../plain-steps.ts';
-import { ReadBudget } from '../transaction/read-budget.ts';
+import { ReadBudget } from './read-budget.ts';
 import { Runners } from '../threads/runners.ts';
-import { Store } from '../transaction/store.ts';
-import type { TransactionHost } from '../transaction/attempt.ts';
+import { Store } from './store.ts';
+import type { TransactionHost } from './host.ts';
 
 /** How long a thread waits for the next script with a long value. */
 const IDLE_MS_MAX = 5000;
