@@ -5,11 +5,13 @@
  * A batch that fails because of one request is split until that request fails alone. If a job is split, only its first
  * part is answered, and the connection submits the rest again when its client has read enough. A batch that has filled
  * the key of a blocked client is answered after that client's pop.
+ *
+ * Invariant: each step gets one reply.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { KvorumError } from '@kvorum/common';
 import { groupOfHash, keyHash } from '@kvorum/common';
-import { hiddenKinds } from '@kvorum/common/internal';
+import { checkInvariant, hiddenKinds } from '@kvorum/common/internal';
 import type { Request, Step } from '../../commands/request.ts';
 import { isRequest, reduce } from '../../commands/request.ts';
 import { encodeReply } from '../../resp/encode-reply.ts';
@@ -34,6 +36,7 @@ interface Job extends Queued {
   /** Aborts when the connection closes. Only a job that writes nothing has it, and such a job joins no batch. */
   readonly closed: AbortSignal | undefined;
   readonly answer: (replies: string[]) => void;
+  readonly isAnswered: () => boolean;
 }
 
 const BLIND_KEYS_MIN = 4;
@@ -87,10 +90,11 @@ export class Executor {
         resolve(replies);
         // Dropping `resolve` frees the replies. The job lives as long as its batch, and would retain them through the
         // promise.
-        resolve = () => undefined;
+        resolve = ignoreReplies;
       };
+      const isAnswered = (): boolean => resolve === ignoreReplies;
       const isUrgent = requests[0]?.isWoken === true;
-      const job = { steps, keys, bytes, extend, answer, isUrgent, closed: writes ? undefined : closed };
+      const job = { steps, keys, bytes, extend, answer, isAnswered, isUrgent, closed: writes ? undefined : closed };
       if (requests.length === 0) answer(steps as string[]);
       else if (keys.length === 0) void this.#run([job]);
       // Pipelines of blind writes are batched across connections. They cannot conflict, and the extra writes add little
@@ -178,11 +182,13 @@ export class Executor {
 
   /** Gives each job its replies. A job for which no reply is left has not run, and is submitted again. */
   #answer(jobs: readonly Job[], replies: string[]): void {
-    for (const { steps, extend, closed, answer } of jobs) {
+    for (const { steps, extend, closed, answer, isAnswered } of jobs) {
+      checkInvariant(!isAnswered(), 'each step gets one reply');
       const ownReplies = replies.splice(0, steps.length);
       if (ownReplies.length > 0) answer(ownReplies);
       else void this.#submit(steps, extend, closed).then(answer);
     }
+    checkInvariant(replies.length === 0, 'each step gets one reply');
   }
 
   async #runInHalves(jobs: readonly Job[]): Promise<void> {
@@ -201,6 +207,8 @@ export class Executor {
     return failureReplies(steps, cause);
   }
 }
+
+function ignoreReplies(): void {}
 
 function isBlind({ needed, commands }: Request): boolean {
   if (needed.length > 0) return false;

@@ -7,11 +7,12 @@
  *    reservation, so that other transactions can use the keys meanwhile. Later attempts reuse the staged chunks.
  * 3. If the caller is at a quota, a commit that may use its slack asks for that.
  *
- * State: the staged chunks, and whether the commit needs parts. Invariant: a commit checks every key that was used.
+ * State: the staged chunks, whether the commit needs parts, and whether it may have been applied. Invariant: a commit
+ * checks every key that was used, at the version that was read.
  */
 import { formOf } from '@kvorum/client/internal';
 import type { Committed } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import { checkInvariant, supports } from '@kvorum/common/internal';
 import type { Step } from '../../commands/request.ts';
 import { idOfChunk } from '../../data/chunks.ts';
 import type { Change, Shape, StagedNames } from '../../data/draft-host.ts';
@@ -32,10 +33,15 @@ export class Committer {
   readonly #claims: Claims;
   #staging: Staging | undefined;
   #needsParts = false;
+  #mayHaveWritten = false;
 
   constructor(host: TransactionHost, claims: Claims) {
     this.#host = host;
     this.#claims = claims;
+  }
+
+  get mayHaveWritten(): boolean {
+    return this.#mayHaveWritten;
   }
 
   get stagedNames(): StagedNames | undefined {
@@ -50,16 +56,18 @@ export class Committer {
     for (const { key } of changes) residents.drop(key);
     const slackKeys = slackKeysOf(done, layout);
     const checked = used.concat(slackKeys);
+    const areChecked = used.every((key, at) => checked[at] === key && values.has(key));
+    checkInvariant(areChecked, 'a commit checks every key that was used');
     let changed: string[] | undefined;
     try {
       changed = await this.#commitUndivided(steps, done, checked, reader, layout);
       changed ??= await store.commitLarge(checked, values, changes);
     } catch (cause) {
-      if (!isNotApplied(cause)) this.#staging?.onLinked(changes);
+      if (!isNotApplied(cause)) this.#onWritten(changes);
       return asRefusal(cause);
     }
     if (changed.length === 0) {
-      this.#staging?.onLinked(changes);
+      this.#onWritten(changes);
       metrics.commits.committed.add(1);
       return { type: 'committed' };
     }
@@ -95,6 +103,7 @@ export class Committer {
     const versions = readVersions.concat(remainder.versions);
     const { reservation, lock, mayYield } = this.#claims;
     const onCommitted = (committed: Committed): void => {
+      this.#onWritten(changes);
       lock.onCommitted(changes);
       store.keySeries.learn(steps, done.used, values);
       if (!reader.usesResidents) return;
@@ -111,6 +120,12 @@ export class Committer {
       this.#needsParts = true;
       return undefined;
     }
+  }
+
+  /** Called when a commit of the changes was applied, or may have been. */
+  #onWritten(changes: readonly Change[]): void {
+    this.#mayHaveWritten = true;
+    this.#staging?.onLinked(changes);
   }
 
   #stage(done: Done): Promise<Remainder> {

@@ -6,6 +6,7 @@
  */
 import type { RecordRead, Reservation } from '@kvorum/client/internal';
 import { isSnapshot } from '@kvorum/client/internal';
+import { checkInvariant } from '@kvorum/common/internal';
 import { CHUNK_BYTES } from '../../data/chunks.ts';
 import type { Stored } from '../../data/draft-host.ts';
 import { FOREIGN_HEAD } from '../../data/draft-host.ts';
@@ -332,6 +333,7 @@ export class Reader {
   }
 
   #setValue(need: string, stored: Stored | undefined): void {
+    checkInvariant(!this.values.has(need), 'a value never changes once an attempt has read it');
     this.#bytes += READ_BYTES + (stored?.value.length ?? 0);
     this.#hold(this.#bytes);
     this.values.set(need, stored);

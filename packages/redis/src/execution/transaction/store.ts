@@ -8,6 +8,7 @@ import { forEachInSlices, Gate, transactionPartsOf } from '@kvorum/client/intern
 import type { Committed, Expiry, TransactionOperation, Version } from '@kvorum/common';
 import { KEEP_EXPIRY, KEY_TTL_MS_MIN, KvorumError, NO_EXPIRY } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
+import { checkInvariant } from '@kvorum/common/internal';
 import { LRUCache } from 'lru-cache';
 import type { Change, Reads, Ttl } from '../../data/draft-host.ts';
 import { Glob, matches, TOO_SLOW } from '../../data/glob.ts';
@@ -156,6 +157,8 @@ export class Store {
         onCommitted?.(verdict);
         return [];
       }
+      // The caller takes a commit without changed keys as applied.
+      checkInvariant(versions.length > 0, 'a commit without checks has no conflict');
       const hasYielded = verdict.failed.length === 0;
       if (hasYielded) return versions.map(([key]) => key);
       return verdict.failed.map(({ index }) => versions[index]?.[0] as string);

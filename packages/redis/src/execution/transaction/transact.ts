@@ -19,6 +19,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { forEachInSlices } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
+import { checkInvariant } from '@kvorum/common/internal';
 import type { Step } from '../../commands/request.ts';
 import { isRequest } from '../../commands/request.ts';
 import { checkKeyCount } from '../../data/draft-host.ts';
@@ -26,6 +27,7 @@ import type { RunLimits } from '../../limits.ts';
 import { LARGE_RETRY_MS_MAX, RETRY_MS_MAX } from '../../limits.ts';
 import { encodeReply } from '../../resp/encode-reply.ts';
 import { error } from '../../resp/reply.ts';
+import { isNotApplied } from '../failures.ts';
 import type { Done } from '../run-batch.ts';
 import { breakWatchesOfAbsent } from './absent-watches.ts';
 import type { Failed, Oversized, Plan, Transaction } from './attempt.ts';
@@ -80,7 +82,13 @@ function runInBudget(host: TransactionHost, work: Work): Promise<Done | Oversize
     const claims = new Claims(store, work.steps, runners.limits.isLarge);
     const committer = new Committer(host, claims);
     try {
-      return await repeatAttempts({ host, hold, claims, committer }, work);
+      const result = await repeatAttempts({ host, hold, claims, committer }, work);
+      if (result.type === 'oversized') checkMayRunAgain(committer);
+      return result;
+    } catch (cause) {
+      // After such an error, the budget, the executor or the session may run the steps again.
+      if (isNotApplied(cause)) checkMayRunAgain(committer);
+      throw cause;
     } finally {
       claims.end();
       await committer.end();
@@ -91,7 +99,7 @@ function runInBudget(host: TransactionHost, work: Work): Promise<Done | Oversize
 
 /** Applies the rules. Rejects with the error of a transaction that has failed. */
 async function repeatAttempts(transaction: Transaction, work: Work): Promise<Done | Oversized> {
-  const { host, claims } = transaction;
+  const { host, claims, committer } = transaction;
   const { isLarge, retryMs } = host.runners.limits;
   const latestDeadlineMs = performance.now() + 2 * LARGE_RETRY_MS_MAX;
   const newDeadline = (): number => performance.now() + retryMs;
@@ -101,6 +109,7 @@ async function repeatAttempts(transaction: Transaction, work: Work): Promise<Don
   let mayGrow = true;
   let conflict: Plan['conflict'];
   for (;;) {
+    checkMayRunAgain(committer);
     const isContended = claims.areDue;
     if (isContended) {
       const leftMs = deadlineMs - performance.now();
@@ -118,6 +127,7 @@ async function repeatAttempts(transaction: Transaction, work: Work): Promise<Don
     switch (outcome.type) {
       case 'done': {
         const { done, reads } = outcome;
+        checkInvariant(done.replies.length === steps.length, 'each step gets one reply');
         if (done.hasReportedOverdue && done.changes.length === 0 && counts.overdueWaits < OVERDUE_WAITS_MAX) {
           counts.overdueWaits += 1;
           await delay(OVERDUE_WAIT_MS);
@@ -178,6 +188,10 @@ async function repeatAttempts(transaction: Transaction, work: Work): Promise<Don
         throw outcome.cause;
     }
   }
+}
+
+function checkMayRunAgain({ mayHaveWritten }: Committer): void {
+  checkInvariant(!mayHaveWritten, 'steps run again only after an attempt that wrote nothing');
 }
 
 /** Throws `too-large` if a request names too many keys, so that it reads nothing before its refusal. */
