@@ -114,6 +114,7 @@ export function peerHandshake(clusterId: string, node: number | string, address 
     'x-kvorum-cluster': clusterId,
     'x-kvorum-node': `${node}`,
     'x-kvorum-address': address,
+    'x-kvorum-run': address,
   };
   return { path: PEER_PATH, protocol: PEER_SUBPROTOCOL, headers };
 }

@@ -135,7 +135,7 @@ export type { ReserveCommand, Reserved } from './key-value/reserve.ts';
 export { RESERVED_KEYS_MAX } from './key-value/reserve.ts';
 export { readDataGroup, readKindAndGroup, valueBytesOf, writeKindAndGroup } from './key-value/two-phase.ts';
 export type { Computation } from './layout/computation.ts';
-export { intendedMembers, newcomersOf } from './layout/layout.ts';
+export { intendedMembers, needsRaise, newcomersOf, releaseOf, SERVED_VERSION_MIN } from './layout/layout.ts';
 export { leaderOrder, leaderRanking } from './layout/leader-order.ts';
 export { dataGroups, rangeOf } from './layout/partitions.ts';
 export { computePlacement } from './layout/planner.ts';

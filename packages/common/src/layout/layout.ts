@@ -112,6 +112,19 @@ export function clusterVersionOf(layout: Pick<Layout, 'clusterVersion'>): number
   return layout.clusterVersion ?? 1;
 }
 
+/** The oldest cluster version under which this release serves data. @internal */
+export const SERVED_VERSION_MIN = 7;
+
+/** Whether the cluster must reach `SERVED_VERSION_MIN` before this release can use it. @internal */
+export function needsRaise(layout: Pick<Layout, 'clusterVersion'>): boolean {
+  return clusterVersionOf(layout) < SERVED_VERSION_MIN;
+}
+
+/** The release that introduced a cluster version, such as "0.7". @internal */
+export function releaseOf(clusterVersion: number): string {
+  return `0.${clusterVersion}`;
+}
+
 /** The members that the group will have if its move, planned or started, ends as the layout asks. */
 export function intendedMembers({ members, move }: GroupLayout): readonly NodeId[] {
   return move === undefined || move.state === 'cancelled' ? members : move.members;

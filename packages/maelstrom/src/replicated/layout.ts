@@ -1,6 +1,7 @@
 /** Builds a Kvorum layout of Maelstrom's nodes. A node's id is its position in the list, counted from 1. */
 import type { Layout } from '@kvorum/common';
 import { computeLayout } from '@kvorum/common';
+import { SERVED_VERSION_MIN } from '@kvorum/common/internal';
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 
 export function layoutOf({ nodeIds }: MaelstromNode, partitions: number, replication: number): Layout {
@@ -9,5 +10,5 @@ export function layoutOf({ nodeIds }: MaelstromNode, partitions: number, replica
     const name = `node-${place + 1}`;
     return { id: place + 1, instance: name, address: { host: name, port: 1 } };
   });
-  return computeLayout('maelstrom', nodes, { partitions, replication });
+  return { ...computeLayout('maelstrom', nodes, { partitions, replication }), clusterVersion: SERVED_VERSION_MIN };
 }

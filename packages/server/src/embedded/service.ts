@@ -39,14 +39,17 @@ export class Service {
     this.#onClient = onClient;
   }
 
-  /** Resolves once the layout has the server's address. `kvorum server` may have given the node another one. */
+  /**
+   * Resolves once the node serves a layout with the server's address. `kvorum server` may have given the node another
+   * one, and an old directory first raises its cluster version.
+   */
   static async start(
     server: EmbeddedServer,
     directory: ClaimedDirectory,
     onClient: (socket: Socket) => void,
   ): Promise<Service> {
     const isListed = (): boolean =>
-      server.node.layout?.nodes.some(({ address }) => isSameAddress(address, EMBEDDED_ADDRESS)) === true;
+      server.node.knownLayout?.nodes.some(({ address }) => isSameAddress(address, EMBEDDED_ADDRESS)) === true;
     for (let looks = 0; !isListed(); looks += 1) {
       if (looks === LOOKS_MAX)
         throw new KvorumError('timeout', `the server of ${directory.path} does not get ready; see server.log there`);

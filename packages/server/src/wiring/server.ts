@@ -283,7 +283,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       },
       onClusterVersion: (version) => {
         raiseDataFormat(directory.path, version.dataFormat);
-        dataFormat = version.dataFormat;
+        dataFormat = Math.max(dataFormat, version.dataFormat);
         transport.restrictTo(peerProtocolsAt(version));
       },
       security: security && {

@@ -17,25 +17,25 @@ describe('the FORMAT file of a data directory', () => {
 
   it('is written as plain text in a new directory, and accepted at the next start', () => {
     checkDataFormat(directory);
-    expect(readFileSync(file(), 'utf8')).toBe('4\n');
+    expect(readFileSync(file(), 'utf8')).toBe('10\n');
     expect(readdirSync(directory)).toEqual(['FORMAT']);
     for (const database of ['log', 'state']) mkdirSync(path.join(directory, database));
     checkDataFormat(directory);
-    expect(readFileSync(file(), 'utf8')).toBe('4\n');
+    expect(readFileSync(file(), 'utf8')).toBe('10\n');
   });
 
   it('can be raised to a newer format, but never lowered', () => {
     checkDataFormat(directory);
-    raiseDataFormat(directory, 5);
-    raiseDataFormat(directory, 4);
+    raiseDataFormat(directory, 11);
+    raiseDataFormat(directory, 10);
     checkDataFormat(directory);
-    expect(readFileSync(file(), 'utf8')).toBe('5\n');
+    expect(readFileSync(file(), 'utf8')).toBe('11\n');
   });
 
   it('is written even if a crashed start left FORMAT.new behind', () => {
     writeFileSync(`${file()}.new`, '');
     checkDataFormat(directory);
-    expect(readFileSync(file(), 'utf8')).toBe('4\n');
+    expect(readFileSync(file(), 'utf8')).toBe('10\n');
   });
 
   it('that is newer is refused, with both formats named, and left as it is', () => {
@@ -62,7 +62,7 @@ describe('the FORMAT file of a data directory', () => {
     (name) => {
       for (const part of ['records', 'log', 'state']) mkdirSync(path.join(directory, part, name), { recursive: true });
       checkDataFormat(directory);
-      expect(readFileSync(file(), 'utf8')).toBe('4\n');
+      expect(readFileSync(file(), 'utf8')).toBe('10\n');
     },
   );
 

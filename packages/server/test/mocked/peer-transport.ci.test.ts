@@ -277,7 +277,7 @@ describe('peer transport on websockets', () => {
     const [one] = (await ends(1)) as [RealEnd];
     const nowhere = { host: '127.0.0.1', port: 1 };
     one.transport.setPeers(1, 'ours', [{ id: 2, address: nowhere }], handlersOf(one));
-    const headers = peerHeaders({ clusterId: 'ours', node: 2, address: nowhere });
+    const headers = peerHeaders({ clusterId: 'ours', node: 2, address: nowhere, run: 'run' });
     const url = `ws://${formatAddress(one.address)}${PEER_PATH}`;
     const sockets: WebSocket[] = [];
     for (let number = 1; number <= 3; number += 1) {

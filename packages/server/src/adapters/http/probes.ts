@@ -145,7 +145,9 @@ export function healthChecks(
     ? 'the node is recovering lost state from its peers'
     : node?.diskFull === true
       ? 'the disk is full'
-      : 'the node is not a member of a cluster yet';
+      : node?.state === 'member' && groups.length === 0
+        ? 'the node has not opened its replicas'
+        : 'the node is not a member of a cluster yet';
   const trouble = [leaderless.length === 0 ? other : `no leader in ${nameGroups(leaderless)}`, node?.joinProblem ?? []]
     .flat()
     .join('; ');

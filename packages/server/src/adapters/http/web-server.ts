@@ -28,7 +28,7 @@ import type { ClientConnection } from '../clients/connection-group.ts';
 import type { Claim } from '../clients/origin.ts';
 import { claimOf } from '../clients/origin.ts';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
-import { PEER_PATH } from '../websocket/peer-handshake.ts';
+import { describePeerMismatch, PEER_PATH } from '../websocket/peer-handshake.ts';
 import { closeWebSocket } from '../websocket/ws-client-transport.ts';
 import type { Admit, Api } from './api-mount.ts';
 import { isApiRequest } from './api-mount.ts';
@@ -316,12 +316,11 @@ function spokenAt(path: string, handlers: WebHandlers): ProtocolRange {
 
 /** Names the versions of both sides, and the side to upgrade. */
 function describeMismatch(spoken: ProtocolRange, offered: readonly string[]): string {
-  const named = offered.map((name) => spoken.versionOf(name) ?? name).join(', ');
-  const mismatch = `this server speaks ${spoken.kind} protocol ${spoken.toString()}, you offered ${named || 'none'}`;
   const versions = offered.flatMap((name) => spoken.versionOf(name) ?? []);
-  if (versions.length === 0) return mismatch;
-  if (spoken.kind === 'client') return describeClientMismatch(Math.max(...versions));
-  return `${mismatch}; upgrade ${versions.some((version) => version > spoken.max) ? 'this server' : 'your node'}`;
+  if (versions.length === 0)
+    return `this server speaks ${spoken.kind} protocol ${spoken.toString()}, you offered ${offered.join(', ') || 'none'}`;
+  const newest = Math.max(...versions);
+  return spoken.kind === 'client' ? describeClientMismatch(newest) : describePeerMismatch(newest);
 }
 
 function refuse(socket: Duplex, { status, reason, code }: Refusal): void {

@@ -5,7 +5,7 @@
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { UnknownFormat } from '../../core/index.ts';
-import { NEWEST_VERSION, OLDEST_VERSION } from '../../core/layout/cluster-version.ts';
+import { FIRST_RELEASED_FORMAT, NEWEST_VERSION, PREVIOUS_VERSION } from '../../core/layout/cluster-version.ts';
 import { checkParts, DATA_PARTS, mountAdvice, namesIn } from './data-parts.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { holdsLmdbFiles, migrationAdvice } from './lmdb-directory.ts';
@@ -16,9 +16,6 @@ export const DATA_FORMAT = NEWEST_VERSION.dataFormat;
 
 /** The first format whose state may have value files. */
 export const VALUE_FILES_FORMAT = 6;
-
-/** Only development builds wrote lower formats. */
-const FIRST_RELEASED_FORMAT = OLDEST_VERSION.dataFormat;
 
 const NAME = 'FORMAT';
 const LENGTH_MAX = 20;
@@ -94,13 +91,13 @@ function readIfThere(file: string): string | undefined {
 }
 
 /**
- * Gives a new directory the oldest format, because its node may join a cluster that can still be rolled back. Throws
- * {@link DirectoryUnusable}, or {@link UnknownFormat} for a directory of another version.
+ * Gives a new directory the previous release's format, because its node may join a cluster that can still be rolled
+ * back. Throws {@link DirectoryUnusable}, or {@link UnknownFormat} for a directory of another version.
  */
 export function checkDataFormat(directory: string): void {
   if (readDataFormat(directory) === undefined) {
     refuseWrongLevel(directory);
-    writeFormat(directory, FIRST_RELEASED_FORMAT);
+    writeFormat(directory, PREVIOUS_VERSION.dataFormat);
   } else if (!hasNodeRecords(directory)) refuseOrphanedFiles(directory);
 }
 

@@ -48,7 +48,7 @@ export class PeerClaims {
   }
 
   isHeldBy(peer: PeerIdentity): boolean {
-    return this.#holder !== undefined && processOf(this.#holder.peer) === processOf(peer);
+    return this.#holder?.peer.run === peer.run;
   }
 
   /** Calls back with the reason to refuse the claimant, or with undefined to admit it. Its frames wait until then. */
@@ -56,7 +56,7 @@ export class PeerClaims {
     const holder = this.#holder;
     if (holder === undefined) return done(undefined);
     const where = `${nodeName(this.#node)} at ${formatAddress(holder.peer.address)}`;
-    if (peer.run !== undefined && this.#superseded.includes(peer.run)) return done(`it was superseded by ${where}`);
+    if (this.#superseded.includes(peer.run)) return done(`it was superseded by ${where}`);
     if (holder.socket.readyState !== WebSocket.OPEN || this.isHeldBy(peer)) return done(undefined);
     socket.pause();
     ping(holder.socket, this.#answerMsMax, this.#timers, (isAlive) => {
@@ -69,7 +69,6 @@ export class PeerClaims {
 
   hold(peer: PeerIdentity, socket: WebSocket): void {
     this.#holder = { peer, socket };
-    if (peer.run === undefined) return;
     // A handshake alone may be the delayed last one of a process that has ended.
     socket.once('message', () => {
       if (this.#activeRun !== undefined && this.#activeRun !== peer.run)
@@ -81,11 +80,6 @@ export class PeerClaims {
 
 export function refuseDuplicate(socket: WebSocket, reason: string): void {
   socket.close(DUPLICATE_NODE, Buffer.from(reason).subarray(0, CLOSE_REASON_BYTES_MAX));
-}
-
-/** Identifies a peer's process. A node of release b16603c sends no run id, so its address identifies it. */
-function processOf({ run, address }: PeerIdentity): string {
-  return run ?? formatAddress(address);
 }
 
 /**

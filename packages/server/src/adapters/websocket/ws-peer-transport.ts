@@ -40,8 +40,6 @@ import { sendWhole } from './whole-frame.ts';
 const LOOKS_PER_SILENCE = 3;
 /** A read of this size counts as bulk data, as does one that ends within a message. */
 const BULK_BYTES_MIN = 1024;
-/** An older peer would take a receipt for the answer to its ping: see peer-claims.ts. */
-const RECEIPTS_SINCE_PROTOCOL = 11;
 const NOT_A_MEMBER = 'it is not a member of a cluster yet';
 
 interface Link {
@@ -277,7 +275,7 @@ export class WsPeerTransport implements PeerTransport {
       this.#handlers?.onProgress?.(link.id, direction);
     };
     const onBulk = atReceiptRate(systemClock, () => {
-      if (this.protocolVersionOf(link.id) >= RECEIPTS_SINCE_PROTOCOL) sendReceipt(socket);
+      sendReceipt(socket);
       onProgress('inbound');
     });
     socket.on('pong', () => onProgress('outbound'));
@@ -303,11 +301,7 @@ export class WsPeerTransport implements PeerTransport {
           peer: name,
         },
       );
-      // A node of release b16603c does not stop, and would dial again at once.
-      setTimeout(
-        () => refuseDuplicate(socket, refusal),
-        peer.run === undefined ? this.#timings.redialMsMax : 0,
-      ).unref();
+      refuseDuplicate(socket, refusal);
     });
   }
 

@@ -1,12 +1,15 @@
 /**
  * The cluster version: which log commands, peer messages and disk formats the nodes may use. It is a field of the
- * layout, so the metadata group decides it.
+ * layout, so the metadata group decides it. A cluster that is older than the previous release raises itself: see
+ * version-raise.ts.
  *
  * Invariants: the version only grows; a node sends and stores nothing that a binary of the cluster's version cannot
- * read. Each version has its own peer protocol, so the handshake of a link proves which version the peer supports.
+ * read, until it begins that raise. Each release has its own peer protocol, so the handshake of a link proves which
+ * version the peer supports.
  */
-import type { Layout } from '@kvorum/common';
-import { clusterVersionOf } from '@kvorum/common';
+import type { GroupLayout, Layout } from '@kvorum/common';
+import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
+import { nodeNames, releaseOf, SERVED_VERSION_MIN } from '@kvorum/common/internal';
 import { UnknownFormat } from '../storage/storage-ports.ts';
 
 export interface ClusterVersion {
@@ -17,38 +20,41 @@ export interface ClusterVersion {
   readonly dataFormat: number;
 }
 
-/** Release b16603c. */
-export const OLDEST_VERSION: ClusterVersion = { number: 1, peerProtocol: 9, dataFormat: 4 };
-/** Release 0.2.0. */
-const VERSION_2: ClusterVersion = { number: 2, peerProtocol: 10, dataFormat: 5 };
-/** Release 0.3.0. */
-const VERSION_3: ClusterVersion = { number: 3, peerProtocol: 11, dataFormat: 6 };
-/** Release 0.4.0. */
-const VERSION_4: ClusterVersion = { number: 4, peerProtocol: 12, dataFormat: 7 };
-/** Release 0.5.0. */
-const VERSION_5: ClusterVersion = { number: 5, peerProtocol: 13, dataFormat: 8 };
-/** Release 0.6.0. */
-const VERSION_6: ClusterVersion = { number: 6, peerProtocol: 14, dataFormat: 9 };
-/** Release 0.7.0. */
-const VERSION_7: ClusterVersion = { number: 7, peerProtocol: 15, dataFormat: 10 };
-/** Release 0.8.0. New clusters start here. */
+/** The version of the previous release, to which a cluster can roll back. */
+export const PREVIOUS_VERSION: ClusterVersion = { number: SERVED_VERSION_MIN, peerProtocol: 15, dataFormat: 10 };
+/** New clusters start here. */
 export const NEWEST_VERSION: ClusterVersion = { number: 8, peerProtocol: 16, dataFormat: 11 };
 
-const VERSIONS = [OLDEST_VERSION, VERSION_2, VERSION_3, VERSION_4, VERSION_5, VERSION_6, VERSION_7, NEWEST_VERSION];
+/** The directory format of cluster version 1. Each later version has the next number. */
+export const FIRST_RELEASED_FORMAT = 4;
 
 /** Throws {@link UnknownFormat} if this binary does not support the layout's version. */
 export function versionOf(layout: Layout): ClusterVersion {
   const number = clusterVersionOf(layout);
-  const version = VERSIONS.find((each) => each.number === number);
-  if (version === undefined) throw new UnknownFormat(`cluster ${layout.clusterId}`, number, NEWEST_VERSION.number);
-  return version;
+  if (number > NEWEST_VERSION.number)
+    throw new UnknownFormat(`cluster ${layout.clusterId}`, number, NEWEST_VERSION.number);
+  if (number === PREVIOUS_VERSION.number) return PREVIOUS_VERSION;
+  // Below the previous version, only the peers that take part in the raise may link.
+  return { number, peerProtocol: NEWEST_VERSION.peerProtocol, dataFormat: FIRST_RELEASED_FORMAT + number - 1 };
 }
 
 /** Why a binary that supports versions up to `supported` cannot be a member at `version`; undefined if it can. */
 export function whyTooOld(version: number, supported = NEWEST_VERSION.number): string | undefined {
   if (version <= supported) return undefined;
   return (
-    `the cluster has cluster version ${version}, and this node's binary supports only ${supported}; ` +
-    'install the release of Kvorum that the other nodes run'
+    `the cluster has cluster version ${version}, which needs release ${releaseOf(version)} or later, and this node runs ` +
+    `release ${releaseOf(supported)}; install the release of Kvorum that the other nodes run`
+  );
+}
+
+/** Why a member whose layout needs the raise serves nothing yet, with both remedies. */
+export function describeWait(layout: Layout): string {
+  const version = clusterVersionOf(layout);
+  const { members } = layout.groups[METADATA_GROUP] as GroupLayout;
+  const [previous, current] = [releaseOf(PREVIOUS_VERSION.number), releaseOf(NEWEST_VERSION.number)];
+  return (
+    `the data has cluster version ${version}, of release ${releaseOf(version)}, and this node of release ${current} waits ` +
+    `until the cluster has raised that to ${SERVED_VERSION_MIN}; start ${current} on a majority of ${nodeNames(members)}. ` +
+    `To upgrade without downtime instead, run ${previous} on every node and finalize first`
   );
 }

@@ -39,7 +39,7 @@ import { KeyValueMachine } from '../state/key-value-machine.ts';
 import { RecordCache } from '../state/key-value/record-cache.ts';
 import { nodeStatus } from './status.ts';
 import { describeUncredited } from './uncredited-warning.ts';
-import { versionOf } from '../layout/cluster-version.ts';
+import { NEWEST_VERSION, PREVIOUS_VERSION, versionOf } from '../layout/cluster-version.ts';
 
 /** A read-only view of a replica. */
 export interface GroupView {
@@ -101,8 +101,8 @@ export class NodeCore {
       storage: ports.logStorage,
       replica: (group) => local.groups?.replicas.get(group),
       peerCommits: this.#peerCommits,
-      hasDecisionRequests: () => supports(this.knownLayout, 'decisionRequests'),
-      hasSingleLeader: () => this.knownLayout?.singleLeader !== undefined,
+      hasDecisionRequests: () => supports(local.knownLayout, 'decisionRequests'),
+      hasSingleLeader: () => local.knownLayout?.singleLeader !== undefined,
       endTurn: () => {
         this.#requests.endTurn();
         local.groups?.endTurn();
@@ -194,9 +194,9 @@ export class NodeCore {
     return this.#local.groups?.layout;
   }
 
-  /** The layout of a member, or the one that a spare last received. @internal */
+  /** The layout of a member, or the one that a spare last received; undefined while it needs the raise. @internal */
   get knownLayout(): Layout | undefined {
-    return this.#local.knownLayout;
+    return this.#local.awaitedRaise === undefined ? this.#local.knownLayout : undefined;
   }
 
   /** @internal */
@@ -224,7 +224,8 @@ export class NodeCore {
 
   /** Whether this member reaches a quorum, or this spare or removed node reaches a member. @internal */
   get reachesCluster(): boolean {
-    const { groups } = this.#local;
+    const { groups, awaitedRaise } = this.#local;
+    if (awaitedRaise !== undefined) return false;
     return groups?.isNamed === true ? groups.parts.fitness.reachesQuorum : this.#joiner.isAnswered;
   }
 
@@ -326,8 +327,9 @@ export class NodeCore {
    */
   report(): NodeStatus {
     const { transport, logStorage } = this.#ports;
+    const { awaitedRaise } = this.#local;
     const resources = {
-      joinProblem: this.#seedName?.problem ?? this.#joiner.problem,
+      joinProblem: awaitedRaise ?? this.#seedName?.problem ?? this.#joiner.problem,
       diskFull: logStorage.isFull,
       space: logStorage.space,
       stopping: this.#isStopAnnounced,
@@ -337,6 +339,7 @@ export class NodeCore {
     };
     const status = nodeStatus(this.#local, this.#options, this.#endpoint, transport, resources);
     const warnings = [...(this.#options.warnings?.() ?? []), ...this.#access.warnings];
+    if (awaitedRaise !== undefined) warnings.push(awaitedRaise);
     const uncredited = describeUncredited(status.groups);
     if (uncredited !== undefined) warnings.push(uncredited);
     const obstacle = this.#local.groups?.parts.rebuildGuard.obstacle;
@@ -477,7 +480,7 @@ export class NodeCore {
     const local = this.#local;
     if (local.state.type === 'stopping') return;
     const { node: self, incarnation, instance } = local.identity;
-    const { address, protocols, createMachine, observer } = this.#options;
+    const { address, protocols, createMachine, observer, onClusterVersion } = this.#options;
     const cache = new RecordCache(this.#settings.limits.recordCacheBytes);
     const { metrics } = this.#measures;
     const { logger } = this.#ports;
@@ -507,6 +510,8 @@ export class NodeCore {
         local.persist([layoutRecord(newer), ...this.#recovery.onLayout(former, newer)], done);
         this.#followIfRemoved(groups);
       },
+      // Peers of the previous release may link only once the raise is decided.
+      onRaise: () => onClusterVersion?.({ ...PREVIOUS_VERSION, peerProtocol: NEWEST_VERSION.peerProtocol }),
       onElected: (group, ballot, reason) => observer?.onElected(group, ballot, reason),
       onDuplicate: (evidence) => {
         // After a decided move, the peer is merely behind. The former process stops when it learns the layout.

@@ -31,6 +31,9 @@ export interface RequestHandlers extends JoinRequestHost {
   status(): NodeStatus;
 }
 
+/** What a node serves under a layout that needs the raise. Without a layout, clients wait as for a new cluster. */
+const SERVED_BEFORE_RAISE: ReadonlySet<RequestBody['type']> = new Set(['status', 'check-in', 'clients']);
+
 const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster yet');
 /** Sent as `wrong-group`, which makes clients refresh their layout and retry. */
 const REMOVED = 'this node has been removed from the cluster';
@@ -55,7 +58,9 @@ export class RequestDispatcher {
     const { local, access, transport, control } = this.#handlers;
     const refused = this.#authorize(body, link);
     if (refused !== undefined) return responder.reply(refused);
-    const { groups } = local;
+    const { groups, awaitedRaise } = local;
+    if (awaitedRaise !== undefined && !SERVED_BEFORE_RAISE.has(body.type))
+      return responder.reply(refusal('unavailable', awaitedRaise));
     switch (body.type) {
       case 'layout':
         responder.reply({

@@ -26,7 +26,7 @@ interface OtherParts {
 }
 
 export function nodeStatus(
-  { identity, state, role, isRemoved, groups, knownLayout }: LocalNode,
+  { identity, state, role, isRemoved, groups, knownLayout, awaitedRaise }: LocalNode,
   options: Pick<NodeOptions, 'address' | 'release' | 'zone'>,
   endpoint: Pick<ClientEndpoint, 'connections' | 'badFrames'>,
   transport: Pick<PeerTransport, 'protocolVersionOf'>,
@@ -67,7 +67,7 @@ export function nodeStatus(
     slowDisk: parts?.diskSpeed.status,
     erratic: parts?.complaints.isShunned || undefined,
     stopping,
-    reachesQuorum: parts?.fitness.reachesQuorum,
+    reachesQuorum: parts && awaitedRaise === undefined && parts.fitness.reachesQuorum,
     caughtUpSinceStart: parts?.fitness.hasCaughtUp,
     newcomer: parts?.fitness.isNewcomer || undefined,
     erasure: parts?.eraser.status,

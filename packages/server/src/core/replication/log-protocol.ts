@@ -73,7 +73,8 @@ export function openLog<T extends LogTypes>(
   let latest = before?.hardState;
   let writtenStamp: TimeStamp | undefined;
   const writeOf: OpenedLog<T>['writeOf'] = ({ hardState, compactedIndex, append }, stamp) => {
-    if (hardState === undefined && stamp === writtenStamp) return { group, hardState, compactedIndex, append };
+    if (hardState === undefined && stamp === writtenStamp)
+      return { group, hardState: undefined, compactedIndex, append };
     const changed = hardState === undefined ? undefined : writeHardState(protocol, hardState);
     latest = changed ?? latest;
     writtenStamp = stamp;

@@ -6,11 +6,12 @@
  * opened, assigned or deleted only under a layout that is on disk, and only after every write of the group's previous
  * replica; data is deleted only once a configuration without this node is established, and never if the replica has
  * advanced beyond that configuration. A removed node deletes all its data, but only after it has set aside what may
- * hold writes that a recovery lost.
+ * hold writes that a recovery lost. Under a layout that needs the raise, nothing is opened or deleted until
+ * `openMetadata`, and no data replica is opened at all.
  */
 import type { CancelTimer, Clock, GroupId, GroupLayout, Layout, Logger, NodeId } from '@kvorum/common';
-import { hostsOf } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import { hostsOf, METADATA_GROUP } from '@kvorum/common';
+import { needsRaise } from '@kvorum/common/internal';
 import { reconcile } from '../layout/reconcile.ts';
 import { isRecoveredSince } from '../layout/recover.ts';
 import { removalOf } from '../layout/roster.ts';
@@ -54,6 +55,7 @@ export class ReplicaSet {
   /** Whether writes are being drained or data is being deleted. */
   #isBusy = false;
   #isPurged = false;
+  #mayOpenMetadata = false;
   #stopped = false;
   #cancelRetry: CancelTimer | undefined;
 
@@ -75,6 +77,17 @@ export class ReplicaSet {
 
   get leftovers(): GroupId[] {
     return [...this.#closed];
+  }
+
+  /** Whether the set waits for the raise of the cluster version to begin: see version-raise.ts. */
+  get isWaiting(): boolean {
+    return needsRaise(this.#layout) && !this.#mayOpenMetadata;
+  }
+
+  /** Ends the wait, and opens the replica of the metadata group. */
+  openMetadata(): void {
+    this.#mayOpenMetadata = true;
+    this.#settle();
   }
 
   /** Reads the logs and states. Throws CorruptRecord, UnknownFormat or UnknownProtocol if one is unusable. */
@@ -120,7 +133,7 @@ export class ReplicaSet {
 
   /** Deletes what is obsolete, then opens what is missing. */
   #settle(): void {
-    if (this.#isBusy || this.#stopped || !this.#isDurable) return;
+    if (this.#isBusy || this.#stopped || !this.#isDurable || this.isWaiting) return;
     if (this.#missing().length === 0 && this.#obsolete().length === 0) return this.#purgeIfRemoved();
     this.#isBusy = true;
     const layout = this.#layout;
@@ -149,17 +162,12 @@ export class ReplicaSet {
     return !this.#layout.nodes.some(({ instance }) => instance === this.#host.instance);
   }
 
-  /** Before cluster version 3, a removed node cannot tell why it was removed, and keeps its data. */
-  #isReleased(): boolean {
-    return this.#isRemoved() && supports(this.#layout, 'removedNodes');
-  }
-
   /**
    * Sets the data of a removed node aside, unless the cluster is known to have all its writes. Returns false if that
    * fails.
    */
   #secureLeftovers(): boolean {
-    if (!this.#isReleased() || [...this.#closed].every((id) => this.#isHalfDeleted(id))) return true;
+    if (!this.#isRemoved() || [...this.#closed].every((id) => this.#isHalfDeleted(id))) return true;
     const reason = removalOf(this.#layout, this.#host.instance) ?? 'lost';
     return (reason !== 'lost' && !this.#predatesRecovery()) || this.#ports.disposal?.setAside() === true;
   }
@@ -186,12 +194,13 @@ export class ReplicaSet {
   }
 
   #missing(): readonly GroupLayout[] {
-    return reconcile(this.#assigned.values(), this.#layout, this.#host.self).open;
+    const { open } = reconcile(this.#assigned.values(), this.#layout, this.#host.self);
+    return needsRaise(this.#layout) ? open.filter(({ id }) => id === METADATA_GROUP && this.#mayOpenMetadata) : open;
   }
 
   /** A node that is marked as lost keeps its data until it is removed. */
   #obsolete(): GroupId[] {
-    if (this.#isReleased()) return [...this.#closed];
+    if (this.#isRemoved()) return [...this.#closed];
     const { self } = this.#host;
     const { nodes, groups } = this.#layout;
     const isInService = nodes.some(({ id, leaving }) => id === self && leaving !== 'lost');

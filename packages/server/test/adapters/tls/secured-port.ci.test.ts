@@ -124,7 +124,10 @@ describe('a secured port', () => {
     ['the certificate of another host', misnamed, 'valid for elsewhere.test, but the peer advertises 127.0.0.1'],
   ])('refuses a peer with %s', async (_name, caller, reason) => {
     const end = await End.start(host, { handlers: { checkPeer: () => undefined } });
-    const headers = { ...caller.headers, ...peerHeaders({ clusterId: CLUSTER, node: 2, address: end.address }) };
+    const headers = {
+      ...caller.headers,
+      ...peerHeaders({ clusterId: CLUSTER, node: 2, address: end.address, run: 'run' }),
+    };
     expect(await open(end, { ...caller, headers }, PEER_PATH)).toMatch(new RegExp(`^403 .*${reason}`));
   });
 

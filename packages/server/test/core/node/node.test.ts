@@ -312,7 +312,10 @@ describe('a node that joins', () => {
     rig.commitAll();
     const calls = rig.dialer.calls.length;
     rig.clock.advance(1000);
-    expect(rig.dialer.calls).toHaveLength(calls);
+    const later = rig.dialer.calls.slice(calls);
+    for (const { handlers } of later) handlers.onOpen();
+    const requests = later.flatMap(({ connection }) => connection.sent.flatMap(decodeRequests));
+    expect(requests.filter(({ body }) => body.type === 'check-in')).toEqual([]);
     expect(readStoredLayout(rig.nodeRecords)?.epoch).toBe(2);
   });
 

@@ -39,7 +39,7 @@ import { nodeRequest } from '../../../src/core/messages/sole-command.ts';
 import { Router } from '../../../src/core/requests/router.ts';
 import { distributed, once, resolve } from '../features/transactions/commands.ts';
 
-const whole = layoutOf(4);
+const whole = { ...layoutOf(4), clusterVersion: undefined };
 const key = keyIn(whole, 1);
 const read = (group: GroupId = 1, name = key): GroupRequest => ({
   type: 'read',

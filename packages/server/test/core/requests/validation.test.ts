@@ -14,7 +14,7 @@ import { b, historyOf, keyIn, layoutOf, ScriptedProtocol, setHistory, text } fro
 import type { RouterHost } from '../../../src/core/requests/router.ts';
 import { RequestValidator } from '../../../src/core/requests/validation.ts';
 
-const released = layoutOf(4);
+const released = { ...layoutOf(4), clusterVersion: undefined };
 const finalized = { ...released, clusterVersion: 2 };
 const key = keyIn(released, 1);
 const leaseAt = (home: number): number => drawLeaseId({ nextUint32: () => 7 }, home);

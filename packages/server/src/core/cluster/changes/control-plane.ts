@@ -9,7 +9,7 @@
  * Healing uses a spare that was heard from recently and has disk space. `recover` instead asks the spares for their
  * status, because they may still be waiting for the lost nodes to answer.
  *
- * Invariant: at cluster version 1 it sends and proposes nothing.
+ * Invariant: under a layout that needs the raise, it only polls for layouts.
  */
 import type {
   Address,
@@ -25,7 +25,7 @@ import type {
 } from '@kvorum/common';
 import { EPOCH_MAX, formatAddress, METADATA_GROUP } from '@kvorum/common';
 import type { NodeStatus, OutsiderStatus } from '@kvorum/common/internal';
-import { supports } from '@kvorum/common/internal';
+import { needsRaise } from '@kvorum/common/internal';
 import type { Spare } from '../../layout/roster.ts';
 import type { Member, ThisNode } from '../membership/member.ts';
 import type { ControlMessage } from '../../messages/peer-protocol.ts';
@@ -168,8 +168,8 @@ export class ControlPlane {
   }
 
   onHandshake(address: Address): void {
-    const layout = this.#member()?.layout;
-    if (layout !== undefined) this.#layoutPoll.onHandshake(layout, address);
+    const { groups } = this.#host.local;
+    if (groups?.isNamed === true) this.#layoutPoll.onHandshake(groups.layout, address);
   }
 
   onLayout(former: Layout, layout: Layout, self: NodeId): void {
@@ -178,6 +178,8 @@ export class ControlPlane {
   }
 
   onHeartbeatRound(): void {
+    const { groups } = this.#host.local;
+    if (groups?.isNamed === true) this.#layoutPoll.onHeartbeatRound(groups);
     const member = this.#member();
     if (member === undefined) return;
     if (this.#ports.logStorage.isFull || this.#ports.logStorage.space?.isLow === true) {
@@ -187,13 +189,12 @@ export class ControlPlane {
     this.#idle.onHeartbeatRound(member);
     this.#recordZone(member);
     this.#current?.coordinator.onHeartbeatRound();
-    this.#layoutPoll.onHeartbeatRound(member);
   }
 
   /** Undefined unless this node is in a layout that can change. */
   #member(): Member | undefined {
     const { groups } = this.#host.local;
-    return groups?.isNamed === true && supports(groups.layout, 'changes') ? groups : undefined;
+    return groups?.isNamed === true && !needsRaise(groups.layout) ? groups : undefined;
   }
 
   #tell({ self }: Member, nodes: readonly NodeId[], message: ControlMessage): void {

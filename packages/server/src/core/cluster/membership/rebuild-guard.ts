@@ -15,7 +15,7 @@
  * rebuild together, the last one to ask has no answer from the others.
  */
 import type { Clock, GroupId, Logger, NodeId } from '@kvorum/common';
-import { nodeNames, supports } from '@kvorum/common/internal';
+import { nodeNames, needsRaise } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../../messages/peer-protocol.ts';
 import type { Flusher } from '../../replication/flush/flusher.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
@@ -212,7 +212,7 @@ export class RebuildGuard {
   /** Returns what this node has to ask its peers, if anything. Notes an obstacle that keeps it from asking. */
   #chooseRequest(): Shortage['request'] | undefined {
     const { clock, logStorage, scrub } = this.#ports;
-    if (logStorage.isFull) return supports(this.#host.layout(), 'diskReports') ? 'size-request' : undefined;
+    if (logStorage.isFull) return needsRaise(this.#host.layout()) ? undefined : 'size-request';
     if (scrub?.isDamaged !== true) return undefined;
     const obstacle = rebuildObstacle(this.#host, scrub.status, clock.wallMs());
     if (obstacle === undefined) return 'scrub-request';

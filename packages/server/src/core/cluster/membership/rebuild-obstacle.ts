@@ -2,7 +2,7 @@
 import type { Layout, NodeId } from '@kvorum/common';
 import { hostsOf, nodeName } from '@kvorum/common';
 import type { ScrubStatus } from '@kvorum/common/internal';
-import { isRebuildRecent, nodeNames, supports } from '@kvorum/common/internal';
+import { isRebuildRecent, needsRaise, nodeNames } from '@kvorum/common/internal';
 import type { ProtocolTable } from '../../replication/replication-protocol.ts';
 import { whyNoLearner, withoutPeers } from './lost-data.ts';
 
@@ -23,8 +23,7 @@ export function rebuildObstacle(member: DamagedMember, scrub: ScrubStatus, wallM
   if (tooFew !== undefined) return `${tooFew}; take a backup if that still works, or else ${withoutPeers(layout)}`;
   if (scrub.damage.some(({ part }) => part === 'records'))
     return `its own records are damaged; start it with an empty --data-dir and --replace ${nodeName(self)}`;
-  if (!supports(layout, 'damageRebuilds'))
-    return 'the upgrade is not finalized; run "kvorum cluster finalize", or stop it and run "kvorum server repair"';
+  if (needsRaise(layout)) return 'the cluster has not raised its version yet; it goes on afterwards';
   // A disk that damages files again this soon would keep the peers copying.
   if (isRebuildRecent(scrub, wallMs))
     return 'damage made it rebuild less than a day ago; replace its disk, or stop it and run "kvorum server repair"';

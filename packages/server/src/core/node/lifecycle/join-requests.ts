@@ -5,8 +5,9 @@
  * Invariant: a node whose binary is too old is rejected before its request changes anything.
  */
 import type { CheckInState, ReplyBody } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import { needsRaise } from '@kvorum/common/internal';
 import type { ControlPlane } from '../../cluster/changes/control-plane.ts';
+import { describeWait } from '../../layout/cluster-version.ts';
 import { isRetired } from '../../layout/roster.ts';
 import type { CheckIn } from '../../cluster/membership/formation.ts';
 import type { NodeOptions } from '../node-options.ts';
@@ -51,10 +52,11 @@ function updateLayout(
   const { groups } = local;
   if (groups === undefined) return undefined;
   const isMember = groups.layout.nodes.some((node) => node.instance === instance);
-  // A layout of cluster version 1 has no zones. The node records its own after the upgrade.
-  const recordsZone = zone !== undefined && supports(groups.layout, 'changes');
-  const sender = recordsZone ? { instance, address, zone } : { instance, address };
-  if (!isMember && replaces !== undefined) return groups.replaceNode(replaces, sender);
+  const sender = zone === undefined ? { instance, address } : { instance, address, zone };
+  if (!isMember && replaces !== undefined) {
+    if (needsRaise(groups.layout)) return { type: 'not-yet', reason: describeWait(groups.layout) };
+    return groups.replaceNode(replaces, sender);
+  }
   if (!isMember && (volunteers === true || isRetired(groups.layout, instance))) control.onSpare(sender);
   groups.noteAddress(instance, address);
   return undefined;

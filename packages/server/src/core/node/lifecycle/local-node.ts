@@ -7,7 +7,9 @@
  */
 import type { Address, Layout, Logger, NodeId } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';
+import { needsRaise } from '@kvorum/common/internal';
 import type { HostedGroups } from '../member/hosted-groups.ts';
+import { describeWait } from '../../layout/cluster-version.ts';
 import { removalOf } from '../../layout/roster.ts';
 import { Formation } from '../../cluster/membership/formation.ts';
 import type { Identity } from '../../cluster/membership/identity.ts';
@@ -98,6 +100,12 @@ export class LocalNode implements ThisNode {
   /** The layout of a member or a spare. Both can tell clients where the members are. */
   get knownLayout(): Layout | undefined {
     return this.#state.type === 'spare' ? this.#state.layout : this.groups?.layout;
+  }
+
+  /** Why the node serves no data, if its layout needs the raise of the cluster version. */
+  get awaitedRaise(): string | undefined {
+    const layout = this.knownLayout;
+    return layout !== undefined && needsRaise(layout) ? describeWait(layout) : undefined;
   }
 
   /** Binds the node to a cluster; `node` is 0 if it only waits for that cluster. The caller persists the identity. */

@@ -64,6 +64,8 @@ export interface HostOptions {
   readonly measures: NodeMeasures;
   /** Persists a newer layout, then calls `done`. */
   readonly onLayout: (layout: Layout, done: () => void, former: Layout) => void;
+  /** The node begins to raise the cluster version. Older releases must refuse its directory from now on. */
+  readonly onRaise: () => void;
   /** This node has become the leader of the group. */
   readonly onElected?: (group: GroupId, ballot: number, reason: string) => void;
   readonly peerCommits: PeerCommits;

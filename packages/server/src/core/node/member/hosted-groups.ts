@@ -4,6 +4,7 @@
  */
 import type { Address, CheckInState, GroupId, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
+import { needsRaise } from '@kvorum/common/internal';
 import type { Member } from '../../cluster/membership/member.ts';
 import type { Heartbeats } from '../../cluster/peers/heartbeats.ts';
 import type { HeartbeatReplies } from '../../cluster/peers/liveness.ts';
@@ -86,6 +87,8 @@ export class HostedGroups implements Member {
   get healthy(): boolean {
     return (
       this.isNamed &&
+      !needsRaise(this.layout) &&
+      this.layout.groups.every(({ id, members }) => this.replicas.has(id) || !members.includes(this.self)) &&
       [...this.replicas.values()].every(
         (replica) =>
           (replica.healthy && !this.#parts.disk.leadsReadOnly(replica)) || !replica.members.includes(this.self),

@@ -38,6 +38,7 @@ function inOrder(parts: MemberParts): readonly MemberPart[] {
     parts.delivery,
     parts.balancer,
     parts.layouts,
+    parts.raise,
 
     parts.router,
     parts.waves,

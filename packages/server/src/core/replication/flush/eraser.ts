@@ -19,7 +19,7 @@
 import type { GroupId, Layout, Logger, NodeId, Version } from '@kvorum/common';
 import { METADATA_GROUP, PARTITIONS_MAX } from '@kvorum/common';
 import type { ErasureStatus } from '@kvorum/common/internal';
-import { supports } from '@kvorum/common/internal';
+import { needsRaise } from '@kvorum/common/internal';
 import type { PurgedFiles } from '../../storage/disposal.ts';
 import type { Scrub } from '../../storage/scrub.ts';
 import { readSealed, seal } from '../../storage/sealed-record.ts';
@@ -193,6 +193,7 @@ export class Eraser {
     const host = this.#host;
     const replicas = this.#replicas();
     const layout = host.layout();
+    if (needsRaise(layout)) return;
     this.#mayHoldData ||= replicas.length > 0;
     const leftovers = host.leftovers();
     const hasDeleted = leftovers.length === 0 && this.#hasDeletedData();
@@ -201,7 +202,7 @@ export class Eraser {
     const isSettled = !isPurging && !host.isFetching() && layout.goal === undefined;
     this.#confirm(isSettled && !isDue && leftovers.length === 0 && replicas.every(({ healthy }) => healthy));
     // A removed node erases all its data anyway.
-    if (!isDue || !supports(layout, 'erasure') || !layout.nodes.some(({ id }) => id === host.self)) return;
+    if (!isDue || !layout.nodes.some(({ id }) => id === host.self)) return;
     const waitRoundsMax =
       !this.#isDrained() && replicas.every(hasOnlyOldPurges) ? OLD_PURGE.waitRoundsMax : WAIT_ROUNDS_MAX;
     this.#waitedRounds += 1;

@@ -145,11 +145,11 @@ it('a damaged node does not rebuild until the disk has space for a second copy',
 
 it('no node rebuilds before the finalize, with damaged records, or twice in a day', () => {
   const { layout } = MemoryCluster.form(3).server(1).node;
-  const obstacle = (status: object, clusterVersion = 6) => {
+  const obstacle = (status: object, clusterVersion = 7) => {
     const member = { self: 1, protocols, layout: () => ({ ...layout, clusterVersion }), isAlive: () => true };
     return rebuildObstacle(member, scrubStatusOf(status), 24 * 3_600_000);
   };
-  expect(obstacle({}, 5)).toContain('not finalized');
+  expect(obstacle({}, 5)).toContain('not raised');
   expect(obstacle({ damage: [{ part: 'records' }] })).toContain('--replace n1');
   expect(obstacle({ lastRebuild: { atMs: 1 } })).toContain('less than a day ago');
   expect(obstacle({ lastRebuild: { atMs: 0 } })).toBeUndefined();

@@ -276,7 +276,7 @@ describe('a watch request', () => {
 
   it('is refused until the cluster is finalized', () => {
     const rig = new HubRig();
-    rig.layout = layoutOf(1);
+    rig.layout = { ...layoutOf(1), clusterVersion: undefined };
     const stream = rig.connect().watch(prefix(''), { 1: 0 });
     rig.clock.settle();
     expect(stream.refusal?.code).toBe('unsupported-version');

@@ -90,6 +90,7 @@ class Rig {
       learning: [],
       onLearnt: () => undefined,
       onDuplicate: () => undefined,
+      onRaise: () => undefined,
       onAlone: () => undefined,
       onForgotten: (witness, count) => this.forgotten.push({ witness, count }),
       onOtherLog: () => undefined,

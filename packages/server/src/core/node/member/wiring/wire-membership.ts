@@ -2,6 +2,7 @@
 import type { Layout, NodeId } from '@kvorum/common';
 import { LayoutManager } from '../../../cluster/membership/layout-manager.ts';
 import { LearnerGroups } from '../../../cluster/membership/learner-groups.ts';
+import { VersionRaise } from '../../../cluster/membership/version-raise.ts';
 import { ClockWatch } from '../../../cluster/peers/clock-watch.ts';
 import { Complaints } from '../../../cluster/peers/complaints.ts';
 import { DiskSpeed } from '../../../cluster/peers/disk-speed.ts';
@@ -63,5 +64,6 @@ export function wireMembership({ ports, options, loop, upcalls }: Wiring) {
     connect: upcalls.connect,
     onAdopted: upcalls.onLayoutAdopted,
   });
-  return { set, learning, clocks, heartbeats, diskSpeed, liveness, complaints, layouts };
+  const raise = new VersionRaise(logger, { self, set, layouts, liveness, raiseFormat: options.onRaise });
+  return { set, learning, clocks, heartbeats, diskSpeed, liveness, complaints, layouts, raise };
 }
