@@ -11,11 +11,11 @@ export function vitalsOf({ raw }: NodeStatus): Vitals | undefined {
   const vitals = fieldsOf<Vitals>(raw['vitals']);
   const { startedAtMs, diskFreeBytes, diskTotalBytes, residentBytes, failures, reads, writes, fsyncs } = vitals;
   if (!isNumber(startedAtMs) || !isNumbers(reads) || !isNumbers(writes) || !isNumbers(fsyncs)) return undefined;
+  if (!isNumber(residentBytes) || !isNumber(failures)) return undefined;
   const disk = isNumber(diskFreeBytes) && isNumber(diskTotalBytes) && { diskFreeBytes, diskTotalBytes };
-  const load = isNumber(residentBytes) && isNumber(failures) && { residentBytes, failures };
   const { memoryBudgetBytes } = vitals;
   const budget = isNumber(memoryBudgetBytes) && { memoryBudgetBytes };
-  return { startedAtMs, ...disk, ...load, ...budget, reads, writes, fsyncs };
+  return { startedAtMs, ...disk, ...budget, residentBytes, failures, reads, writes, fsyncs };
 }
 
 /** `answeredAtMs` is when the status arrived. */

@@ -19,7 +19,7 @@ export type NodeStatus = {
   /** The address that the node advertises, as "HOST:PORT". */
   readonly address: string;
   readonly zone?: string | undefined;
-  /** The node's Redis port, if it has one. Before 0.6.0, only the HTTP status has it. */
+  /** The node's Redis port, if it has one. */
   readonly redisPort?: number | undefined;
   /** The Redis port to which this member sends Sentinel clients, as "HOST:PORT". */
   readonly redisPrimary?: string | undefined;
@@ -31,7 +31,7 @@ export type NodeStatus = {
    * expects.
    */
   readonly seedView?: { readonly addresses: readonly string[]; readonly clusterSize: number } | undefined;
-  /** The release that the node runs. Absent, like the next two fields, before 0.2.0. */
+  /** The release that the node runs. */
   readonly release?: string | undefined;
   /** The cluster version in force on the node. */
   readonly clusterVersion?: number | undefined;
@@ -51,9 +51,9 @@ export type NodeStatus = {
    * True if the disk is full or unresponsive. The node then writes nothing, and other nodes take over its leaderships.
    */
   readonly diskStalled: boolean;
-  /** True if the disk is full. Absent before 0.2.0. */
+  /** True if the disk is full. */
   readonly diskFull?: boolean;
-  /** True if free disk space has fallen below the node's reserve. Absent before 0.3.0. */
+  /** True if free disk space has fallen below the node's reserve. */
   readonly diskLow?: boolean;
   /** Present while the disk is slow: how long a sync takes here and on most other nodes, and the last slow read. */
   readonly slowDisk?:
@@ -67,26 +67,21 @@ export type NodeStatus = {
   readonly caughtUpSinceStart?: boolean | undefined;
   /** True while the first replicas of a new member are moving to it. */
   readonly newcomer?: boolean | undefined;
-  /** Absent before 0.2.0. */
   readonly security?: SecurityStatus;
   readonly clients: number;
   readonly badFrames: number;
   readonly groups: readonly GroupStatus[];
-  /** The spares that this member knows to be waiting. Absent before 0.2.0. */
+  /** The spares that this member knows to be waiting. */
   readonly spares?: readonly OutsiderStatus[];
-  /** The removed nodes that this member knows to be still running, other than spares. Absent before 0.3.0. */
+  /** The removed nodes that this member knows to be still running, other than spares. */
   readonly removed?: readonly OutsiderStatus[];
-  /**
-   * During a change: the time since this member last got a layout or a part of a replica snapshot. Absent before 0.3.0.
-   */
+  /** During a change: the time since this member last got a layout or a part of a replica snapshot. */
   readonly changeIdleMs?: number | undefined;
-  /** Absent before 0.3.0. */
   readonly transactionAttempts?: TransactionAttempts;
-  /** The faults that the node foresees, each as a sentence with its remedy. Absent before 0.4.0. */
+  /** The faults that the node foresees, each as a sentence with its remedy. */
   readonly warnings?: readonly string[];
   /** The progress in erasing purged values. Absent until the node has seen a purge, unless it hosts no data group. */
   readonly erasure?: ErasureStatus | undefined;
-  /** Absent before 0.6.0. */
   readonly scrub?: ScrubStatus | undefined;
   /** The quotas with their use. Absent if the cluster has no quota. */
   readonly quotas?: readonly QuotaStatus[] | undefined;
@@ -144,17 +139,12 @@ export interface PeerStatus {
   readonly zone: string | undefined;
   readonly leaving: NodeLayout['leaving'];
   readonly suspected: boolean;
-  /** True if the member's address refuses connections, so that its process has ended. Absent before 0.6.0. */
+  /** True if the member's address refuses connections, so that its process has ended. */
   readonly refusesConnections?: boolean | undefined;
-  /**
-   * Why it must not lead: it reports a slow disk, often answers late, or is behind a long queue. Absent before 0.6.0.
-   */
+  /** Why it must not lead: it reports a slow disk, often answers late, or is behind a long queue. */
   readonly impairment?: 'slow-disk' | 'erratic' | 'flooded' | undefined;
   readonly peerProtocol: number | undefined;
-  /**
-   * How far the member's wall clock is at least ahead of this node's; negative if it is behind. Absent before cluster
-   * version 4.
-   */
+  /** How far the member's wall clock is at least ahead of this node's; negative if it is behind. */
   readonly clockOffsetMs?: number | undefined;
 }
 
@@ -169,7 +159,7 @@ export interface GroupStatus extends ReplicaFigures {
   readonly group: GroupId;
   readonly protocol: string;
   readonly members: readonly NodeId[];
-  /** The number of the replica's configuration. Absent, like `voters` and `acceptedBallot`, before 0.2.0. */
+  /** The number of the replica's configuration. */
   readonly configuration?: number | undefined;
   /** The members of that configuration. */
   readonly voters?: readonly NodeId[] | undefined;
@@ -178,13 +168,12 @@ export interface GroupStatus extends ReplicaFigures {
   readonly caughtUp?: boolean | undefined;
   /**
    * A revision after which no key has changed. Renewals of leases do not raise it. Replicas with the same state may
-   * report different ones: each reports the revision at which it was first asked after a change or a restart. Absent
-   * before 0.6.0.
+   * report different ones: each reports the revision at which it was first asked after a change or a restart.
    */
   readonly keysRevision?: number | undefined;
   /** The same for hidden keys, such as the pages of large collections. */
   readonly hiddenKeysRevision?: number | undefined;
-  /** The limits of the history, by which gateways retain deleted collections. Absent before 0.6.0. */
+  /** The limits of the history, by which gateways retain deleted collections. */
   readonly historyLimits?: HistoryLimits | undefined;
   /** The ballot in which the replica last accepted entries: its number, priority and node. */
   readonly acceptedBallot?: readonly number[] | undefined;
@@ -192,9 +181,9 @@ export interface GroupStatus extends ReplicaFigures {
   readonly copiedBytes?: number | undefined;
   /** Present while a restore is unfinished; `restored` counts this group's keys. */
   readonly restore?: RestoreStatus | undefined;
-  /** Present in group 1, from cluster version 6 on. */
+  /** Present in group 1. */
   readonly backup?: BackupStatus | undefined;
-  /** Present in partitions that support a revert of a prefix. Absent before 0.6.0. */
+  /** Present in partitions that support a revert of a prefix. */
   readonly revert?: RevertReach | undefined;
 }
 
@@ -271,14 +260,12 @@ export interface Vitals {
   readonly startedAtMs: number;
   readonly diskFreeBytes?: number | undefined;
   readonly diskTotalBytes?: number | undefined;
-  /** The resident set size of the process. Absent before 0.3.0. */
-  readonly residentBytes?: number | undefined;
-  /** The bound on `residentBytes`, from `--memory`. Absent before 0.4.0. */
+  /** The resident set size of the process. */
+  readonly residentBytes: number;
+  /** The bound on `residentBytes`, from `--memory`. */
   readonly memoryBudgetBytes?: number | undefined;
-  /**
-   * Client requests that were refused or have an unknown outcome. `reads` and `writes` omit them. Absent before 0.3.0.
-   */
-  readonly failures?: number | undefined;
+  /** Client requests that were refused or have an unknown outcome. `reads` and `writes` omit them. */
+  readonly failures: number;
   /** Latency of client requests. The sum of the counts is the number of requests. */
   readonly reads: LatencyCounts;
   readonly writes: LatencyCounts;

@@ -67,18 +67,17 @@ function between(previous: Reading, current: Reading): Omit<Sample, 'atMs'> {
     const before = previous.get(node);
     if (before?.startedAtMs !== now.startedAtMs || now.atMs <= before.atMs) return [];
     const seconds = (now.atMs - before.atMs) / 1000;
-    const failureRates = now.failures === undefined ? [] : [(now.failures - (before.failures ?? 0)) / seconds];
+    const failures = now.failures - before.failures;
     return [
-      { seconds, failureRates, reads: subtract(now.reads, before.reads), writes: subtract(now.writes, before.writes) },
+      { seconds, failures, reads: subtract(now.reads, before.reads), writes: subtract(now.writes, before.writes) },
     ];
   });
   if (deltas.length === 0) return NO_DATA;
   const latencies = deltas.flatMap(({ reads, writes }) => [reads, writes]).reduce(add);
-  const failureRates = deltas.flatMap((delta) => delta.failureRates);
   return {
     readsPerSecond: sum(deltas.map(({ reads, seconds }) => sum(reads) / seconds)),
     writesPerSecond: sum(deltas.map(({ writes, seconds }) => sum(writes) / seconds)),
-    failuresPerSecond: failureRates.length === 0 ? null : sum(failureRates),
+    failuresPerSecond: sum(deltas.map(({ failures, seconds }) => failures / seconds)),
     medianMs: percentileMs(latencies, 0.5),
     p99Ms: percentileMs(latencies, 0.99),
   };

@@ -2,7 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { fsyncP99Ms, NO_HISTORY, record } from '../../src/app/history.ts';
 import type { ClusterView, Vitals } from '../../src/view/cluster-view.ts';
 
-const vitals = (counts: Partial<Vitals>): Vitals => ({ startedAtMs: 0, reads: [], writes: [], fsyncs: [], ...counts });
+const vitals = (counts: Partial<Vitals>): Vitals => ({
+  startedAtMs: 0,
+  reads: [],
+  writes: [],
+  fsyncs: [],
+  failures: 0,
+  ...counts,
+});
 
 /** A node without counts is silent. */
 function viewAt(takenAtMs: number, ...nodes: (Partial<Vitals> | undefined)[]): ClusterView {
@@ -37,7 +44,7 @@ describe('the history of views', () => {
       atMs: 2000,
       writesPerSecond: 30,
       readsPerSecond: 20,
-      failuresPerSecond: null,
+      failuresPerSecond: 0,
       medianMs: 1.5,
       p99Ms: 1.99,
     });
@@ -52,7 +59,7 @@ describe('the history of views', () => {
     ).toEqual([null, 10]);
   });
 
-  it('adds up the failures of the nodes that report them, across a restart', () => {
+  it('adds up the failures of the nodes, across a restart', () => {
     const views = [
       viewAt(0, { failures: 5 }, { failures: 900 }, {}),
       viewAt(1000, { failures: 8 }, { startedAtMs: 500, failures: 1 }, {}),

@@ -3,8 +3,7 @@
  * functions.
  *
  * A replica is caught up if it has applied, by the second survey, what its group had decided in the first. That needs
- * no idle moment, and only status fields that release 0.2.0 has too. Invariant: a node that does not answer both
- * surveys never counts.
+ * no idle moment. Invariant: a node that does not answer both surveys never counts.
  */
 import type { GroupId, GroupLayout, NodeId } from '@kvorum/common';
 import { hasLeader, nodeName } from '@kvorum/common';
