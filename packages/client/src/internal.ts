@@ -12,7 +12,7 @@ export type { BackupView, RevertView } from './cluster/status/recovery-view.ts';
 export { viewStartup } from './cluster/status/startup-view.ts';
 export type { Inspector } from './cluster/status/status-collector.ts';
 export { askThrough, StatusCollector } from './cluster/status/status-collector.ts';
-export { surveyCluster } from './cluster/status/survey.ts';
+export { surveyCluster, surveyServers } from './cluster/status/survey.ts';
 export type { TransactionView } from './cluster/status/transaction-view.ts';
 export { revisionSeenBy } from './core/state/group-channel.ts';
 export { checkBackup } from './backup/check-backup.ts';

@@ -3,8 +3,7 @@
  */
 import type { NodeStatus } from '@kvorum/client';
 import type { ClusterView, Finding, TransactionView } from '@kvorum/client/internal';
-import { viewStartup } from '@kvorum/client/internal';
-import type { KvorumError } from '@kvorum/common';
+import { surveyServers, viewStartup } from '@kvorum/client/internal';
 import { formatAddress, METADATA_GROUP } from '@kvorum/common';
 import { countLed, groupTroubles } from './group-troubles.ts';
 import type { Caller } from '../command.ts';
@@ -21,11 +20,8 @@ export const LOW_DISK = 'low on disk space';
 
 const COLOURS = { healthy: 'green', degraded: 'yellow', forming: 'yellow', unavailable: 'red' } as const;
 
-/** How long a report of a forming cluster waits for the other servers. */
-const MEMBER_WAIT_MS = 1000;
-
 /**
- * Of a cluster that is still being formed there is no layout, but its nodes answer. Undefined once there is a layout.
+ * Reports a cluster that has no layout yet, from the status of a given server. Returns undefined once there is a layout.
  */
 export async function reportForming({ client, signal: outer, timeoutMs }: Caller): Promise<Report | undefined> {
   if (client.layout !== undefined) return undefined;
@@ -41,24 +37,14 @@ export async function reportForming({ client, signal: outer, timeoutMs }: Caller
   }
 }
 
-async function firstForming({ client, ...call }: Caller): Promise<Report | undefined> {
-  for (const server of client.servers) {
-    try {
-      const status = await client.inspect(server, call);
-      if (status.state !== 'forming') continue;
-      // A server that has lost its data directory looks the same, and would hide the cluster that it belonged to.
-      return (await hasMember({ client, ...call })) ? undefined : formingReport(formatAddress(server), status);
-    } catch (error) {
-      if ((error as KvorumError).code === 'cancelled') throw error;
-    }
-  }
-  return undefined;
-}
-
-async function hasMember({ client, signal, timeoutMs }: Caller): Promise<boolean> {
-  const call = { signal, timeoutMs: Math.min(MEMBER_WAIT_MS, Math.ceil(timeoutMs / 2)) };
-  const answers = await Promise.allSettled(client.servers.map((server) => client.inspect(server, call)));
-  return answers.some((answer) => answer.status === 'fulfilled' && answer.value.state === 'member');
+async function firstForming({ client, signal, timeoutMs }: Caller): Promise<Report | undefined> {
+  // The survey must end before the wait for the layout fails.
+  const statuses = await surveyServers(client, client.servers, { signal, timeoutMs: Math.ceil(timeoutMs / 2) });
+  // A server that has lost its data directory looks like a forming one, and would hide the cluster that it belonged to.
+  if (statuses.some((status) => status?.state === 'member')) return undefined;
+  const place = statuses.findIndex((status) => status?.state === 'forming');
+  const [server, status] = [client.servers[place], statuses[place]];
+  return server && status && formingReport(formatAddress(server), status);
 }
 
 function formingReport(address: string, status: NodeStatus): Report {

@@ -14,7 +14,8 @@ import { parseSeed } from '../../calls/options/seeds.ts';
 import type { StopBlocker, StopVerdict } from '../cluster.ts';
 import { stopBlockers } from './stop-blockers.ts';
 import type { ClusterContext, Survey } from '../status/survey.ts';
-import { fetchLayout, statusAt, survey } from '../status/survey.ts';
+import { statusesOf } from '../status/node-answer.ts';
+import { askAndFollow, statusAt, survey } from '../status/survey.ts';
 
 /** Followers get about a second to apply what was decided when the check began. */
 const POLLS_MAX = 10;
@@ -41,20 +42,9 @@ export async function canStop(context: ClusterContext, node: NodeId | string): P
 
 /** Asks only the nodes that answered last time, and fetches the layout if one of them has a newer one. */
 async function askAgain(context: ClusterContext, { layout, statuses }: Survey): Promise<Survey> {
-  const { core, timeoutMs } = context;
-  const asked = layout.nodes.filter(({ id }) => statuses.has(id));
-  const answers = await Promise.all(
-    asked.map(async ({ id, address }) => {
-      const status = await statusAt(context, address, timeoutMs);
-      return status?.node === id ? [{ address, status }] : [];
-    }),
-  );
-  const [newest] = answers.flat().sort((a, b) => b.status.epoch - a.status.epoch);
-  if (newest !== undefined && newest.status.epoch > layout.epoch) await fetchLayout(context, newest.address, timeoutMs);
-  return {
-    layout: core.layout ?? layout,
-    statuses: new Map(answers.flat().map(({ status }) => [status.node, status])),
-  };
+  const nodes = layout.nodes.filter(({ id }) => statuses.has(id));
+  const answers = await askAndFollow(context, layout, nodes, context.timeoutMs);
+  return { layout: context.core.layout ?? layout, statuses: statusesOf(answers) };
 }
 
 /**

@@ -34,8 +34,9 @@ export async function askAll(
   };
   const awaited = (): Target[] => {
     const servers = [...answers.values()].flatMap((answer) => serverOf(roster, answer) ?? []);
+    const hasAnswer = [...answers.values()].some(({ status, displacedBy }) => status ?? displacedBy);
     const mayBeUp = (id: NodeId): boolean =>
-      servers.length === 0 || (id > 0 && !servers.some(({ suspected }) => suspected.includes(id)));
+      id < 0 ? !hasAnswer : !servers.some(({ suspected }) => suspected.includes(id));
     return roster.nodes.filter(({ id }) => answers.get(id)?.isTimedOut === true && mayBeUp(id));
   };
   await Promise.all(roster.nodes.map(poll));

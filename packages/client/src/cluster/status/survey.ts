@@ -14,7 +14,7 @@ import { parseNodeStatus } from './node-status.ts';
 import { askAll } from './ask-all.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { viewCluster } from './cluster-view.ts';
-import type { NodeAnswer, Survey, Target } from './node-answer.ts';
+import type { NodeAnswer, Roster, Survey, Target } from './node-answer.ts';
 import { serverOf, statusesOf } from './node-answer.ts';
 import type { Inspector } from './status-collector.ts';
 import { askThrough } from './status-collector.ts';
@@ -31,6 +31,8 @@ export interface ClusterContext {
 
 export type { Survey };
 
+type SurveyOptions = CallOptions & { readonly timeoutMs: number };
+
 const STATUS_TIMEOUT_MS = 1000;
 
 /** Surveys the cluster's nodes. `firstAttemptMs` is how long to wait for a node that its peers suspect. */
@@ -38,21 +40,16 @@ export async function survey(
   context: ClusterContext,
   firstAttemptMs?: number,
 ): Promise<Survey & { readonly answers: readonly NodeAnswer[] }> {
-  const { core, timeoutMs } = context;
-  const askStatus = (address: Address, attemptMs: number) => requestStatus(context, address, attemptMs);
+  const { core } = context;
   const keyOf = ({ id, address }: Target): string => `${id} ${formatAddress(address)}`;
   const known = new Map<string, NodeAnswer>();
   let layout = core.layout ?? context.layout;
   // A seed may know a newer layout than any node of the cached one.
   const seeds = context.seeds.filter((seed) => !layout.nodes.some(({ address }) => isSameAddress(address, seed)));
-  let nodes: Target[] = [...layout.nodes, ...seeds.map((address, place) => ({ id: -1 - place, address }))];
+  let nodes: Target[] = [...layout.nodes, ...unknownAt(seeds)];
   while (nodes.length > 0) {
-    const answers = await askAll(askStatus, { clusterId: layout.clusterId, nodes }, timeoutMs, firstAttemptMs);
+    const answers = await askAndFollow(context, layout, nodes, firstAttemptMs);
     for (const [place, node] of nodes.entries()) known.set(keyOf(node), answers[place] as NodeAnswer);
-    const epochs = answers.map((answer) => serverOf(layout, answer)?.epoch ?? 0);
-    const epoch = Math.max(...epochs);
-    const { address } = nodes[epochs.indexOf(epoch)] as Target;
-    if (epoch > layout.epoch) await fetchLayout(context, address, attemptMsAt(context, address, STATUS_TIMEOUT_MS));
     layout = core.layout ?? layout;
     nodes = layout.nodes.filter((node) => !known.has(keyOf(node)));
   }
@@ -61,26 +58,50 @@ export async function survey(
   return { layout, answers, statuses: statusesOf(answers) };
 }
 
-/** Asks the members of one layout, and returns their view of the cluster. Rejects only if `signal` is aborted. */
-export async function surveyCluster(
-  client: Inspector,
+/** Asks the nodes, and gives the core the newest layout among them, if it is newer than `layout`. */
+export async function askAndFollow(
+  context: ClusterContext,
   layout: Layout,
-  { signal, timeoutMs }: CallOptions & { readonly timeoutMs: number },
-): Promise<ClusterView> {
-  const ended = new AbortController();
-  const askStatus = askThrough(client, AbortSignal.any([ended.signal, signal ?? []].flat()));
-  try {
-    return viewCluster(layout, await askAll(askStatus, layout, timeoutMs), Date.now());
-  } finally {
-    // A request to a silent node would delay the client's `close`.
-    ended.abort();
+  nodes: readonly Target[],
+  firstAttemptMs?: number,
+): Promise<NodeAnswer[]> {
+  const askStatus = (address: Address, attemptMs: number) => requestStatus(context, address, attemptMs);
+  const answers = await askAll(askStatus, { clusterId: layout.clusterId, nodes }, context.timeoutMs, firstAttemptMs);
+  const epochs = answers.map((answer) => serverOf(layout, answer)?.epoch ?? 0);
+  const epoch = Math.max(...epochs);
+  if (epoch > layout.epoch) {
+    const { address } = nodes[epochs.indexOf(epoch)] as Target;
+    const timeoutMs = attemptMsAt(context, address, Math.max(firstAttemptMs ?? 0, STATUS_TIMEOUT_MS));
+    const reply = await ask(context, address, { type: 'layout' }, timeoutMs);
+    if (!(reply instanceof KvorumError)) context.core.adoptLayout(address, reply);
   }
+  return answers;
 }
 
-/** Gives the core the layout of the node at `address`, if that node answers. */
-export async function fetchLayout(context: ClusterContext, address: Address, timeoutMs: number): Promise<void> {
-  const reply = await ask(context, address, { type: 'layout' }, timeoutMs);
-  if (!(reply instanceof KvorumError)) context.core.adoptLayout(address, reply);
+/** Asks the members of one layout, and returns their view of the cluster. Rejects only if the signal is aborted. */
+export async function surveyCluster(client: Inspector, layout: Layout, options: SurveyOptions): Promise<ClusterView> {
+  return viewCluster(layout, await inspectAll(client, layout, options), Date.now());
+}
+
+/** Returns the status of whichever server answers at each address, for a client that has no layout yet. */
+export async function surveyServers(
+  client: Inspector,
+  addresses: readonly Address[],
+  options: SurveyOptions,
+): Promise<(NodeStatus | undefined)[]> {
+  const answers = await inspectAll(client, { clusterId: '', nodes: unknownAt(addresses) }, options);
+  return answers.map(({ displacedBy }) => displacedBy);
+}
+
+function inspectAll(client: Inspector, roster: Roster, { signal, timeoutMs }: SurveyOptions): Promise<NodeAnswer[]> {
+  const ended = new AbortController();
+  const askStatus = askThrough(client, AbortSignal.any([ended.signal, signal ?? []].flat()));
+  // A request to a silent node would delay the client's `close`.
+  return askAll(askStatus, roster, timeoutMs).finally(() => ended.abort());
+}
+
+function unknownAt(addresses: readonly Address[]): Target[] {
+  return addresses.map((address, place) => ({ id: -1 - place, address }));
 }
 
 /** The timeout of one attempt: `usualMs`, or more for a distant node, and at most the caller's timeout. */
