@@ -11,10 +11,10 @@ const SAMPLE_BYTES = 1024;
 
 const BACKUP_SIGNATURE = /^.{10}kvorum backup/s;
 /**
- * A value may contain a NUL, but no line begins or ends with one. This rule finds UTF-16 that was appended to UTF-8, or
- * whose first characters have the byte of a line ending, as U+4E0A does.
+ * A value may contain a NUL, but no line begins with one. This rule finds UTF-16 that was appended to UTF-8, or whose
+ * first line seems to end early because a character such as U+4E0A has the byte of a line ending.
  */
-const NUL_AT_LINE_ENDING = /\0[\r\n]|(?<=[\r\n])\0/;
+const NUL_AT_LINE_START = /(?<=[\r\n])\0/;
 
 /** Drops a byte order mark. Throws a BadInput. */
 export async function* decodeText(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void, undefined> {
@@ -26,8 +26,9 @@ export async function* decodeText(chunks: AsyncIterable<Uint8Array>): AsyncGener
     const text = decoder.decode(chunk, isLast);
     const joined = last + text;
     const lineAt = (at: number): number => line + countLineEnds(joined.slice(0, at)) - countLineEnds(last);
-    const nul = joined.search(NUL_AT_LINE_ENDING);
+    const nul = joined.search(NUL_AT_LINE_START);
     if (nul !== -1) throw new BadInput(lineAt(nul), `the text ${NUL_PROBLEM}`);
+    if (last === '' && isBigEndianTable(text)) throw new UnsupportedEncoding(NUL_PROBLEM);
     const malformed = malformedAt(text);
     if (malformed !== -1) throw new BadInput(lineAt(last.length + malformed), malformedProblem(decoder.encoding, text));
     line = lineAt(joined.length);
@@ -43,6 +44,11 @@ export async function* decodeText(chunks: AsyncIterable<Uint8Array>): AsyncGener
   } catch (error) {
     throw error instanceof UnsupportedEncoding ? new BadInput(undefined, `it ${error.message}`) : error;
   }
+}
+
+/** In UTF-16BE, a line that begins with a character above U+00FF does not begin with a NUL. */
+function isBigEndianTable(start: string): boolean {
+  return /\0[\r\n]/.test(start) && /\0[,;|\t]/.test(start);
 }
 
 function malformedProblem(encoding: string, text: string): string {

@@ -171,10 +171,10 @@ test.each(['', '設定', 'Настройки', '一覧', '上海', '不', '本',
 );
 
 test('refuses UTF-16 that was appended to UTF-8, and reads a NUL inside a value', async () => {
-  const start = Buffer.from('key,value\na,x\0y\n');
-  expect((await parse(start)).pairs).toEqual([['a', 'x\0y']]);
+  const start = Buffer.from('key,value\na,x\0y\0\n');
+  expect((await parse(start)).pairs).toEqual([['a', 'x\0y\0']]);
   const appended = Buffer.concat([start, Buffer.from('b,2\n', 'utf16le')]);
-  await expect(parse(appended)).rejects.toThrow(/line 3: .* UTF-16 without a byte order mark/);
+  await expect(parse(appended)).rejects.toThrow(/line 4: .* UTF-16 without a byte order mark/);
 });
 
 test('reads an object whose only member is "command" as a key and a value', async () => {
