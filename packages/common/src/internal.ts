@@ -26,7 +26,6 @@ export {
 export { extended } from './structures/extended.ts';
 export type { Holder } from './structures/holdings.ts';
 export { Holdings } from './structures/holdings.ts';
-export { editDistance } from './text/closest-name.ts';
 export { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from './status/clock-offset.ts';
 export type { Symptom } from './errors/errors.ts';
 export { readHandshakeRefusal, REFUSAL_HEADER } from './client-protocol/handshake-refusal.ts';
@@ -162,8 +161,6 @@ export {
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './transport/partial-records.ts';
 export { atReceiptRate, DELAY_NOTICE, readAsClient, RECEIPT_INTERVAL_MS, sendReceipt } from './transport/receipts.ts';
 export { encodeAll, tryDecode } from './encoding/codec.ts';
-export type { Encoding } from './text/saved-text.ts';
-export { encodingOf, malformedAt, replaceMalformed, SavedTextDecoder, UnsupportedEncoding } from './text/saved-text.ts';
 export type {
   GroupStatus,
   LatencyCounts,

@@ -27,5 +27,3 @@ export function closestName(typed: string, candidates: readonly string[]): strin
 function sortedLetters(name: string): string {
   return [...name].sort().join('');
 }
-
-export const editDistance = leven;
