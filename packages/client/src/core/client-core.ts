@@ -28,7 +28,7 @@ import { Stopwatch } from './state/stopwatch.ts';
 import { PageBacklog } from './routing/page-backlog.ts';
 import { Streams } from './routing/streams.ts';
 import type { Block, Call, Done, Operation, Task } from './state/task.ts';
-import { groupOf, groupsOf, isUnderWay, mayBeApplied, openOf, operationOf, reservationOf } from './state/task.ts';
+import { groupOf, groupsOf, isUnderWay, openOf, operationOf, reservationOf } from './state/task.ts';
 import { failure, QUEUE_FULL, Tasks } from './data-path/tasks.ts';
 import { TokenCheck } from './routing/token-check.ts';
 import { routedHost } from './watch/routed-host.ts';
@@ -169,8 +169,7 @@ export class ClientCore {
 
   /** Fails the call with `cancelled`, unless it has completed. The rest of its batch continues. */
   cancel(call: Call): void {
-    const isUnknown = call.task !== undefined && mayBeApplied(call.task);
-    this.#tasks.end(call, failure('cancelled', 'the operation was cancelled', isUnknown));
+    this.#tasks.cancel(call);
   }
 
   /** Lets a write that may have been applied take `waitMs` instead of timing out with an unknown outcome. @internal */

@@ -2,16 +2,17 @@
  * Manages the life cycle of a client's tasks.
  *
  * State: the unfinished tasks. Invariants: a call ends once; a task ends with its last call, and then holds no request,
- * sequence number or space in a window.
+ * sequence number or space in a window; a command that may have been executed never fails as `not-applied`.
  */
 import type { GroupId, NodeId, ReplyBody } from '@kvorum/common';
 import { isQuery, KvorumError, nodeName, NumberMap } from '@kvorum/common';
 import type { Symptom } from '@kvorum/common/internal';
+import { checkInvariant } from '@kvorum/common/internal';
 import type { GroupChannel } from '../state/group-channel.ts';
 import type { Freshness } from '../levels.ts';
 import type { ClientPorts } from '../routing/routes.ts';
 import type { Block, Call, OperationResult, Task } from '../state/task.ts';
-import { isUnderWay, mayBeApplied, openOf, operationOf, reservationOf } from '../state/task.ts';
+import { hasUnrefusedSend, isUnderWay, mayBeApplied, openOf, operationOf, reservationOf } from '../state/task.ts';
 import type { Window } from '../state/window.ts';
 import { bytesInWindow } from '../state/window.ts';
 
@@ -76,6 +77,7 @@ export class Tasks {
       minRevision: 0,
       place: undefined,
       maybeApplied: false,
+      unrefused: undefined,
       attempts: 0,
       atOnce: 0,
       attemptStartMs: now,
@@ -152,6 +154,7 @@ export class Tasks {
     if (done === undefined) return;
     call.done = undefined;
     if (task !== undefined) {
+      checkInvariant(isUnderWay(task), 'a call ends once');
       task.place?.channel.settle(task.place.session, call.sequence);
       task.open -= 1;
       if (task.open === 0) this.forget(task);
@@ -173,10 +176,17 @@ export class Tasks {
   }
 
   fail(task: Task, code: KvorumError['code'], message: string, symptom?: Symptom): void {
-    this.finish(task, failure(code, message, mayBeApplied(task), symptom));
+    this.finish(task, failure(code, message, isOutcomeUnknown(task), symptom));
+  }
+
+  /** The rest of the call's task continues. */
+  cancel(call: Call): void {
+    const isUnknown = call.task !== undefined && isOutcomeUnknown(call.task);
+    this.end(call, failure('cancelled', 'the operation was cancelled', isUnknown));
   }
 
   failOnUnexpectedReply(task: Task, node: NodeId, { type }: ReplyBody): void {
+    task.maybeApplied = true;
     this.fail(
       task,
       'bad-request',
@@ -200,6 +210,12 @@ export class Tasks {
     for (const task of this.#tasks.values(({ attempts }) => attempts === 0))
       if (task.stopWaiting === doNothing) task.lastError = NO_ANSWER;
   }
+}
+
+function isOutcomeUnknown(task: Task): boolean {
+  const isUnknown = mayBeApplied(task);
+  checkInvariant(isUnknown || !hasUnrefusedSend(task), 'a possibly executed command never ends as not-applied');
+  return isUnknown;
 }
 
 /**

@@ -8,7 +8,7 @@
  */
 import type { Clock, CommandResult, GroupReply, NodeId, Problem, Served } from '@kvorum/common';
 import { failureText, nodeName, operationTypes } from '@kvorum/common';
-import { breachText, reasonOf } from '@kvorum/common/internal';
+import { breachText, checkInvariant, reasonOf } from '@kvorum/common/internal';
 import { BlockRequest } from './block-request.ts';
 import { travelsAlone } from './blocks.ts';
 import type { Channels } from '../routing/channels.ts';
@@ -22,7 +22,7 @@ import type { Routes } from '../routing/routes.ts';
 import { SessionOpener } from '../routing/session-opener.ts';
 import { resultFor, standInFor } from './stand-in.ts';
 import type { Call, Task } from '../state/task.ts';
-import { isOpen, isUnderWay } from '../state/task.ts';
+import { hasUnrefusedSend, isOpen, isUnderWay } from '../state/task.ts';
 import type { Tasks } from './tasks.ts';
 import { failure } from './tasks.ts';
 
@@ -55,8 +55,12 @@ export class WritePath {
   attempt(task: Task, channel: GroupChannel): void {
     this.#failExpiredKeys(task);
     if (!isUnderWay(task)) return;
+    checkInvariant(task.attempt === undefined, 'a command has one attempt in flight');
+    const { place } = task;
     const session = this.#host.requireVerifiedToken(task) ? this.#bindSession(task, channel) : undefined;
     if (session === undefined) return;
+    const isResent = hasUnrefusedSend(task);
+    checkInvariant(!isResent || task.place === place, 'a possibly executed command keeps its session and sequence');
     const target = this.#retries.beginAttempt(task, channel, this.#routes.target(channel));
     if (target === undefined) return;
     const { group, floor } = channel;
@@ -64,6 +68,7 @@ export class WritePath {
     task.attempt = target.link.request({ type: 'group', forward: target.forward, request }, (answer) =>
       this.#onAnswer(task, request, channel, target.node, answer),
     );
+    if (!isResent) task.unrefused = task.attempt;
   }
 
   /**
@@ -132,15 +137,22 @@ export class WritePath {
     const refusals = hasResults ? this.#onResults(task, calls, channel, answer.body) : [];
     const [refused] = refusals;
     if (!isUnderWay(task)) return;
+    if (task.unrefused === task.attempt && isDefiniteRefusal(answer, refusals)) task.unrefused = undefined;
     task.attempt = undefined;
     task.attemptEndsMs = Infinity;
     if (answer.type === 'lost') this.#retries.onLost(task, channel, node, answer);
-    else if (refusals.some(({ code }) => code !== refused?.code)) this.#tasks.split(task);
+    else if (refusals.some(({ code }) => code !== refused?.code)) this.#splitByRefusals(task, refusals);
     else if (refused !== undefined) this.#retries.onRefused(task, channel, node, refused);
     else if (answer.body.type !== 'refused') this.#tasks.failOnUnexpectedReply(task, node, answer.body);
     else if (calls.length > 1 && PER_OPERATION_CODES.has(answer.body.code)) this.#tasks.split(task);
     else if (!this.#sendStandIn(task, calls[0] as Call, answer.body))
       this.#retries.onRefused(task, channel, node, answer.body);
+  }
+
+  /** Sends each command alone, because their refusals differ. */
+  #splitByRefusals(task: Task, refusals: readonly Refused[]): void {
+    task.maybeApplied ||= !refusals.every(isDefinite);
+    this.#tasks.split(task);
   }
 
   /** Sends the stand-in for a refused write. Returns false if the refusal needs none. */
@@ -195,4 +207,15 @@ export class WritePath {
     const error = failure(code, breach === undefined ? failureText(code) : breachText(breach), isUnknown);
     this.#tasks.end(call, breach === undefined ? error : Object.assign(error, { key: breach.key.slice() }));
   }
+}
+
+/** Whether the answer proves that its request has executed none of the commands that are still open. */
+function isDefiniteRefusal(answer: Answer, refusals: readonly Refused[]): boolean {
+  if (answer.type === 'lost') return false;
+  const { body } = answer;
+  return body.type === 'refused' ? isDefinite(body) : body.type === 'results' && refusals.every(isDefinite);
+}
+
+function isDefinite({ code }: Refused): boolean {
+  return code !== 'outcome-unknown';
 }

@@ -6,7 +6,7 @@
  */
 import type { CancelTimer, Clock, GroupId, LeaseId, Version } from '@kvorum/common';
 import { formatLeaseId, KvorumError } from '@kvorum/common';
-import { LEASE_HELD_SHARE } from '@kvorum/common/internal';
+import { checkInvariant, LEASE_HELD_SHARE } from '@kvorum/common/internal';
 import { setDeadline } from '../steps/steps.ts';
 
 /** @internal */
@@ -62,7 +62,9 @@ export class KeptLease {
 
   /** Records that every part has acknowledged a renewal that was sent at `sentMs`. */
   extend(sentMs: number): void {
+    const hasEnded = this.#endReason !== undefined || this.#clock.monotonicMs() >= this.#heldUntilMs;
     if (!this.isHeld) return;
+    checkInvariant(!hasEnded, 'an ended lease stays ended');
     this.#heldUntilMs = Math.max(this.#heldUntilMs, sentMs + LEASE_HELD_SHARE * this.ttlMs);
     this.lastError = undefined;
   }

@@ -5,6 +5,7 @@
  * whose command is not settled, so the group never discards a reply that a retry may still need.
  */
 import type { GroupId, NodeId, Problem, Served, Version } from '@kvorum/common';
+import { checkInvariant } from '@kvorum/common/internal';
 import type { Stopwatch } from './stopwatch.ts';
 import type { OperationResult, Task } from './task.ts';
 import type { Window } from './window.ts';
@@ -88,6 +89,7 @@ export class GroupChannel {
   /** Records that a command was answered or abandoned, and will not be sent again. */
   settle(session: number, sequence: number): void {
     if (this.session.type !== 'open' || this.session.id !== session) return;
+    checkInvariant(sequence >= this.#floor, 'the floor passes no unsettled command');
     // Most commands settle in order, and so never enter the set.
     if (sequence === this.#floor) this.#floor += 1;
     else this.#settled.add(sequence);

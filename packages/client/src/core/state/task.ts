@@ -135,6 +135,8 @@ export interface Task {
   place: { readonly channel: TaskChannel; readonly session: number } | undefined;
   /** True if an earlier attempt was sent to a node that did not refuse it. */
   maybeApplied: boolean;
+  /** A request with the commands that no node has refused. The invariants hold `maybeApplied` against it. @internal */
+  unrefused: PendingRequest | undefined;
   /** The write that a quota has refused, while its stand-in is in flight; see stand-in.ts. @internal */
   overQuota?: { readonly write: Operation; readonly message: string };
   attempts: number;
@@ -212,4 +214,9 @@ export function groupsOf(task: Task, layout: Layout): Iterable<GroupId> {
 export function mayBeApplied(task: Task): boolean {
   const { maybeApplied, attempt } = task;
   return !isQuery(operationOf(task)) && (maybeApplied || attempt?.sent === true);
+}
+
+/** Whether a request with the task's commands was sent and not refused, whatever the retries have concluded. */
+export function hasUnrefusedSend({ unrefused }: Task): boolean {
+  return unrefused?.sent === true;
 }

@@ -29,7 +29,7 @@ import type {
 } from '@kvorum/common';
 import { copyBytes, decodeChanges, KvorumError } from '@kvorum/common';
 import type { LargeCommit } from '@kvorum/common/internal';
-import { supports } from '@kvorum/common/internal';
+import { checkInvariant, supports } from '@kvorum/common/internal';
 import type { Answer, ReplyStream } from '../links/node-link.ts';
 import type { ResetReason } from './followed-group.ts';
 import { FollowedGroup } from './followed-group.ts';
@@ -332,6 +332,7 @@ export class Subscription {
   #onProgress(stream: Stream, followed: FollowedGroup, part: WatchProgress, mustCopy: boolean): void {
     const { group, from, to } = part;
     const { heardMs: nowMs, services } = stream;
+    checkInvariant(from === (followed.revision ?? from) && to >= from, 'delivered revisions have no gap');
     followed.onProgress(part, nowMs, (services[group] ??= { advancedMs: -Infinity, freshMs: -Infinity }));
     stream.endOpening(true);
     this.#startedMs ??= this.#traffic.openings.advancedMs;

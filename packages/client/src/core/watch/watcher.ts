@@ -17,6 +17,7 @@
  */
 import type { Change, GroupId, Layout, PageEntry, Version, WatchStart } from '@kvorum/common';
 import { FENCE_REVISION_JUMP, KvorumError } from '@kvorum/common';
+import { checkInvariant } from '@kvorum/common/internal';
 import type { Cursor, Load } from './cursor.ts';
 import type { ResetReason } from './followed-group.ts';
 import type { Delivery, HeldBudget } from './held-changes.ts';
@@ -263,7 +264,8 @@ export class Watcher {
   }
 
   #pushChanges(group: GroupId, { from, to, changes, largeCommits }: Delivery): void {
-    const { skip, load } = this.#journal.positionOf(group);
+    const { revision, skip, load } = this.#journal.positionOf(group);
+    checkInvariant(from === revision, 'a watch continues where its cursor ends');
     let next = 0;
     while (next < skip && changes[next]?.revision === from + 1) next += 1;
     const before = this.#journal.trail;
