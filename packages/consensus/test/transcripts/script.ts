@@ -1,17 +1,14 @@
 /**
- * Runs the script in a transcript. A line that starts with ">" is a command, and one that starts with "#" is a comment.
- * Every other line is recorded output, which a run replaces.
- *
- * The first command is `start NODE... [spare NODE...]`, and `commands` has the others. `quietly COMMAND` hides the
- * output of a command. Nothing happens unless the script asks for it, except that a write completes at once.
+ * The commands of the transcripts of Sequence Paxos. The first is `start NODE... [spare NODE...]`. Nothing happens
+ * unless the script asks for it, except that a write completes at once.
  */
 import type { NodeId } from '@kvorum/common';
+import type { Script } from '@kvorum/test-support/core/transcripts';
+import { forEachNode, idOf } from '@kvorum/test-support/core/transcripts';
 import { RecordedCluster } from './recorded-cluster.ts';
 import { electionText, logText } from './step-text.ts';
 
-type Command = (cluster: RecordedCluster, words: readonly string[], output: string[]) => void;
-
-const commands: Readonly<Record<string, Command>> = {
+const commands: Script<RecordedCluster>['commands'] = {
   /** `propose NODE ENTRY...` */
   propose: (cluster, [node, ...entries]) => {
     for (const entry of entries) cluster.propose(idOf(node), entry);
@@ -60,58 +57,13 @@ const commands: Readonly<Record<string, Command>> = {
   status: (cluster, _words, output) => {
     for (const id of cluster.ids) output.push(`n${id} ${statusText(cluster, id)}`);
   },
-  quietly: (cluster, words, output) => {
-    const { length } = output;
-    execute(cluster, words, output);
-    output.length = length;
-  },
 };
 
-/** Returns the transcript with the output that its commands produce now. */
-export function replay(transcript: string): string {
-  const output: string[] = [];
-  let cluster: RecordedCluster | undefined;
-  for (const line of transcript.split('\n')) {
-    const isCommand = line.startsWith('>');
-    if (isCommand || line.startsWith('#') || line === '') output.push(line);
-    if (!isCommand) continue;
-    const words = line.slice(1).trim().split(/ +/);
-    try {
-      if (cluster === undefined) cluster = start(words, output);
-      else execute(cluster, words, output);
-    } catch (error) {
-      // The comparison then shows the error below the steps that led to it.
-      output.push(`${FAILURE} ${String(error)}`);
-    }
-  }
-  return output.join('\n');
-}
+export const script: Script<RecordedCluster> = { start, commands };
 
-/** The start of the line that a command prints if it fails or breaks an invariant. */
-export const FAILURE = 'FAILED:';
-
-function start([name, ...nodes]: readonly string[], output: string[]): RecordedCluster {
-  if (name !== 'start') throw new Error('the first command must be "start"');
+function start(nodes: readonly string[], output: string[]): RecordedCluster {
   const end = nodes.includes('spare') ? nodes.indexOf('spare') : nodes.length;
   return new RecordedCluster(nodes.slice(0, end).map(idOf), nodes.slice(end + 1).map(idOf), output);
-}
-
-function execute(cluster: RecordedCluster, [name = '', ...words]: readonly string[], output: string[]): void {
-  const command = commands[name];
-  if (command === undefined) throw new Error(`"${name}" is not one of ${Object.keys(commands).join(', ')}`);
-  command(cluster, words, output);
-}
-
-function forEachNode(action: (cluster: RecordedCluster, id: NodeId) => void): Command {
-  return (cluster, nodes) => {
-    if (nodes.length === 0) throw new Error('the command needs a node, such as n1');
-    for (const node of nodes) action(cluster, idOf(node));
-  };
-}
-
-function idOf(name = ''): NodeId {
-  if (!/^n\d+$/.test(name)) throw new Error(`"${name}" is not a node, such as n1`);
-  return Number(name.slice(1));
 }
 
 function statusText(cluster: RecordedCluster, id: NodeId): string {
