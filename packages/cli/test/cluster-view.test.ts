@@ -122,6 +122,7 @@ test('"groups", "nodes" and "status" show a node that does not answer', async ()
       'version   cluster version 1',
       'warning   n3 at 127.0.0.1:7003 does not answer here, although other nodes reach it; check the network to it',
       'warning   the loss of n1 or n2 would cost a quorum (3 groups at risk); bring back the members that are down or recovering',
+      'warning   self-healing has no target for the replicas of n3; start a spare, unless that node will return',
       '',
     ].join('\n'),
   );

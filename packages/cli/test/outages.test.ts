@@ -7,7 +7,7 @@ import type { Answers, Facts } from './scripted-nodes.ts';
 import { allUp, layout as oldLayout, scriptNodes } from './scripted-nodes.ts';
 
 const { cluster } = useCluster();
-const layout: Layout = { ...oldLayout, clusterVersion: 6 };
+const layout: Layout = { ...oldLayout, clusterVersion: 7 };
 const view = async (answers: Answers, seen = layout) =>
   surveyCluster(scriptNodes(await cluster().connect(), answers), seen, { timeoutMs: 1000 });
 const inAllGroups = (fields: object) => ({ 0: fields, 1: fields, 2: fields });
@@ -127,19 +127,51 @@ test('no warning advises emptying a full disk whose data the quorum needs', asyn
   expect(JSON.stringify((await view({ ...allUp, 2: full, 3: full })).findings)).not.toContain('--replace');
 });
 
+async function reportWithoutLayout(answers: Answers) {
+  const client = scriptNodes(await cluster().connect(), answers);
+  vi.spyOn(client, 'layout', 'get').mockReturnValue(undefined);
+  vi.spyOn(client, 'servers', 'get').mockReturnValue(layout.nodes.map(({ address }) => address));
+  // The layout arrives only after the statuses.
+  vi.spyOn(client, 'ready').mockImplementation(() => new Promise((resolve) => setImmediate(resolve, layout)));
+  return reportForming({ client, signal: new AbortController().signal, timeoutMs: 1000 });
+}
+
 test('a forming cluster gets a remedy, unless another of the given servers is a member', async () => {
-  const report = async (answers: Answers) => {
-    const client = scriptNodes(await cluster().connect(), answers);
-    vi.spyOn(client, 'layout', 'get').mockReturnValue(undefined);
-    vi.spyOn(client, 'servers', 'get').mockReturnValue(layout.nodes.map(({ address }) => address));
-    // The layout arrives only after the statuses.
-    vi.spyOn(client, 'ready').mockImplementation(() => new Promise((resolve) => setImmediate(resolve, layout)));
-    return reportForming({ client, signal: new AbortController().signal, timeoutMs: 1000 });
-  };
   const forming = { fields: { state: 'forming', present: 1, wanted: 3, joinProblem: 'connection refused' } };
-  expect((await report({ 1: forming }))?.lines).toEqual([
+  expect((await reportWithoutLayout({ 1: forming }))?.lines).toEqual([
     '127.0.0.1:7001: The cluster is forming, with 1 of 3 nodes present.',
     expect.stringMatching(/^no group has a leader yet: connection refused\. Start the other servers/),
   ]);
-  expect(await report({ 1: forming, 3: alone })).toBeUndefined();
+  expect(await reportWithoutLayout({ 1: forming, 3: alone })).toBeUndefined();
+});
+
+const WAIT = 'the data has cluster version 3; start 0.8 on a majority';
+const unfinalized = { clusterVersion: 3, clusterVersionMax: 7 };
+const waiting: Facts = {
+  fields: { ...unfinalized, clusterVersionMax: 8, groups: [], joinProblem: WAIT, warnings: [WAIT] },
+};
+
+test('a node that waits to raise its data has no layout, and is reported with its remedies', async () => {
+  expect((await reportWithoutLayout({ 2: waiting }))?.json).toMatchObject({
+    address: '127.0.0.1:7002',
+    health: { level: 'unavailable', sentence: 'This node waits to raise its data from cluster version 3.' },
+    outages: [{ cause: 'raise', text: WAIT }],
+  });
+  expect(await reportWithoutLayout({ 1: { fields: unfinalized }, 2: waiting })).toBeUndefined();
+});
+
+test('a node that waits among those of the previous release does not count as a voter', async () => {
+  const seen = { ...layout, clusterVersion: 3 };
+  const first = { leading: true, suspects: [3], fields: unfinalized };
+  expect(
+    (await view({ 1: first, 2: { fields: unfinalized }, 3: waiting }, seen)).findings.map(({ text }) => text),
+  ).toEqual([
+    expect.stringMatching(/^n3 at .* serves nothing until the cluster version is raised/),
+    expect.stringMatching(/^the cluster has version 3.*run 0.7 on every node, then "kvorum cluster finalize"$/),
+    `n3: ${WAIT}`,
+    expect.stringMatching(/^the loss of n1 or n2 would cost a quorum/),
+  ]);
+  expect((await view({ 1: alone, 3: waiting }, seen)).outages).toMatchObject([
+    { cause: 'down', text: expect.stringMatching(/n2 is down or cut off and n3 waits for the raise/) },
+  ]);
 });

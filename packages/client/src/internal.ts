@@ -6,6 +6,7 @@ export type { GroupState, GroupView } from './cluster/status/group-views.ts';
 export type { Finding, Health } from './cluster/status/health.ts';
 export type { LeadersView } from './cluster/status/leaders-view.ts';
 export type { NodeAnswer } from './cluster/status/node-answer.ts';
+export { awaitsRaise } from './cluster/status/old-version.ts';
 export type { Outage } from './cluster/status/outages.ts';
 export { viewQuotas } from './cluster/status/quota-view.ts';
 export type { BackupView, RevertView } from './cluster/status/recovery-view.ts';

@@ -3,7 +3,7 @@
  */
 import type { NodeStatus } from '@kvorum/client';
 import type { ClusterView, Finding, TransactionView } from '@kvorum/client/internal';
-import { surveyServers, viewStartup } from '@kvorum/client/internal';
+import { awaitsRaise, surveyServers, viewStartup } from '@kvorum/client/internal';
 import { formatAddress, METADATA_GROUP } from '@kvorum/common';
 import { countLed, groupTroubles } from './group-troubles.ts';
 import type { Caller } from '../command.ts';
@@ -41,8 +41,8 @@ async function firstForming({ client, signal, timeoutMs }: Caller): Promise<Repo
   // The survey must end before the wait for the layout fails.
   const statuses = await surveyServers(client, client.servers, { signal, timeoutMs: Math.ceil(timeoutMs / 2) });
   // A server that has lost its data directory looks like a forming one, and would hide the cluster that it belonged to.
-  if (statuses.some((status) => status?.state === 'member')) return undefined;
-  const place = statuses.findIndex((status) => status?.state === 'forming');
+  if (statuses.some((status) => status?.state === 'member' && !awaitsRaise(status))) return undefined;
+  const place = statuses.findIndex((status) => status?.state === 'forming' || awaitsRaise(status));
   const [server, status] = [client.servers[place], statuses[place]];
   return server && status && formingReport(formatAddress(server), status);
 }
@@ -51,7 +51,7 @@ function formingReport(address: string, status: NodeStatus): Report {
   const { state, present = 1, wanted = 0 } = status;
   const { health, findings } = viewStartup(status);
   const texts = findings.map(textOf);
-  const outages = texts.map((text) => ({ cause: 'forming', groups: [], text }));
+  const outages = texts.map((text) => ({ cause: awaitsRaise(status) ? 'raise' : 'forming', groups: [], text }));
   return {
     json: { command: 'status', state, address, health, nodes: { present, wanted }, outages },
     lines: [`${address}: ${escapeControls(health.sentence)}`, ...texts],

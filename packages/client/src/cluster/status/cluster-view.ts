@@ -18,6 +18,7 @@ import { outsidersOf } from './node-answer.ts';
 import type { NodeFault } from './node-faults.ts';
 import { nodeFaults } from './node-faults.ts';
 import { clockSkewText, foreseenFaults, staleTokensText } from './node-warnings.ts';
+import { oldVersionText } from './old-version.ts';
 import type { Outage } from './outages.ts';
 import { viewOutages } from './outages.ts';
 import { quotaWarnings, viewQuotas } from './quota-view.ts';
@@ -75,6 +76,7 @@ export function viewCluster(
     ...diskWarnings(answers, groups),
     ...quotaWarnings(quotas),
     ...leaderWarnings(leaders, answers),
+    oldVersionText(answers),
     stuckIntentText(transactions, groups),
     clockSkewText(answers),
     staleTokensText(answers),

@@ -9,6 +9,7 @@ import { nodeName, parseAddress } from '@kvorum/common';
 import type { NodeStatus, PeerStatus, Unchecked } from '@kvorum/common/internal';
 import { canonicalHost, describeRebuild, fieldsOf, scrubStatusOf } from '@kvorum/common/internal';
 import type { NodeAnswer } from './node-answer.ts';
+import { awaitsRaise } from './old-version.ts';
 
 /** @internal */
 export interface NodeFault {
@@ -31,6 +32,8 @@ const CAUSES = {
     status === undefined &&
     peers.saying(id, (peer) => peer.suspected !== true).length === 0 &&
     'does not answer: it is paused, down or cut off; check its process, machine and network',
+  waiting: ({ status }) =>
+    awaitsRaise(status) && 'serves nothing until the cluster version is raised; follow the warning about it',
   'damaged-file': ({ status }) =>
     scrubStatusOf(status?.raw['scrub']).damage.length > 0 && 'has a damaged file; check its disk',
   'full-disk': ({ status }) => status?.diskFull === true && 'has a full disk; free space there',

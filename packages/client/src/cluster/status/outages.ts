@@ -6,8 +6,9 @@
  */
 import type { GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP, METADATA_PROTOCOL } from '@kvorum/common';
-import { nodeNames, supports } from '@kvorum/common/internal';
+import { needsRaise, nodeNames } from '@kvorum/common/internal';
 import type { GroupView } from './group-views.ts';
+import { awaitsRaise } from './old-version.ts';
 import { votersOf } from './recovery-plan.ts';
 import type { NodeAnswer, Survey } from './node-answer.ts';
 import { statusesOf } from './node-answer.ts';
@@ -29,6 +30,7 @@ const HINDRANCES = {
   learner: ['has lost its data', 'have lost their data'],
   displaced: ['has another server at its address', 'have other servers at their addresses'],
   silent: ['is down or cut off', 'are down or cut off'],
+  waiting: ['waits for the raise of the cluster version', 'wait for the raise of the cluster version'],
   full: ['has a full disk', 'have full disks'],
   stalled: ['has a stalled disk', 'have stalled disks'],
 } as const;
@@ -68,6 +70,7 @@ function membersOf(survey: Survey, answers: readonly NodeAnswer[], { id, reports
       // A node that only this client cannot reach still votes.
       return reports.some((report) => reaches(survey, report.node, node)) ? undefined : 'silent';
     }
+    if (awaitsRaise(status)) return 'waiting';
     if (reports.some((report) => report.node === node && report.status.learner === true)) return 'learner';
     if (status.diskFull === true) return 'full';
     return status.diskStalled ? 'stalled' : undefined;
@@ -81,7 +84,7 @@ function causeOf(survey: Survey, group: GroupView, members: readonly Member[]): 
   const able = nodesWith(members, [undefined]);
   // A leader keeps its title while the disks of its majority take no writes.
   if (group.state === 'ok' && (!group.isLed || isMajority(able))) return undefined;
-  const absent = nodesWith(members, ['silent', 'displaced']);
+  const absent = nodesWith(members, ['silent', 'displaced', 'waiting']);
   if (!isMajority(able)) {
     const badDisks = nodesWith(members, ['full', 'stalled']);
     if (isMajority([...able, ...absent, ...badDisks])) return absent.length > 0 ? 'down' : 'disk';
@@ -156,8 +159,10 @@ function describeHindrances(members: readonly Member[]): string {
 
 function losslessSteps(absent: readonly NodeId[], members: readonly Member[]): string {
   const [full, stalled] = [nodesWith(members, ['full']), nodesWith(members, ['stalled'])];
+  const waiting = nodesWith(members, ['waiting']);
   const steps = [
     absent.length > 0 && `start or reconnect ${nodeNames(absent)} with ${absent.length === 1 ? 'its' : 'their'} data`,
+    waiting.length > 0 && `follow the warning about ${nodeNames(waiting)}`,
     full.length > 0 && `free disk space on ${nodeNames(full)}`,
     stalled.length > 0 && `check the disk of ${nodeNames(stalled)}`,
   ];
@@ -181,7 +186,7 @@ function hasDefaultProtocol({ groups }: Layout): boolean {
 }
 
 function canRecover({ layout, statuses }: Survey): boolean {
-  return hasDefaultProtocol(layout) && statuses.size > 0 && supports(layout, 'changes');
+  return hasDefaultProtocol(layout) && statuses.size > 0 && !needsRaise(layout);
 }
 
 /** The nodes with one of these hindrances, in order and without repeats. */

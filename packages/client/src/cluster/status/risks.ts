@@ -4,10 +4,11 @@
  */
 import type { Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { METADATA_PROTOCOL, nodeName, parseAddress } from '@kvorum/common';
-import { nodeNames, supports, Topology } from '@kvorum/common/internal';
+import { nodeNames, Topology } from '@kvorum/common/internal';
 import type { GroupView } from './group-views.ts';
 import type { NodeAnswer } from './node-answer.ts';
 import { outsidersOf } from './node-answer.ts';
+import { awaitsRaise } from './old-version.ts';
 import { pluralize } from './pluralize.ts';
 
 interface Voting {
@@ -27,7 +28,8 @@ const LINKS_NAMED_MAX = 3;
 export function viewRisks(layout: Layout, answers: readonly NodeAnswer[], groups: readonly GroupView[]): string[] {
   // A single node has no redundancy to lose.
   if (layout.nodes.length === 1) return [];
-  const working = new Set(answers.filter(({ status }) => status?.diskStalled === false).map(({ id }) => id));
+  const isWorking = ({ status }: NodeAnswer): boolean => status?.diskStalled === false && !awaitsRaise(status);
+  const working = new Set(answers.filter(isWorking).map(({ id }) => id));
   const suspected = new Map(answers.map(({ id, status }) => [id, new Set(status?.suspected)]));
   const isCut: IsCut = (a, b) => suspected.get(a)?.has(b) === true && suspected.get(b)?.has(a) === true;
   const votings = groups
@@ -134,7 +136,7 @@ function hostRemedy(topology: Topology, atRisk: readonly Voting[]): string {
 }
 
 function healingRisks(layout: Layout, answers: readonly NodeAnswer[], working: ReadonlySet<NodeId>): string[] {
-  if (!supports(layout, 'changes') || layout.groups.some(({ protocol }) => protocol !== METADATA_PROTOCOL)) return [];
+  if (layout.groups.some(({ protocol }) => protocol !== METADATA_PROTOCOL)) return [];
   const down = answers.filter(({ status }) => status === undefined).map(({ id }) => id);
   if (down.length === 0) return [];
   const low = answers.filter(({ status }) => status?.diskLow === true).map(({ id }) => id);

@@ -1,11 +1,20 @@
-/** The verdict on a node that has no layout to show, because its cluster is being formed. Pure. */
+/** The verdict on a node that has no layout to show, because its cluster is being formed or raised. Pure. */
+import { awaitsRaise } from './old-version.ts';
 import { pluralize } from './pluralize.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { verdict } from './health.ts';
 import type { NodeStatus } from './node-status.ts';
 
 /** @internal */
-export function viewStartup({ present, wanted, joinProblem }: NodeStatus): Pick<ClusterView, 'health' | 'findings'> {
+export function viewStartup(status: NodeStatus): Pick<ClusterView, 'health' | 'findings'> {
+  const { present, wanted, joinProblem } = status;
+  if (awaitsRaise(status)) {
+    const health = verdict(
+      'unavailable',
+      `this node waits to raise its data from cluster version ${status.clusterVersion}`,
+    );
+    return { health, findings: [{ kind: 'outage', text: joinProblem ?? '' }] };
+  }
   // Only the server that forms the cluster knows its size.
   const isForming = present !== undefined && wanted !== undefined;
   const fact = isForming
