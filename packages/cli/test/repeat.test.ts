@@ -167,7 +167,8 @@ posix.each([
 
 test('a cluster without idempotency keys takes the write, and no repeat is offered', async () => {
   const client = await losingReplies();
-  vi.spyOn(client, 'layout', 'get').mockReturnValue({ ...client.layout!, clusterVersion: 1 });
+  const groups = client.layout!.groups.map((group) => ({ ...group, protocol: 'last-writer-wins' }));
+  vi.spyOn(client, 'layout', 'get').mockReturnValue({ ...client.layout!, groups });
   const { status, err } = await run(['add', 'old'], { client });
   expect(status).toBe(4);
   expect(err).toContain('cannot be repeated safely');

@@ -37,7 +37,8 @@ export type { RecordRead, TransactionParts } from './gateway/transaction-parts.t
 export { transactionPartsOf } from './gateway/transaction-parts.ts';
 export type { Reservation } from './core/procedures/reservation.ts';
 export { isSnapshot } from './core/procedures/snapshot-read.ts';
-export { digestOf, hasIdempotencyKeys, idempotencyKeyExpiryMs, isDatedKey } from './keys/writes/idempotency-key.ts';
+export { hasLog } from './core/data-path/admission.ts';
+export { digestOf, idempotencyKeyExpiryMs, isDatedKey } from './keys/writes/idempotency-key.ts';
 export { type FileKind, fileKindOf, FROM_CONSUL, FROM_ETCD } from './backup/file-kinds.ts';
 export { momentOf } from './history/moment.ts';
 export { type ConnectionUrl, formatConnectionUrl, isConnectionUrl } from './calls/options/connection-url.ts';

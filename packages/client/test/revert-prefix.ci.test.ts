@@ -3,6 +3,7 @@ import { startTestCluster } from '@kvorum/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { sampleOf } from '@kvorum/test-support/sample';
 import type { Client, RevertPrefixOptions } from '../src/index.ts';
+import { RevertBatch } from '../src/history/revert-batch.ts';
 import { RevertPlan } from '../src/history/revert-plan.ts';
 import { transactionPartsOf } from '../src/internal.ts';
 import { LargeTransaction } from '../src/core/procedures/large-transaction.ts';
@@ -154,8 +155,12 @@ describe('revertPrefix', () => {
   });
 
   it('continues after an interruption, although its writes exceed the size of the history', async () => {
-    const older = vi.spyOn(RevertPlan.prototype, 'mayBeLarge', 'get').mockReturnValue(false);
-    onTestFinished(() => older.mockRestore());
+    // No batch takes more than 1,000 keys, as if the revert exceeded a large transaction.
+    const add = Reflect.get(RevertBatch.prototype, 'add');
+    const small = vi.spyOn(RevertBatch.prototype, 'add').mockImplementation(function (this: RevertBatch, write) {
+      return this.writes.length < 1000 && add.call(this, write);
+    });
+    onTestFinished(() => small.mockRestore());
     await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
     const own = cluster.client;
     await putAll(own, 'big/', 3000, 'v'.repeat(250));

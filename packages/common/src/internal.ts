@@ -68,7 +68,6 @@ export {
 } from './keys/hidden-keys.ts';
 export { isLongNamedKey, keyValueProblem, limitsFor } from './key-value/definitions.ts';
 export type { KeyScope } from './keys/hidden-keys.ts';
-export { hasRedisFormat3, REDIS_FORMAT_3 } from './key-value/redis-formats.ts';
 export type { HistoryLimits, KeyVersion, RetentionRecord } from './keys/retained-pages.ts';
 export {
   decodeRetention,

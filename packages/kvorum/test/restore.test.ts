@@ -51,7 +51,6 @@ interface Run {
 }
 
 class Groups {
-  hasMarkers = true;
   fences = 0;
   readonly #storage = new MemoryStateStorage();
   readonly #machines = new Map<GroupId, StateMachine>();
@@ -107,7 +106,6 @@ class Groups {
       const number = commands++;
       await before?.(number);
       if (number >= killedAt) throw new KvorumError('timeout', 'killed');
-      if (group !== undefined && !this.hasMarkers) throw new KvorumError('bad-request', 'the key is empty');
       return this.apply(command, group);
     };
     const backup = await openBackup(() => Readable.from([backupOf(value, ttlMs)]), undefined);
@@ -188,8 +186,8 @@ it('completes after any interruptions, and keeps what was written or deleted in 
   await fc.assert(property, { seed: 38, numRuns: runsOf(200) });
 });
 
-it.each([true, false])('keeps a write that races with the restore (markers: %s)', async (hasMarkers) => {
-  const groups = Object.assign(new Groups(), { hasMarkers });
+it('keeps a write that races with the restore', async () => {
+  const groups = new Groups();
   await groups.restore({ before: (command) => command === GROUPS.length && groups.apply(put('key-9', 'new')) });
   expect(groups.contents).toEqual(allWith('saved').set('key-9', 'new'));
 });
@@ -250,21 +248,6 @@ it('fences the cluster when a restore begins, but not when it is resumed or refu
   await groups.restore();
   await expect(groups.restore()).rejects.toThrow('keys already');
   expect(groups.fences).toBe(1);
-});
-
-it('refuses TTLs below cluster version 2 before it writes anything', async () => {
-  const groups = Object.assign(new Groups(), { hasMarkers: false });
-  await expect(groups.restore({ ttlMs: 5000 })).rejects.toMatchObject({
-    code: 'unsupported-version',
-    outcome: 'not-applied',
-  });
-  expect(groups.contents.size).toBe(0);
-});
-
-it('refuses to resume below cluster version 2, which has no restore markers', async () => {
-  const groups = Object.assign(new Groups(), { hasMarkers: false });
-  await expect(groups.restore({ killedAt: GROUPS.length + 4 })).rejects.toThrow('needs cluster version 2');
-  await expect(groups.restore()).rejects.toThrow('cannot be resumed');
 });
 
 it('rejects a backup that changes between verification and restore', async () => {

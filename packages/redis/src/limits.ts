@@ -87,7 +87,7 @@ export function largeLimits(resultBytesMax: number): RunLimits {
   return {
     isLarge: true,
     requestBytesMax: Math.max(REQUEST_BYTES_MAX, Math.floor(48 * MIB * share)),
-    // Release 0.4 took as many blind writes as reads at any budget.
+    // At any budget, a request may have as many blind writes as reads.
     keysMax: Math.max(2 * EXTENDED_TRANSACTION_STEPS_MAX, Math.floor(132_000 * share)),
     resultBytesMax: Math.floor(resultBytesMax * (1 + 2 * share)),
     runMs: 30_000,

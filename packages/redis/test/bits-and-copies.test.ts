@@ -1,10 +1,10 @@
 /** What the comparison with Redis cannot show about the bit commands, COPY and MEMORY USAGE. */
 import { expect, it } from 'vitest';
-import { VALUE_BYTES_MAX } from '../src/limits.ts';
+import { TEXT_BYTES_MAX } from '../src/limits.ts';
 import { MemoryStore } from './support/memory-store.ts';
 
 it('refuses to write bits beyond the maximum value size, and reads them as 0', () => {
-  const [store, end] = [new MemoryStore(), 8 * VALUE_BYTES_MAX];
+  const [store, end] = [new MemoryStore(), 8 * TEXT_BYTES_MAX];
   store.call('setbit', 'bits', `${end - 1}`, '1');
   expect(() => store.call('setbit', 'bits', `${end}`, '1')).toThrow('exceeds maximum allowed size');
   expect(() => store.call('bitfield', 'bits', 'set', 'u2', `${end - 1}`, '0')).toThrow('exceeds maximum allowed size');

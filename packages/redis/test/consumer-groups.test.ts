@@ -4,7 +4,7 @@ import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { Store } from '../src/execution/transaction/store.ts';
 import { Place } from '../src/services/blocked-clients.ts';
-import { FINALIZED, MemoryStore } from './support/memory-store.ts';
+import { MemoryStore } from './support/memory-store.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const gateway = await serveRedis(cluster);
@@ -92,12 +92,10 @@ it('reports an idle time of 0 for a delivery by a clock that is ahead', async ()
   expect(behind.call('xpending', 'skew', 'g', '-', '+', '1')).toEqual([['1-0', 'c', 0, 1n]]);
 });
 
-it.each([1, 3000])('gives an older stream with fields of %i bytes a group only after the finalize', (bytes) => {
+it.each([1, 3000])('gives a group to a stream that has fields of %i bytes', (bytes) => {
   const store = new MemoryStore();
   const fields = ['a', 'b'.repeat(bytes)];
   store.call('xadd', 'old', '1', ...fields);
-  expect(() => store.call('xgroup', 'create', 'old', 'g', '0')).toThrow('needs cluster version 6');
-  store.layout = { ...FINALIZED, clusterVersion: 6 };
   store.call('xgroup', 'create', 'old', 'g', '0');
   expect(store.call('xreadgroup', 'group', 'g', 'c', 'streams', 'old', '>')).toMatchObject({
     items: ['old', [['1-0', fields]]],

@@ -1,8 +1,8 @@
-/** The numbered databases, and what a gateway does before the finalize. */
+/** The numbered databases. */
 import { mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
-import { afterAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeEach, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { RespClient } from '@kvorum/test-support/redis/resp-client';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
@@ -97,37 +97,4 @@ it('refuses commands on hidden keys in database 0, and omits those keys from KEY
   for (const line of [`get ${name}`, `del ${name}`, `eval return(redis.call('get',ARGV[1])) 0 ${name}`])
     expect(await last(redis, line)).toMatch(/^-ERR the key begins with the prefix of hidden keys/);
   expect([await last(redis, `keys ${name}*`), await last(redis, `scan 0 match ${name}*`)]).toEqual(['', '0']);
-});
-
-describe('before cluster version 4', () => {
-  it.each([
-    'select 1, set key 1',
-    'select 1, get key',
-    'select 1, flushdb',
-    'select 1, scan 0',
-    'select 1, blpop key 0',
-    "eval redis.call('select',1)redis.call('set','key',1) 0",
-    'xadd key * field value',
-    'publish news text',
-    'subscribe news',
-  ])('"%s" is refused', async (lines) => {
-    await using early = await serveRedis(cluster, {}, 3);
-    using redis = await early.open();
-    expect(await last(redis, lines)).toMatch(/^-ERR .*needs cluster version 4.*kvorum cluster finalize/);
-    expect([await client.count(), await client.count({ prefix: HIDDEN })]).toEqual([0, 0]);
-  });
-
-  it('a collection stays one value, and scripts and cursors stay at their node', { tags: 'release' }, async () => {
-    await using early = await serveRedis(cluster, {}, 3);
-    using redis = await early.open();
-    const half = 'x'.repeat(600_000);
-    expect(await last(redis, `rpush list ${half}, rpush list ${half}`)).toMatch(/^-ERR the list would have/);
-    const sha = await last(redis, 'set other 1, script load return(7)');
-    const [cursor] = (await last(redis, 'scan 0 count 1')).split(' ');
-    expect([await last(redis, `evalsha ${sha} 0`), await last(redis, `scan ${cursor}`)]).toEqual([':7', '0 other']);
-    expect(await client.count({ prefix: HIDDEN })).toBe(0);
-
-    using later = await gateway.open();
-    expect(await last(later, `rpush list ${half}`)).toBe(':2');
-  });
 });

@@ -1,13 +1,12 @@
 /** Consumer groups whose records fill several pages. */
 import { expect, it } from 'vitest';
 import { PAGE_BYTES } from '../src/data/pages.ts';
-import { FINALIZED, MemoryStore } from './support/memory-store.ts';
+import { MemoryStore } from './support/memory-store.ts';
 
 const IDS = Array.from({ length: 150 }, (_, at) => `${at + 1}-0`);
 
 function storeWithGroups(...groups: string[]): MemoryStore {
   const store = new MemoryStore();
-  store.layout = { ...FINALIZED, clusterVersion: 6 };
   for (const id of IDS) store.call('xadd', 'log', id, 'a', 'b');
   for (const group of groups) store.call('xgroup', 'create', 'log', group, '0');
   return store;

@@ -23,7 +23,7 @@ it('leaves a stream out of an import if no reply could hold one of its entries',
     read: () => Readable.from([]),
     close: () => Promise.resolve(),
   });
-  await expect(readKey(call, key, { takesFormat3: true, newSorter, onProgress: () => undefined })).rejects.toThrow(
+  await expect(readKey(call, key, { newSorter, onProgress: () => undefined })).rejects.toThrow(
     `exceeds ${30 * MIB} bytes`,
   );
 });

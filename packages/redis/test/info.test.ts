@@ -166,25 +166,6 @@ it('the first INFO of ioredis has the key counts, because it may be a call of th
   expect(await other.call('info')).toContain('# Keyspace');
 });
 
-it('TTLs are counted only after the finalize, even if no key has changed since', async () => {
-  using writer = await gateway.open();
-  await writer.pipeline([
-    ['select', 4],
-    ['set', 'session', 1, 'ex', 4000],
-  ]);
-  const { client } = cluster;
-  let layout = { ...client.layout!, clusterVersion: 5 };
-  const own = new OwnCluster({ layout: () => layout, connect: () => client });
-  const counts = new KeyCounts(own, new Revisions(own));
-  const keysAndTtls = async () => {
-    await counts.refresh(Number.MAX_VALUE, WAIT_MS_MAX);
-    return [counts.read()[4], counts.ttlsOf(4, 0).count];
-  };
-  await expect.poll(keysAndTtls, { timeout: WAIT_MS_MAX }).toEqual([1, 0]);
-  layout = { ...layout, clusterVersion: 6 };
-  expect(await keysAndTtls()).toEqual([1, 1]);
-});
-
 it("a first count trusts no revision of the node's own replicas, and is reported only once it is complete", async () => {
   const fresh = await startTestCluster({ nodes: 1, partitions: 4 });
   onTestFinished(() => fresh.close());

@@ -81,9 +81,3 @@ it('accepts and reports the flag for evictions', async () => {
   await redis.call('set', 'brief', '', 'px', 1);
   expect(await skipping(subscriber.next())).toBe(frame(['message', EXPIRED, 'brief']));
 });
-
-it('refuses CONFIG SET before the finalize', async () => {
-  await using gateway = await serveRedis(cluster, {}, 5);
-  using early = await gateway.open();
-  expect(await early.call('config', 'set', SETTING, 'Ex')).toMatch(/^-ERR .*needs cluster version 6/);
-});

@@ -40,17 +40,3 @@ it('the sweeper keeps the pages of a long key until it is deleted', async () => 
   await redis.call('del', LONG);
   expect(await pagesAfterSweep()).toBe(0);
 });
-
-it.each(['set _ 1', 'get _', 'del a _', 'watch _', 'blpop _ 0', "eval redis.call('incr',KEYS[1]) 1 _"])(
-  'before the finalize, "%s" with a key over 1,000 bytes fails without affecting its pipeline',
-  async (line) => {
-    await using early = await serveRedis(cluster, {}, 5);
-    using other = await early.open();
-    const command = line.replace('_', LONG.slice(0, 1001)).split(' ');
-    const refusal = expect.stringMatching(/^-ERR .*needs cluster version 6.*kvorum cluster finalize/);
-    await other.call('select', 1);
-    expect(await other.call(...command)).toEqual(refusal);
-    const replies = await other.pipeline([['incr', LONG.slice(0, 1000)], command, ['dbsize']]);
-    expect(replies).toEqual([':1\r\n', refusal, ':1\r\n']);
-  },
-);

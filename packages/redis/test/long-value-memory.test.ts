@@ -12,7 +12,7 @@ import { MIB } from './support/long-values.ts';
 import { FINALIZED, MemoryStore } from './support/memory-store.ts';
 
 const LONG = 'x'.repeat(MIB + 1);
-const layout = { ...FINALIZED, clusterVersion: 6 };
+const layout = FINALIZED;
 
 it.each([
   ['set k', 'mget k k k'],

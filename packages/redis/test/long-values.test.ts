@@ -2,7 +2,7 @@
 import { expect, it, vi } from 'vitest';
 import { CHUNK_BYTES, idOfChunk } from '../src/data/chunks.ts';
 import { brief, MIB, textOf } from './support/long-values.ts';
-import { FINALIZED, MemoryStore } from './support/memory-store.ts';
+import { MemoryStore } from './support/memory-store.ts';
 
 const LONG = textOf('long', MIB + 1);
 const isChunk = (key: string): boolean => idOfChunk(key) !== undefined;
@@ -10,7 +10,6 @@ const chunksIn = (store: MemoryStore): string[] => [...store.keys.keys()].filter
 
 function storeAfter(lines: string): MemoryStore {
   const store = new MemoryStore();
-  store.layout = { ...FINALIZED, clusterVersion: 6 };
   run(store, lines);
   return store;
 }
@@ -72,11 +71,6 @@ it('takes a string of exactly 8 MiB, and refuses one byte more', () => {
     expect(() => run(store, line)).toThrow('exceeds maximum allowed size (8388608 bytes)');
   expect(run(store, 'strlen k')).toBe(8 * MIB);
 });
-
-it.each(['set k LONG', 'append k LONG', 'hset k f LONG', 'rpush k LONG', 'xadd k * f LONG'])(
-  'refuses "%s" before the finalize, and names the remedy',
-  (line) => expect(() => run(new MemoryStore(), line)).toThrow('kvorum cluster finalize'),
-);
 
 it('reports a missing chunk instead of returning a part of the value', () => {
   const store = storeAfter('set k LONG');

@@ -6,8 +6,7 @@ import type { PageHost } from '../src/data/pages.ts';
 import { headKeyOf, ownerKeyOf, PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from '../src/data/pages.ts';
 import type { Entry, Node } from '../src/data/tree.ts';
 import { bytesOfEntry, Tree } from '../src/data/tree.ts';
-import { decodeLink } from '../src/data/value.ts';
-import { FINALIZED, MemoryStore } from './support/memory-store.ts';
+import { MemoryStore } from './support/memory-store.ts';
 
 const ID = '{0123456789abcdef}';
 const seeds = sampleOf(seedsUpTo(completeOr(12, 3)), 12);
@@ -200,16 +199,6 @@ it('SPOP takes each member of a set in pages once', () => {
   expect(popped.map(({ length }) => length)).toEqual([1, 700, 0, 700, 590, 9]);
   expect(popped.flat().sort()).toEqual(members.sort());
   expect(store.keys.has('key')).toBe(false);
-});
-
-it('a collection moves into pages only once the cluster is finalized', () => {
-  const store = new MemoryStore();
-  store.layout = { ...FINALIZED, clusterVersion: 3 };
-  store.call('rpush', 'key', 'a'.repeat(2 * PAGE_BYTES));
-  expect([...store.keys.keys()]).toEqual(['key']);
-  store.layout = FINALIZED;
-  store.call('rpush', 'key', 'b');
-  expect(decodeLink(store.keys.get('key') ?? '')).toMatchObject({ type: 'list' });
 });
 
 describe('a trim of more pages than a transaction can delete', () => {

@@ -7,7 +7,7 @@ import { hiddenKinds } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
-import { OwnCluster } from '../src/services/cluster/own-cluster.ts';
+import { Retainer } from '../src/services/page-collection/retainer.ts';
 import { OwnerlessPages } from '../src/services/page-collection/ownerless-pages.ts';
 import { PageCollector } from '../src/services/page-collection/page-collector.ts';
 import { RetainedPages } from '../src/services/page-collection/retained-pages.ts';
@@ -136,11 +136,8 @@ describe.each([
     interfere('after', collect);
     expect([await revert(past), await read('list')]).toEqual([true, past.items]);
     await run('del list');
-    // Before the finalize, gateways free the pages at once.
-    const layout = vi
-      .spyOn(OwnCluster.prototype, 'layout', 'get')
-      .mockReturnValue({ ...client.layout!, clusterVersion: 5 });
-    interfere('after', () => collect().finally(() => layout.mockRestore()));
+    const retain = vi.spyOn(Retainer.prototype, 'retain').mockResolvedValue(undefined);
+    interfere('after', () => collect().finally(() => retain.mockRestore()));
     expect([await revert(past), await client.get('list'), await count('attachment')]).toEqual([false, undefined, 0]);
   });
 

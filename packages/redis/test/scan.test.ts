@@ -6,13 +6,10 @@ import { afterAll, beforeEach, expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { RespClient, Word } from '@kvorum/test-support/redis/resp-client';
 import { RandomStream } from '../../../simulations/src/world/random-stream.ts';
-import { cursorOf } from '../src/data/cursor.ts';
-import { ownKeys } from '../src/data/names.ts';
-import { toBytes } from '../src/resp/reply.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 2 });
-const gateways = await Promise.all([serveRedis(cluster), serveRedis(cluster), serveRedis(cluster, {}, 4)]);
-const [one, other, unfinalized] = await Promise.all([gateways[0].open(), gateways[1].open(), gateways[2].open()]);
+const gateways = await Promise.all([serveRedis(cluster), serveRedis(cluster)]);
+const [one, other] = await Promise.all([gateways[0].open(), gateways[1].open()]);
 afterAll(async () => {
   vi.restoreAllMocks();
   for (const gateway of gateways) await gateway[Symbol.asyncDispose]();
@@ -73,13 +70,6 @@ it('serves no page that was read for an earlier scan, or for another token', asy
   await one.call('rename', 'n115', 'n115+');
   expect((await page(stranger, earlier))[1]).toContain('n115+');
   expect((await page(one, (await page(other, 0))[0]))[1]).toContain('n115+');
-});
-
-it('gives the cursors of release 0.4 until the finalize, and continues them after it', async () => {
-  const [from] = await page(unfinalized, 0);
-  expect(from).toBe(cursorOf('', 'n109'));
-  expect((await cluster.client.get(toBytes(ownKeys.cursors + from)))?.text).toBe('n109');
-  expect(await follow((cursor) => page(one, cursor), from)).toEqual(NAMES.slice(10));
 });
 
 it.each([

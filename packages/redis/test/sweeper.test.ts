@@ -107,7 +107,7 @@ it('stops when an import brings the head back, and otherwise completes an interr
   expect(await stored()).toBe(0);
 });
 
-it('deletes the messages that were stored around the finalize', async () => {
+it('deletes the messages that an earlier release has stored', async () => {
   // This cluster stores no event, so an ordinary key stands in for one.
   await client.put('stored event', 'message');
   const scanIn = Reflect.get(parts, 'scanIn');

@@ -27,7 +27,7 @@ and --dry-run only prints the plan. Ctrl-C detaches: the change continues in the
 resumes waiting. --timeout does not limit moves.
 
 To upgrade a cluster, restart one node at a time with the new release, then finalize. Until then, any node can return to the
-previous release. After finalizing, rollback is not possible. Changes of the members need cluster version 2 or higher.
+previous release. After finalizing, rollback is not possible.
 
 Sizes: 16G, 16Gi and 16GiB are the same binary size, and 16GB is decimal; likewise with K, M and T.
 

@@ -58,7 +58,7 @@ const backup = defineCommand({
   example: 'backup friday.kvorum',
   details: [
     'The backup is a snapshot: one instant of the whole cluster, with every write acknowledged before it began. Writers pause briefly.',
-    'If no snapshot can be taken, it fails. Only a cluster without snapshots, such as one of release 0.2, is saved partition by partition.',
+    'If no snapshot can be taken, it fails. Only a cluster without snapshots, as under a protocol of the lab, is saved partition by partition.',
     '--timeout is the wait for one answer: the backup outlasts a lost connection or node, and says what it waits for.',
     'FILE appears when the backup has ended, and only its owner can read it. Exit status 3 if the cluster has an unfinished restore.',
     'An admin’s backup of a secured cluster also holds the hashes of the tokens, and the revocations.',

@@ -140,8 +140,8 @@ async function lifetimeOf({ target }: Job, key: string): Promise<TtlResult | und
   try {
     return await target.client.ttl(toBytes(key), { timeoutMs: target.timeoutMs });
   } catch (error) {
-    // Cluster version 1 and the register protocols have neither TTLs nor leases.
-    if (error instanceof KvorumError && ['unsupported', 'unsupported-version'].includes(error.code)) return undefined;
+    // The register protocols have neither TTLs nor leases.
+    if (error instanceof KvorumError && error.code === 'unsupported') return undefined;
     throw error;
   }
 }

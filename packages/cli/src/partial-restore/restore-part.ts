@@ -3,8 +3,7 @@
  * terminal, and applies the plan of that preview. Unlike a whole restore, it ends no lease and resets no watch.
  */
 import { KvorumError } from '@kvorum/common';
-import { hasRedisFormat3, REDIS_FORMAT_3, supports } from '@kvorum/common/internal';
-import { fromBytes, SavedCollection, shapeOf, toBytes } from '@kvorum/redis/internal';
+import { shapeOf, toBytes } from '@kvorum/redis/internal';
 import { explainFileError } from '../backup/file-error.ts';
 import type { Source } from '../backup/source.ts';
 import { withBackup } from '../backup/source.ts';
@@ -20,7 +19,6 @@ import { counted } from '../text/counted.ts';
 import { isTerminal } from '../text/style.ts';
 import { UsageError } from '../text/words.ts';
 import { quote } from '../transfer/entry.ts';
-import { requireFeature } from '../transfer/require-feature.ts';
 import { compare } from './compare.ts';
 import { deleteObstacle } from './coverage.ts';
 import type { Job } from './job.ts';
@@ -28,7 +26,6 @@ import { nameOf, storedPrefixOf } from './job.ts';
 import { Counts, keyMessage, planLines, summaryJson, warningsOf } from './messages.ts';
 import type { PartOptions } from './options.ts';
 import { PlanWriter } from './plan-writer.ts';
-import type { Write } from './plan.ts';
 import { Plan } from './plan.ts';
 import { Progress } from './progress.ts';
 import { SavedPart } from './saved-part.ts';
@@ -76,7 +73,6 @@ async function prepare(source: Source, options: PartOptions, part: SavedPart, co
   const { client, timeoutMs, signal } = context;
   await connectOnce(context);
   const layout = await layoutOf(context);
-  if (options.database > 0) requireFeature(layout, 'hiddenKeys', '--database');
   const probe = client.keys({ prefix: storedPrefixOf(options), limit: 1, timeoutMs, signal });
   await probe.next();
   await probe.return?.();
@@ -107,7 +103,6 @@ async function preview(job: Job, plan: Plan, context: CommandContext): Promise<C
     for (const decision of decisions) {
       const count = counts.add(decision);
       if (!('reason' in decision)) {
-        requireFormat(job, decision);
         if (decision.saved?.ttlMs !== undefined) keyWithTtl = decision.key;
         await plan.add(decision);
       } else if (decision.reason === 'equal' || decision.reason === 'expired') continue;
@@ -123,15 +118,6 @@ async function preview(job: Job, plan: Plan, context: CommandContext): Promise<C
   // A cluster without TTLs refuses this read, before any key is written.
   if (keyWithTtl !== undefined) await client.ttl(toBytes(keyWithTtl), { timeoutMs, signal });
   return counts;
-}
-
-/** Throws unless the cluster's version can hold the saved value. */
-function requireFormat({ layout, part }: Job, { key, saved, pagedBytes }: Write): void {
-  if (saved === undefined || supports(layout, 'redisFormat3')) return;
-  const value = part.read(saved);
-  if (hasRedisFormat3(toBytes(key), value) || SavedCollection.unchecked(fromBytes(value), part.readPage)?.hasFormat3)
-    requireFeature(layout, 'redisFormat3', `key ${quote(nameOf(key))}: ${REDIS_FORMAT_3}`);
-  if (pagedBytes !== undefined) requireFeature(layout, 'hiddenKeys', 'a large Redis collection');
 }
 
 async function apply(job: Job, plan: Plan, planned: Counts, context: CommandContext): Promise<Counts> {

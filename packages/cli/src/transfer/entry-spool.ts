@@ -10,7 +10,7 @@ import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import type { Bytes } from '@kvorum/client';
 import { defaultLimits } from '@kvorum/common';
-import { hasRedisFormat3, isHidden, isOfKind, limitsFor, withoutAlias } from '@kvorum/common/internal';
+import { isHidden, isOfKind, limitsFor, withoutAlias } from '@kvorum/common/internal';
 import { failToSpool, openSpoolFile } from '../scratch/spool.ts';
 import { hasTtl } from './entry-expiry.ts';
 import type { Entry } from './entry.ts';
@@ -27,8 +27,6 @@ export interface SpooledEntry extends Required<Entry<Buffer>> {
 }
 
 export class EntrySpool {
-  hasHiddenKeys = false;
-  hasRedisFormat3 = false;
   readonly #prefix: Uint8Array;
   #file: FileHandle | undefined;
   readonly #storedLengths: number[] = [];
@@ -69,7 +67,6 @@ export class EntrySpool {
     const keyBytes = prefix.length + Buffer.byteLength(key);
     const valueBytes = Buffer.byteLength(value);
     if (key.length === 0) throw new BadInput(line, 'the key is empty');
-    this.hasHiddenKeys ||= isHiddenKey;
     if (keyBytes > keyBytesMax) {
       const size = `${keyBytes} bytes${prefix.length > 0 ? ' with the prefix' : ''}`;
       throw new BadInput(line, `the key ${quote(key)} has ${size}; the limit is ${keyBytesMax} bytes`);
@@ -96,12 +93,6 @@ export class EntrySpool {
     put(block, at + prefix.length, key);
     put(block, at + keyBytes, value);
     if (hasTtl(entry)) this.#keyWithTtl ??= block.subarray(at, at + keyBytes);
-    // Redis data is recognized by bytes that no text has.
-    if (typeof key !== 'string' || typeof value !== 'string')
-      this.hasRedisFormat3 ||= hasRedisFormat3(
-        block.subarray(at, at + keyBytes),
-        block.subarray(at + keyBytes, this.#used + size),
-      );
     this.#used += size;
     this.#count += 1;
   };

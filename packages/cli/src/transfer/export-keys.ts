@@ -87,8 +87,8 @@ async function printKeys(prefix: Uint8Array | undefined, snapshot: boolean, cont
       }
       return undefined;
     } catch (error) {
-      // Cluster version 1 and the register protocols have no TTLs.
-      if (!(error instanceof KvorumError) || !['unsupported', 'unsupported-version'].includes(error.code)) throw error;
+      // The register protocols have no TTLs.
+      if (!(error instanceof KvorumError) || error.code !== 'unsupported') throw error;
       hasTtls = false;
       return scanned;
     }

@@ -2,7 +2,6 @@
  * The command `import`: checks the whole input, then writes it.
  */
 import { KvorumError } from '@kvorum/common';
-import { REDIS_FORMAT_3 } from '@kvorum/common/internal';
 import { counted } from '../text/counted.ts';
 import type { CommandContext } from '../command.ts';
 import { layoutOf } from '../command.ts';
@@ -23,7 +22,6 @@ import { relativeKey } from './redis/key-prefix.ts';
 import type { Parsed } from './read-entries.ts';
 import { readEntries } from './read-entries.ts';
 import { FileCollections } from './redis/file-collections.ts';
-import { requireFeature } from './require-feature.ts';
 import type { Write } from './write-entries.ts';
 import { plainWrite, Tally, writeEntries } from './write-entries.ts';
 
@@ -46,8 +44,6 @@ export async function importKeys(command: ImportCommand, context: CommandContext
   try {
     const parsed = await check(command, spool, context);
     const layout = await layoutOf(context);
-    if (spool.hasHiddenKeys) requireFeature(layout, 'hiddenKeys', 'a Redis database or large collection');
-    if (spool.hasRedisFormat3) requireFeature(layout, 'redisFormat3', REDIS_FORMAT_3);
     // A cluster without TTLs refuses this read, before any key is written.
     if (spool.keyWithTtl !== undefined)
       await client.ttl(spool.keyWithTtl, { timeoutMs, signal }).catch(unlessForbidden);

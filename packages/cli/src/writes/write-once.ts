@@ -6,7 +6,7 @@
  */
 import type { CallOptions, IdempotencyOptions } from '@kvorum/client';
 import { createIdempotencyKey, DEFAULT_TIMEOUT_MS, hideTokens, idempotencyKeyFrom, KvorumError } from '@kvorum/client';
-import { accessTokenOf, hasIdempotencyKeys, idempotencyKeyExpiryMs, isDatedKey } from '@kvorum/client/internal';
+import { accessTokenOf, hasLog, idempotencyKeyExpiryMs, isDatedKey } from '@kvorum/client/internal';
 import type { Layout } from '@kvorum/common';
 import { formatAddress, showDuration } from '@kvorum/common';
 import type { CommandContext } from '../command.ts';
@@ -28,7 +28,7 @@ const WITH_CHECKSUM = /^(\d+-.*)\+([\da-f]{8})$/;
 const OWN_ID = 'kvorum-id:';
 
 const MAY_APPLY_TWICE = 'Running the original command again may apply it twice, even if a read shows no change.';
-const NO_KEYS = 'this cluster has no idempotency keys, which need cluster version 2 and a protocol with a log';
+const NO_KEYS = 'this cluster has no idempotency keys, which need a protocol with a log';
 
 export async function writeOnce<Result>(
   request: WriteRequest,
@@ -39,7 +39,7 @@ export async function writeOnce<Result>(
   if (given !== undefined) return repeat(request, context, given, send);
   const layout = await layoutOf(context);
   const scope = scopeOf(layout, context);
-  const idempotencyKey = hasIdempotencyKeys(layout) ? createIdempotencyKey() : undefined;
+  const idempotencyKey = hasLog(layout) ? createIdempotencyKey() : undefined;
   try {
     return await send({ ...(await connect(context)), idempotencyKey, isFirstAttempt: true });
   } catch (error) {
@@ -62,7 +62,7 @@ async function repeat<Result>(
     if (idempotencyKeyExpiryMs(idempotencyKey) <= Date.now())
       throw new KvorumError('idempotency-expired', 'the idempotency key has expired, so this repeat was refused');
     const layout = await layoutOf(context);
-    if (!hasIdempotencyKeys(layout)) throw new UsageError(`${NO_KEYS}; nothing was sent`);
+    if (!hasLog(layout)) throw new UsageError(`${NO_KEYS}; nothing was sent`);
     if (checksum !== undefined && checksum !== checksumOf(request, context.values, scopeOf(layout, context))) {
       const remedy = 'a repeat needs the same arguments, files, standard input, cluster and token as the first attempt';
       throw new KvorumError(

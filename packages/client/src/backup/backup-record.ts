@@ -4,7 +4,7 @@ import type { RecordBackupCommand } from '@kvorum/common/internal';
 import { BACKUP_RECORD_GROUP } from '@kvorum/common/internal';
 import { resultIn, unexpected } from '../calls/boundary/results.ts';
 import type { ClientContext } from '../calls/context.ts';
-import { requireFeature } from '../calls/current-layout.ts';
+import { layoutWithLog } from '../calls/current-layout.ts';
 import { badRequest } from '../calls/options/arguments.ts';
 
 export interface BackupRecordUpdate {
@@ -34,7 +34,7 @@ export async function updateBackupRecord(
     everyMs: everyMs && Math.ceil(everyMs),
   };
   try {
-    const layout = await requireFeature(context, 'backupRecord', 'the backup record', options);
+    const layout = await layoutWithLog(context, 'the backup record', options);
     if (clusterId !== undefined && clusterId !== layout.clusterId)
       return badRequest(`the backup is of cluster ${clusterId}, but the servers belong to ${layout.clusterId}`);
     const { reply } = await context.submit(command, options, undefined, BACKUP_RECORD_GROUP);

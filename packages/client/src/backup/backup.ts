@@ -7,10 +7,10 @@
 import type { Clock, GroupId, Layout } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import type { TokenSet } from '@kvorum/common/internal';
-import { dataGroups, supports } from '@kvorum/common/internal';
+import { dataGroups } from '@kvorum/common/internal';
 import { DURING_RESTORE } from '../core/backup-blocks.ts';
 import type { SavedSettings } from '../core/backup-settings.ts';
-import { hasDistributed } from '../core/data-path/admission.ts';
+import { hasLog } from '../core/data-path/admission.ts';
 import type { ClientCore } from '../core/index.ts';
 import type { RetryPolicy } from '../core/steps/retry.ts';
 import { backOff } from '../core/steps/retry.ts';
@@ -80,8 +80,8 @@ export interface RestoreOptions extends BackupTokenOptions {
 export interface TakeBackupOptions extends BackupTokenOptions {
   /**
    * What to do if no cluster snapshot can be taken: with `true` the backup fails, and with `false` it saves the
-   * partitions one by one. By default it fails, unless the cluster does not support cluster snapshots at all, as before
-   * cluster version 3.
+   * partitions one by one. By default it fails, unless the cluster does not support cluster snapshots at all, as under
+   * the protocols of the lab.
    */
   readonly snapshot?: boolean | undefined;
   /**
@@ -125,12 +125,6 @@ interface Counts {
 /** Yields encoded blocks. */
 type Blocks<Result> = AsyncGenerator<Uint8Array, Result, undefined>;
 
-/**
- * The limit on a backup's attempts that end in `conflict` below cluster version 6, where a retry gets no longer pause.
- * Each has paused the writers for nothing.
- */
-const CONFLICTS_MAX = 3;
-
 const NO_SNAPSHOT =
   'the backup is not a snapshot: its partitions are of different moments, so it may hold a later write without an earlier one';
 
@@ -152,13 +146,13 @@ export async function* backupOf(
   let totals: (Counts & { readonly groups: number }) | undefined;
   let obstacle: KvorumError | undefined;
   try {
-    if (usesSnapshot(layout)) totals = { groups: 1, ...(yield* snapshotSection(core, layout, settings)) };
+    if (usesSnapshot(layout)) totals = { groups: 1, ...(yield* snapshotSection(core, settings)) };
   } catch (error) {
     if (!isObstacle(error)) throw error;
     if (groups.length === 1) {
       // The export is as good a backup, but needs a quorum too.
       if (error.code === 'unavailable') throw error;
-    } else if (settings.needsSnapshot ?? !hasNoSnapshots(error, core.layout ?? layout)) throw noSnapshot(error);
+    } else if (settings.needsSnapshot ?? error.code !== 'unsupported') throw noSnapshot(error);
     else obstacle = error;
   }
   const pages = new MissingPages();
@@ -166,24 +160,21 @@ export async function* backupOf(
   // In a per-partition backup, a renamed collection's link and pages can be of different moments.
   const checkLinks = () => pages.areVoidInCluster(settings.readValue);
   const isWhole = obstacle === undefined || (await retryAsync(retries(settings), checkLinks, settings.signal));
-  if (isWhole && supports(layout, 'hiddenKeys')) yield encodeBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });
+  if (isWhole) yield encodeBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });
   const { hasSeenRestore } = settings.restoreProbe;
   if (hasSeenRestore) yield encodeBlock({ type: 'group', group: DURING_RESTORE });
   const settingsWarning = yield* settingsSection;
   const tokens = await retryAsync(retries(settings), readTokens, settings.signal);
   yield encodeBlock({ type: 'end', groups: totals.groups, keys: totals.keys, tokens, quotas: layout.quotas });
-  const warning = withRestoreWarning(obstacle && fallbackWarning(obstacle, core.layout ?? layout), hasSeenRestore);
+  const warning = withRestoreWarning(obstacle && fallbackWarning(obstacle, layout), hasSeenRestore);
   if (warning === undefined) settings.onKind('snapshot');
   else settings.onKind(obstacle === undefined ? 'snapshot' : 'per-partition', warning);
   return { userKeys: totals.userKeys, isDuringRestore: hasSeenRestore, warning: settingsWarning };
 }
 
-/** The export of a single data group is consistent too, whatever the server's release, but it cannot be resumed. */
+/** The export of a single data group is consistent too, whatever its protocol, but it cannot be resumed. */
 function usesSnapshot(layout: Layout): boolean {
-  if (dataGroups(layout).length > 1) return true;
-  return (
-    supports(layout, 'resumableSnapshots') && layout.groups.every(({ protocol }) => protocol === METADATA_PROTOCOL)
-  );
+  return dataGroups(layout).length > 1 || layout.groups.every(({ protocol }) => protocol === METADATA_PROTOCOL);
 }
 
 /** The retries of an export, of which the user is told. */
@@ -197,7 +188,7 @@ function retries(settings: Settings): RetryPolicy {
   return { ...usual, mayRetry };
 }
 
-function snapshotSection(core: ClientCore, layout: Layout, settings: SectionSettings): Blocks<Counts> {
+function snapshotSection(core: ClientCore, settings: SectionSettings): Blocks<Counts> {
   const { timeoutMs, notices, timings } = settings;
   let wasPauseTooShort = false;
   const mayPauseLong = (): boolean => wasPauseTooShort;
@@ -205,15 +196,12 @@ function snapshotSection(core: ClientCore, layout: Layout, settings: SectionSett
     wasPauseTooShort ||= error.code === 'conflict';
     notices.onSetback(error);
   };
-  const read = (attempt: number) =>
-    exportSnapshot(core, settings, { attempt, timeoutMs, mayPauseLong, onSetback }, supports(layout, 'hiddenKeys'));
+  const read = (attempt: number) => exportSnapshot(core, settings, { attempt, timeoutMs, mayPauseLong, onSetback });
   const usual = retries(settings);
-  let conflicts = 0;
-  const mayRetry: RetryPolicy['mayRetry'] = (error, attempt, pauseMs) => {
-    if (error.code !== 'conflict') return usual.mayRetry?.(error, attempt, pauseMs) === true;
-    conflicts += 1;
-    return supports(layout, 'resumableSnapshots') ? attempt < timings.backupAttemptsMax : conflicts < CONFLICTS_MAX;
-  };
+  const mayRetry: RetryPolicy['mayRetry'] = (error, attempt, pauseMs) =>
+    error.code === 'conflict'
+      ? attempt < timings.backupAttemptsMax
+      : usual.mayRetry?.(error, attempt, pauseMs) === true;
   return section(ALL_GROUPS, read, { ...usual, mayRetry }, settings);
 }
 
@@ -287,14 +275,6 @@ function isObstacle(error: unknown): error is KvorumError {
   return error instanceof KvorumError && error.code !== 'cancelled' && (error.retryable || hasNoInstant(error));
 }
 
-/**
- * Whether the error means that the cluster has no cluster snapshots. A node that has not yet learned of a finalize
- * refuses like an older cluster.
- */
-function hasNoSnapshots({ code }: KvorumError, layout: Layout): boolean {
-  return code === 'unsupported' || (code === 'unsupported-version' && !hasDistributed(layout));
-}
-
 function noSnapshot(cause: KvorumError): KvorumError {
   const remedy =
     'no backup was made. With --allow-per-partition (snapshot: false), a backup saves the partitions one by one instead, ' +
@@ -303,7 +283,7 @@ function noSnapshot(cause: KvorumError): KvorumError {
 }
 
 function fallbackWarning({ detail }: KvorumError, layout: Layout): string {
-  return `${NO_SNAPSHOT}${hasDistributed(layout) ? ', and part of a transaction' : ''}. Cause: ${detail}`;
+  return `${NO_SNAPSHOT}${hasLog(layout) ? ', and part of a transaction' : ''}. Cause: ${detail}`;
 }
 
 function withRestoreWarning(warning: string | undefined, isDuringRestore: boolean): string | undefined {

@@ -1,7 +1,7 @@
 /** Reads a backup to its end, checks that it is intact, and says what it holds. Stateless. */
 import type { GroupId, Version } from '@kvorum/common';
 import type { Quota, TokenSet } from '@kvorum/common/internal';
-import { hasRedisFormat3, isHidden } from '@kvorum/common/internal';
+import { isHidden } from '@kvorum/common/internal';
 import { DURING_RESTORE, SALVAGED } from '../core/backup-blocks.ts';
 import type { SavedSettings } from '../core/backup-settings.ts';
 import { badRequest } from '../calls/options/arguments.ts';
@@ -29,8 +29,6 @@ export interface BackupFacts {
   readonly hasTtls?: true;
   /** Whether the backup has a hidden key. */
   readonly hasHiddenKeys?: true;
-  /** Present if a key needs the feature `redisFormat3`. */
-  readonly needsRedisFormat3?: true;
   /** Present if the backup has the section `ALL_ATTACHMENTS_SAVED`. */
   readonly hasAllAttachments?: true;
   /** The keys whose pages the backup may have left out. Present if there is one. */
@@ -83,7 +81,6 @@ export async function checkBackup(
   let isSectionNew = false;
   let hasTtls = false;
   let hasHiddenKeys = false;
-  let needsRedisFormat3 = false;
   let hasAllAttachments = false;
   const pages = new MissingPages();
   let ofAttempt = new MissingPages();
@@ -110,7 +107,6 @@ export async function checkBackup(
         userKeysOfSection += countUserKeys(block.entries);
         hasTtls ||= block.entries.some(({ expiresInMs }) => expiresInMs !== undefined);
         hasHiddenKeys ||= block.entries.some(({ key }) => isHidden(key));
-        needsRedisFormat3 ||= block.entries.some(({ key, value }) => hasRedisFormat3(key, value));
         onEntries?.(block.entries);
         if (!skipsMissing) for (const { key, value } of block.entries) ofAttempt.add(key, value);
         break;
@@ -146,7 +142,6 @@ export async function checkBackup(
     sections,
     ...(hasTtls && { hasTtls }),
     ...(hasHiddenKeys && { hasHiddenKeys }),
-    ...(needsRedisFormat3 && { needsRedisFormat3 }),
     ...(hasAllAttachments && { hasAllAttachments }),
     ...(missing.length > 0 && { missing }),
     ...(isSalvaged && { isSalvaged }),

@@ -26,7 +26,6 @@ export async function* exportSnapshot(
   core: ClientCore,
   { clock, signal, timeoutMs, timings }: ExportSettings,
   backup: NonNullable<SnapshotOptions['backup']>,
-  hasHiddenKeys: boolean,
 ): AsyncGenerator<Part, void, undefined> {
   // This read only finds the preferred coordinator. If it fails, opening the snapshot gives the better reason.
   const findLeader = submitting(core, ANY_PAGE, { group: COORDINATING_GROUP, hasOwnTimeout: true });
@@ -41,7 +40,7 @@ export async function* exportSnapshot(
     snapshot.release();
   });
   try {
-    yield* readGroups(snapshot, hasHiddenKeys, timeoutMs, reads.signal);
+    yield* readGroups(snapshot, timeoutMs, reads.signal);
   } finally {
     removeListener();
     reads.abort();
@@ -51,7 +50,6 @@ export async function* exportSnapshot(
 
 async function* readGroups(
   snapshot: ClusterSnapshot,
-  hasHiddenKeys: boolean,
   timeoutMs: number,
   signal: AbortSignal,
 ): AsyncGenerator<Part, void, undefined> {
@@ -75,7 +73,7 @@ async function* readGroups(
     if (next !== undefined) {
       reading.push(read(group, { start: next, end }));
       if (reading.length < CONCURRENT_GROUPS_MAX) beginGroup();
-    } else if (hasHiddenKeys && end === VISIBLE_KEYS.end) reading.push(read(group, SAVED_HIDDEN_KEYS));
+    } else if (end === VISIBLE_KEYS.end) reading.push(read(group, SAVED_HIDDEN_KEYS));
     else beginGroup();
     await timeSlice();
     yield { type: 'entries', entries: entries as readonly BackupEntry[], revision: served.revision };

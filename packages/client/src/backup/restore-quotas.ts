@@ -7,7 +7,7 @@ import { submitChange } from '../cluster/changes/submit.ts';
 import type { ClusterContext } from '../cluster/status/survey.ts';
 import { survey } from '../cluster/status/survey.ts';
 import type { ClientContext } from '../calls/context.ts';
-import { requireFeature } from '../calls/current-layout.ts';
+import { layoutWithLog } from '../calls/current-layout.ts';
 import { awaitCounts, layoutWithQuotas } from '../cluster/usage/quotas.ts';
 
 export interface QuotaRestore {
@@ -43,7 +43,7 @@ export async function prepareQuotaRestore(
   );
   if (saved.length === 0 && staleNotes.length === 0) return NO_QUOTAS;
   const options = { timeoutMs: cluster.timeoutMs, signal: cluster.signal };
-  await requireFeature(context, 'quotas', 'a backup with quotas', options);
+  await layoutWithLog(context, 'a backup with quotas', options);
   const { quotas: present = [] } = await layoutWithQuotas(context, options);
   const removals = present
     .filter((quota) => staleNotes.includes(nameOf(quota)) && notes.get(nameOf(quota)) === textOf(quota))

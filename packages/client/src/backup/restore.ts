@@ -3,9 +3,7 @@
  *
  * A new restore first fences every group. A key gets its TTL in the same command as its value.
  *
- * Every write is conditional, so a rerun simply sends all keys again. Below cluster version 2 there are no fences, TTLs
- * or markers: a write expects its key to be absent, and a restore cannot be resumed, because a deleted key looks like
- * one that was never written.
+ * Every write is conditional, so a rerun simply sends all keys again.
  */
 import type { Command, GroupId, Layout, RestoreMarker, Version } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
@@ -56,14 +54,11 @@ export async function restoreInto(
     throw error instanceof KvorumError && error.outcome === 'unknown' ? withOutcome(error, 'not-applied') : error;
   });
   let done = 0;
-  let remedy =
-    found === undefined
-      ? `resuming needs cluster version 2 (kvorum cluster finalize), so ${START_OVER}`
-      : 'run the restore again with the same backup to complete it';
+  let remedy = 'run the restore again with the same backup to complete it';
   let expired = 0;
   // An earlier run may have written an expired key, which can still be alive and then needs all its pages.
-  const ttlsOfRun = found !== undefined && found.size > 0 ? { ...ttls, isPageOfExpired: () => false } : ttls;
-  const write = async (marked?: MarkedGroups): Promise<void> => {
+  const ttlsOfRun = found.size > 0 ? { ...ttls, isPageOfExpired: () => false } : ttls;
+  const write = async (marked: MarkedGroups): Promise<void> => {
     await target.prepareSettings?.();
     await writeKeys(target, backup, marked, ttlsOfRun, (entries, expiredEntries) => {
       done += entries.length;
@@ -71,16 +66,12 @@ export async function restoreInto(
       onProgress(done);
     });
   };
-  const finish = async (marked?: MarkedGroups): Promise<number> => {
+  const finish = async (marked: MarkedGroups): Promise<number> => {
     await target.mergeSettings?.();
-    if (marked !== undefined) await markers.finish(marked);
+    await markers.finish(marked);
     return expired;
   };
   try {
-    if (found === undefined) {
-      await write();
-      return await finish();
-    }
     if (found.size > 0 && !found.has(FIRST_GROUP)) return await finish(found);
     // Markers are set only after all groups are fenced, so a resumed restore ends no lease that was granted since.
     if (found.size === 0) await target.fence(groups);
@@ -103,36 +94,24 @@ export async function restoreInto(
   }
 }
 
-/**
- * Rejects unless the cluster is empty or can resume this backup. Returns the markers to resume from; undefined if it
- * supports none.
- */
+/** Rejects unless the cluster is empty or can resume this backup. Returns the markers to resume from. */
 async function admit(
   target: RestoreTarget,
   markers: RestoreMarkers,
-  { digest, hasTtls }: VerifiedBackup,
-): Promise<MarkedGroups | undefined> {
+  { digest }: VerifiedBackup,
+): Promise<MarkedGroups> {
   await target.freeDeleted?.();
   const hidden = (await target.countHiddenKeys?.()) ?? 0;
   const present = hidden + (await target.countKeys());
   const marked = await markers.read();
-  if (marked === undefined && hasTtls === true) {
-    const remedy = 'upgrade every member, then run "kvorum cluster finalize"';
-    throw new KvorumError(
-      'unsupported-version',
-      `the backup has keys with a TTL, which needs cluster version 2; ${remedy}`,
-    );
-  }
   if (present === 0) {
-    if (marked === undefined || marked.size === 0) return marked;
+    if (marked.size === 0) return marked;
     await markers.abandon(marked);
     // The abandoned restore may still have been writing.
     const late = (await target.countKeys()) + ((await target.countHiddenKeys?.()) ?? 0);
     if (late > 0) throw notEmpty(late, 'another restore was writing to it');
     return new Map();
   }
-  if (marked === undefined)
-    throw notEmpty(present, `below cluster version 2 an interrupted restore cannot be resumed, so ${START_OVER}`);
   const unfinished = [...marked.values()].map(({ marker }) => marker);
   if (unfinished.length === 0 && hidden === present)
     throw notEmpty(present, 'they belong to the Redis port: send FLUSHALL there, or use a new cluster');
@@ -159,9 +138,9 @@ function describe({ clusterId, keys, digest }: RestoreMarker): string {
  * Returns why the restore may be incomplete. A fenced write looks like a skipped one, so every marker must have stayed
  * in place until the end.
  */
-function whyIncomplete(before: MarkedGroups, after: MarkedGroups | undefined): string | undefined {
+function whyIncomplete(before: MarkedGroups, after: MarkedGroups): string | undefined {
   for (const [group, { version }] of before) {
-    const now = after?.get(group);
+    const now = after.get(group);
     if (now?.version !== version) return 'another run has completed or replaced this restore';
     if (!now.marker.resumable) return 'too many keys were deleted during the restore';
   }
@@ -172,11 +151,11 @@ function whyIncomplete(before: MarkedGroups, after: MarkedGroups | undefined): s
 async function writeKeys(
   { layout, execute }: RestoreTarget,
   backup: VerifiedBackup,
-  marked: MarkedGroups | undefined,
+  marked: MarkedGroups,
   ttls: RestoredTtls,
   onPage: (entries: readonly BackupEntry[], expired: readonly BackupEntry[]) => void,
 ): Promise<void> {
-  const tokenOf = (group: GroupId): number => marked?.get(group)?.version ?? 0;
+  const tokenOf = (group: GroupId): number => marked.get(group)?.version ?? 0;
   const isMissing = isAmong(backup.missing ?? []);
   const writePage = async (entries: readonly BackupEntry[]): Promise<void> => {
     const elapsedMs = ttls.elapsedMs();

@@ -5,20 +5,14 @@
  * reports every other saved setting that it does not set.
  */
 import type { ErrorCode, GroupId, Layout, Version } from '@kvorum/common';
-import { bytesToMapKey, hasLeader, KvorumError, mapKeyToBytes } from '@kvorum/common';
+import { bytesToMapKey, KvorumError, mapKeyToBytes } from '@kvorum/common';
 import type { HistoryPolicy, HistorySetCommand } from '@kvorum/common/internal';
-import {
-  dataGroups,
-  DEFAULT_HISTORY_POLICY,
-  KEYSPACE_EVENTS_KEY,
-  READ_HISTORY_POLICY,
-  supports,
-} from '@kvorum/common/internal';
+import { dataGroups, DEFAULT_HISTORY_POLICY, KEYSPACE_EVENTS_KEY, READ_HISTORY_POLICY } from '@kvorum/common/internal';
+import { hasLog } from '../core/data-path/admission.ts';
 import type { SavedSettings } from '../core/backup-settings.ts';
 import { DEFAULT_SETTINGS, differingFields, eventFlagsIn, fieldText, HISTORY_FIELDS } from '../core/backup-settings.ts';
 import { resultIn, unexpected } from '../calls/boundary/results.ts';
 import type { ClientContext } from '../calls/context.ts';
-import { currentLayout } from '../calls/current-layout.ts';
 import { PageStore } from '../history/pages/page-store.ts';
 import type { CallOptions } from '../calls/key-value.ts';
 import type { RestoreOmission } from './omissions.ts';
@@ -67,10 +61,10 @@ export async function readClusterSettings(
   layout: Layout,
   options: CallOptions,
 ): Promise<SavedSettings> {
-  if (!canHave(layout, 'isEnabled')) return DEFAULT_SETTINGS;
-  const history = await changePolicy(context, layout, FIRST_GROUP, {}, options).catch(unlessAdmin);
+  if (!hasLog(layout)) return DEFAULT_SETTINGS;
+  const history = await changePolicy(context, FIRST_GROUP, {}, options).catch(unlessAdmin);
   if (history === undefined) return DEFAULT_SETTINGS;
-  const events = canHave(layout, 'keyspaceEvents') ? await readEvents(context, options) : undefined;
+  const events = await readEvents(context, options);
   return { history, keyspaceEvents: eventFlagsIn(events?.value) };
 }
 
@@ -84,20 +78,20 @@ export async function restoreClusterSettings(
   const wanted = SETTINGS.filter((setting) => textOf(saved, setting) !== textOf(DEFAULT_SETTINGS, setting));
   const stale = SETTINGS.filter((setting) => ![undefined, textOf(saved, setting)].includes(notes.get(setting)));
   if (wanted.length === 0 && stale.length === 0) return { restored: [], reset: [], omissions: [] };
-  const known = context.core.layout ?? (await context.ready(options));
-  const layout = await currentLayout(context, known, options, 'expiryFeed');
+  const layout = context.core.layout ?? (await context.ready(options));
+  if (!hasLog(layout)) {
+    const lacking = notRestored(saved, wanted, "this cluster's protocol lacks those settings");
+    return { restored: [], reset: [], omissions: omissionOf('unsupported', lacking) };
+  }
   const target = { context, layout, notes, options };
-  const possible = wanted.filter((setting) => canHave(layout, setting));
-  const impossible = wanted.filter((setting) => !possible.includes(setting));
   try {
     const reset = await resetToDefaults(target, stale);
-    const kept = await setDefaulted(target, saved, possible);
-    const lacking = notRestored(saved, impossible, "this cluster's version or protocol lacks those settings");
+    const kept = await setDefaulted(target, saved, wanted);
     return {
-      restored: namesOf(possible.filter((setting) => !kept.includes(setting))),
+      restored: namesOf(wanted.filter((setting) => !kept.includes(setting))),
       reset: namesOf(reset.filter((setting) => !wanted.includes(setting))),
       warning: notRestored(saved, kept, 'this cluster has other values, which stay'),
-      omissions: omissionOf('unsupported', lacking),
+      omissions: [],
     };
   } catch (error) {
     unlessAdmin(error);
@@ -167,18 +161,18 @@ async function swapEvents({ context, options }: Target, expectedVersion: Version
 
 /** Rejects unless the sender is an admin. */
 function readPolicies({ context, layout, options }: Target): Promise<(readonly [GroupId, HistoryPolicy])[]> {
-  const read = async (group: GroupId) => [group, await changePolicy(context, layout, group, {}, options)] as const;
+  const read = async (group: GroupId) => [group, await changePolicy(context, group, {}, options)] as const;
   return Promise.all(dataGroups(layout).map(read));
 }
 
 async function copyFields(
-  { context, layout, options }: Target,
+  { context, options }: Target,
   group: GroupId,
   policy: HistoryPolicy,
   fields: readonly (keyof HistoryPolicy)[],
 ): Promise<void> {
   const change = Object.fromEntries(fields.map((field) => [field, policy[field]]));
-  if (fields.length > 0) await changePolicy(context, layout, group, change, options);
+  if (fields.length > 0) await changePolicy(context, group, change, options);
 }
 
 function readEvents(context: ClientContext, options: CallOptions) {
@@ -188,7 +182,6 @@ function readEvents(context: ClientContext, options: CallOptions) {
 /** Returns the group's policy after the change. */
 async function changePolicy(
   context: ClientContext,
-  layout: Layout,
   group: GroupId,
   change: Partial<HistoryPolicy>,
   options: CallOptions,
@@ -196,17 +189,11 @@ async function changePolicy(
   const command: HistorySetCommand = {
     ...READ_HISTORY_POLICY,
     ...change,
-    isDetailed: canHave(layout, 'excluded') || undefined,
+    isDetailed: true,
   };
   const result = resultIn((await context.submit(command, options, undefined, group)).reply);
   if (result.type !== 'history-policy') throw unexpected(result);
   return result;
-}
-
-function canHave(layout: Layout, setting: Setting): boolean {
-  if (!layout.groups.every(({ protocol }) => hasLeader(protocol))) return false;
-  if (setting === 'keyspaceEvents') return supports(layout, 'expiryFeed');
-  return supports(layout, setting === 'excluded' ? 'undo' : 'history');
 }
 
 /** Swallows the refusal of a sender who is no admin. */

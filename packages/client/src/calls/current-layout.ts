@@ -17,7 +17,7 @@ export async function currentLayout(
   context: ClientContext,
   cached: Layout,
   options: CallOptions,
-  feature: FeatureName = 'distributedTransactions',
+  feature: FeatureName,
 ): Promise<Layout> {
   return supports(cached, feature) ? cached : refreshLayout(context, cached, options, feature);
 }
@@ -64,12 +64,17 @@ export async function requireFeature(
   what: string,
   options: CallOptions,
 ): Promise<Layout> {
-  const cached = context.core.layout ?? (await context.ready(options));
-  requireLog(cached, what);
-  const layout = await currentLayout(context, cached, options, feature);
+  const layout = await currentLayout(context, await layoutWithLog(context, what, options), options, feature);
   if (supports(layout, feature)) return layout;
   const cause = `${what} needs cluster version ${SINCE[feature]}, and the cluster has ${clusterVersionOf(layout)}`;
   throw new KvorumError('unsupported-version', `${cause}; upgrade every member, then run "kvorum cluster finalize"`);
+}
+
+/** Returns the cached layout. Throws unless every group has a log, which `what` needs. */
+export async function layoutWithLog(context: ClientContext, what: string, options: CallOptions): Promise<Layout> {
+  const layout = context.core.layout ?? (await context.ready(options));
+  requireLog(layout, what);
+  return layout;
 }
 
 /**

@@ -45,7 +45,7 @@ export interface IdempotencyOptions {
    * Identifies one write: a key from `createIdempotencyKey`, or an id of your own, which means
    * `idempotencyKeyFrom(id)`. Calls with the same key, arguments and access token apply the write only once, and all
    * get the same result. Five minutes after its creation, a key from `createIdempotencyKey` is refused with
-   * `idempotency-expired`. Needs cluster version 2 and a protocol with a log.
+   * `idempotency-expired`. Needs a protocol with a log.
    */
   readonly idempotencyKey?: string | undefined;
   /** Whether no other call has used `idempotencyKey`, so that this one may retry for its whole timeout. @internal */

@@ -3,7 +3,7 @@
  */
 import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
-import { REDIS_FORMAT_3, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import { DEFAULT_SETTINGS } from '../core/backup-settings.ts';
 import { defaultClientTimings } from '../core/index.ts';
 import { asking } from '../core/procedures/requests.ts';
@@ -25,7 +25,7 @@ import type { ClientContext } from '../calls/context.ts';
 import { exportRetries } from '../backup/export-group.ts';
 import { finalizeUpgrade } from '../cluster/changes/finalize.ts';
 import type { CallOptions } from '../calls/key-value.ts';
-import { requireFeature } from '../calls/current-layout.ts';
+import { layoutWithLog } from '../calls/current-layout.ts';
 import { freeDeletedIfEmpty } from '../history/pages/free-deleted.ts';
 import { historyAdministration } from '../history/administer-history.ts';
 import { reportRestore } from '../backup/report-restore.ts';
@@ -86,11 +86,11 @@ export async function* backUp(
   options: TakeBackupOptions & SummaryOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   warnOfUnknownOptions<TakeBackupOptions>('backup', options, { ...TOKEN_OPTIONS, snapshot: true, onWait: true });
-  // Release 0.5 ignored this option, so another value may be one of the application's own settings.
+  // A value that is no function may be one of the application's own settings.
   const onWait = typeof options.onWait === 'function' ? options.onWait : warnOfWait;
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
   const needsSnapshot = checkFlag('snapshot', options.snapshot);
-  // A stale layout would leave out quotas, or even the hidden keys.
+  // A stale layout would leave out quotas.
   const layout = await layoutWithQuotas(context, options);
   const { signal, timeoutMs } = options;
   const readValue = async (key: Uint8Array) => (await client.get(key, asStored({ signal, timeoutMs })))?.value;
@@ -147,10 +147,7 @@ export async function restore(
   const prepare = async () => prepareTokenRestore(await clusterContext(context, options), backup.tokens, wantsTokens);
   const tokens = await retryAsync(exportRetries(settings), prepare, signal);
   core.goBeyond(backup.revision);
-  if (backup.hasHiddenKeys === true)
-    await requireFeature(context, 'hiddenKeys', 'a backup with hidden keys', { timeoutMs, signal });
-  if (backup.needsRedisFormat3 === true)
-    await requireFeature(context, 'redisFormat3', `a backup of ${REDIS_FORMAT_3}`, { timeoutMs, signal });
+  if (backup.hasHiddenKeys === true) await layoutWithLog(context, 'a backup with hidden keys', { timeoutMs, signal });
   const notes = await RestoreNotes.read(context, options);
   const quotas = wantsQuotas
     ? await prepareQuotaRestore(context, await clusterContext(context, options), backup.quotas ?? [], notes)

@@ -177,7 +177,7 @@ export interface Client
    *
    * @returns One result per key, in input order; `undefined` for an absent key.
    * @throws `unsupported` for `snapshot: true` under a protocol without a log; `conflict` if keys in several partitions
-   *   keep changing and the cluster cannot take a cluster snapshot, as below cluster version 3.
+   *   keep changing and the cluster cannot take a cluster snapshot.
    */
   getMany(keys: readonly Bytes[], options?: GetManyOptions): Promise<(GetResult | undefined)[]>;
   /**
@@ -213,7 +213,7 @@ export interface Client
    * is limited to prefixes sees only those.
    *
    * @returns The totals, and the largest entries by descending size.
-   * @throws `forbidden` if `prefix` is outside the token's prefixes; `unsupported-version` below cluster version 5.
+   * @throws `forbidden` if `prefix` is outside the token's prefixes.
    * @example
    * ```ts
    * for (const { nameText, keys, bytes } of (await client.du({ prefix: 'logs/' })).entries)
@@ -304,7 +304,7 @@ export interface Client
    *   written.
    * @returns The number of keys in the backup.
    * @throws `bad-request` if the backup is corrupt, or the cluster has keys and no resumable restore of this backup;
-   *   `unsupported-version` for an unknown backup format, for TTLs below cluster version 2, or for tokens below 3;
+   *   `unsupported-version` for an unknown backup format;
    *   `too-large` if the tokens do not fit. The outcome `unknown` means that some keys may have been written.
    *   `IncompleteRestoreError` at the end, if keys, tokens, quotas or settings are missing from the result.
    */

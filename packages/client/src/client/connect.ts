@@ -226,7 +226,7 @@ function rootClientOf(target: Target, given: Arguments): NetworkClient {
 }
 
 export function nameOf(options: ConnectOptions): string {
-  // Releases before 0.4 ignored `name`, so no value may be refused.
+  // The options may be the application's own settings, so no value of `name` is refused.
   return toClientName(typeof options.name === 'string' ? options.name : (process.env[NAME_VARIABLE] ?? ''));
 }
 

@@ -19,7 +19,7 @@ export type ChangeRequest =
   | { readonly type: 'leaders'; readonly mode: 'even' }
   /**
    * Makes one healthy node lead every group that it hosts: `node` if it can, and otherwise the one with the lowest id.
-   * A node is an id, a name ("n3") or an address. It needs cluster version 7.
+   * A node is an id, a name ("n3") or an address.
    */
   | { readonly type: 'leaders'; readonly mode: 'single'; readonly node?: NodeId | string | undefined }
   /** Stops the change in progress. Completed moves stay. */
@@ -147,7 +147,7 @@ export interface StopVerdict {
 }
 
 /**
- * Changes of a running cluster. They need cluster version 2 and Sequence Paxos. A refusal has the outcome
+ * Changes of a running cluster. They need Sequence Paxos. A refusal has the outcome
  * `not-applied`, and its message gives the reason and the remedy.
  */
 export interface ClusterChanges {

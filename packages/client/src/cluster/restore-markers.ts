@@ -6,7 +6,7 @@
  * remain to be cleared.
  */
 import type { CommandResult, GroupId, RestoreMarker, Version } from '@kvorum/common';
-import { decodeRestoreMarker, encodeRestoreMarker, KvorumError, RESTORE_MARKER_KEY } from '@kvorum/common';
+import { decodeRestoreMarker, encodeRestoreMarker, RESTORE_MARKER_KEY } from '@kvorum/common';
 import { badRequest } from '../calls/options/arguments.ts';
 import type { Execute } from '../calls/boundary/command-scope.ts';
 
@@ -29,16 +29,10 @@ export class RestoreMarkers {
     this.#execute = execute;
   }
 
-  /** The groups that have a marker; undefined below cluster version 2, where none can. */
-  async read(): Promise<MarkedGroups | undefined> {
-    try {
-      // This tests for a marker: clearing an absent one changes nothing, and a present one is returned as a mismatch.
-      return await this.#collect(async (group) => markedIn(await this.#swap(group, 0, NO_MARKER)));
-    } catch (error) {
-      // Servers of b16603c refuse the empty key as a bad request.
-      if (error instanceof KvorumError && ['unsupported-version', 'bad-request'].includes(error.code)) return undefined;
-      throw error;
-    }
+  /** Returns the groups that have a marker. */
+  read(): Promise<MarkedGroups> {
+    // This tests for a marker: clearing an absent one changes nothing, and a present one is returned as a mismatch.
+    return this.#collect(async (group) => markedIn(await this.#swap(group, 0, NO_MARKER)));
   }
 
   /** Marks every group that is not `known` to be marked. Rejects if one has the marker of another backup. */

@@ -1,5 +1,5 @@
 /** For Kvorum's own packages. These names may change in any release. */
-export { hasLargeTransactions, LargeTransaction } from './procedures/large-transaction.ts';
+export { LargeTransaction } from './procedures/large-transaction.ts';
 export { readHost } from './procedures/read-host.ts';
 export { Requests } from './procedures/requests.ts';
 export { Reservation } from './procedures/reservation.ts';

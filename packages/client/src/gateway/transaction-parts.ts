@@ -14,7 +14,7 @@ import type {
 } from '@kvorum/common';
 import { groupOfKey, keysWith, KvorumError, NO_KEY } from '@kvorum/common';
 import type { HistoryReach } from '@kvorum/common/internal';
-import { NEVER, READ_HISTORY_POLICY, supports } from '@kvorum/common/internal';
+import { NEVER, READ_HISTORY_POLICY } from '@kvorum/common/internal';
 import type { WriteFilter } from '../core/data-path/deadlines.ts';
 import type { KeyStep, LargeOutcome } from '../core/procedures/large-transaction.ts';
 import type { PinnedRead } from '../core/procedures/read-host.ts';
@@ -26,7 +26,6 @@ import { extensionCheck, formOf } from '../core/procedures/transaction-form.ts';
 import { awaiting } from '../calls/boundary/bridge.ts';
 import type { Client } from '../client/client.ts';
 import type { ClientContext } from '../calls/context.ts';
-import { currentLayout } from '../calls/current-layout.ts';
 import type { Lease } from '../coordination/leases/leases.ts';
 import type { NetworkClient } from '../client/network-client.ts';
 import { sourceOf } from '../keys/reads/range-reads.ts';
@@ -154,7 +153,7 @@ export class TransactionParts {
     return countGroups([group], ask, { range, reverse: false, limit: Infinity });
   }
 
-  /** Like `countIn`, page by page and with a summary of the TTLs. It needs the feature `ttlCounts`. */
+  /** Like `countIn`, page by page and with a summary of the TTLs. */
   async *countWithTtlsIn(group: GroupId, range: KeyRange): AsyncIterable<Page> {
     const { ask } = await sourceOf(this.#context, NO_OPTIONS);
     yield* countWithTtls(group, ask, range);
@@ -259,11 +258,10 @@ export class TransactionParts {
     return verdict;
   }
 
-  /** Gives the command the extended form, if the cluster has it. */
+  /** Gives the command the extended form. */
   async #extend(command: AtomicCommand): Promise<AtomicCommand> {
     const context = this.#context;
-    const layout = await currentLayout(context, await context.ready(NO_OPTIONS), NO_OPTIONS, 'hiddenKeys');
-    if (!supports(layout, 'hiddenKeys')) return command;
+    const layout = await context.ready(NO_OPTIONS);
     const check = extensionCheck((command.operations[0] ?? command).key, layout, context.random);
     return atomicCommand([...command.checks, check], command.operations, NO_OPTIONS);
   }

@@ -1,7 +1,7 @@
 /**
  * Implements `cluster.setHistory` and `cluster.purgeHistory`, which send one command to every data group. Stateless.
  */
-import type { KeyRange, Layout } from '@kvorum/common';
+import type { KeyRange } from '@kvorum/common';
 import { keysWith, KvorumError, NO_KEY, operationProblem, defaultLimits } from '@kvorum/common';
 import type { HistoryPolicyResult, HistorySetCommand, PurgeCommand } from '@kvorum/common/internal';
 import {
@@ -10,16 +10,15 @@ import {
   KEPT_PREFIXES_MS,
   keyAfter,
   READ_HISTORY_POLICY,
-  supports,
 } from '@kvorum/common/internal';
 import type { Submitted } from '../core/procedures/requests.ts';
 import { badArgument, badRequest, checkFlag, keyBytes, rangeBytes } from '../calls/options/arguments.ts';
-import { awaitErasure, unsupportedHolders } from './await-erasure.ts';
+import { awaitErasure } from './await-erasure.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 import type { PurgeOptions } from './purge.ts';
 import type { ClusterContext } from '../cluster/status/survey.ts';
 import type { ClientContext } from '../calls/context.ts';
-import { currentLayout, requireFeature } from '../calls/current-layout.ts';
+import { layoutWithLog } from '../calls/current-layout.ts';
 import type { Bytes } from '../calls/key-value.ts';
 import { afterWrite, allWrites } from '../calls/boundary/after-write.ts';
 import { resultIn, textDecoder, unexpected } from '../calls/boundary/results.ts';
@@ -57,21 +56,18 @@ export function historyAdministration(
       refuseUnknownOptions('cluster.purgeHistory', options, { key: true, prefix: true, wait: true, ...known.progress });
       const range = purgedRange(options);
       const waits = checkFlag('wait', options.wait);
-      const layout = range
-        ? await requireFeature(context, 'undo', 'purging a key or a prefix', options)
-        : await latestLayout(context, options);
+      if (range) await layoutWithLog(context, 'purging a key or a prefix', options);
       const command: PurgeCommand | HistorySetCommand = range
         ? { type: 'purge', key: range.start, end: range.end }
         : { ...READ_HISTORY_POLICY, purges: true };
       // The nodes erase only what was freed before the purge. A failure to free must not keep the changes readable.
-      const freeing = freePurgedPages(context, layout, range, options);
+      const freeing = freePurgedPages(context, range, options);
       await Promise.allSettled([freeing]);
       const replies = await sendToAll(context, command, options);
       await afterWrite(PAGES_REMAIN, () => freeing);
       const readSettings = () => sendToAll(context, READ_HISTORY_POLICY, options);
       const settings = settingsOf(range ? await afterWrite(PURGED, readSettings) : replies);
       if (waits === false) return settings;
-      if (!supports(layout, 'undo')) return { ...settings, holders: unsupportedHolders(layout) };
       const revisions = new Map(replies.map(({ group, reply }) => [group, reply.served.revision]));
       const cluster = await afterWrite(PURGED, () => clusterOf(options));
       return { ...settings, holders: await awaitErasure(cluster, revisions, options.onProgress) };
@@ -81,11 +77,9 @@ export function historyAdministration(
 
 async function freePurgedPages(
   context: ClientContext,
-  layout: Layout,
   range: KeyRange | undefined,
   options: ClusterOptions,
 ): Promise<void> {
-  if (!supports(layout, 'hiddenKeys')) return;
   // This read needs the role admin, so a purge that will be refused frees nothing.
   await context.submit(READ_HISTORY_POLICY, options, undefined, (await context.dataGroups(options))[0]);
   await freeDeleted(context, options, range);
@@ -138,29 +132,13 @@ function prefixesOf(name: string, list: readonly Bytes[] | undefined): Uint8Arra
   return list?.map((prefix) => new Uint8Array(rangeBytes(prefix, 'a prefix')));
 }
 
-async function latestLayout(context: ClientContext, options: ClusterOptions): Promise<Layout> {
-  return currentLayout(context, context.core.layout ?? (await context.ready(options)), options, 'undo');
-}
-
-/** Returns the command in the form that asks for the excluded prefixes too, if the cluster can have any. */
-async function detailed(
-  context: ClientContext,
-  command: HistorySetCommand | PurgeCommand,
-  options: ClusterOptions,
-): Promise<HistorySetCommand | PurgeCommand> {
-  if (command.type === 'purge') return command;
-  const layout = command.excluded?.length
-    ? await requireFeature(context, 'undo', 'excluding a prefix from the history', options)
-    : await latestLayout(context, options);
-  return supports(layout, 'undo') ? { ...command, isDetailed: true } : command;
-}
-
 async function sendToAll(
   context: ClientContext,
   given: HistorySetCommand | PurgeCommand,
   options: ClusterOptions,
 ): Promise<Submitted[]> {
-  const command = await detailed(context, given, options);
+  // The detailed form of the reply also has the excluded prefixes.
+  const command = given.type === 'purge' ? given : { ...given, isDetailed: true as const };
   const sending = (await context.dataGroups(options)).map((group) =>
     context.submit(command, options, undefined, group),
   );

@@ -3,7 +3,7 @@
  * Stateless.
  */
 import { performance } from 'node:perf_hooks';
-import type { GroupId, Layout, NodeLayout, Version } from '@kvorum/common';
+import type { GroupId, NodeLayout, Version } from '@kvorum/common';
 import { formatAddress, hostsOf, KvorumError } from '@kvorum/common';
 import type { ErasureStatus } from '@kvorum/common/internal';
 import { fieldsOf, scrubStatusOf } from '@kvorum/common/internal';
@@ -40,15 +40,6 @@ export function awaitErasure(
     onProgress?.(holders);
     return AGAIN;
   });
-}
-
-/**
- * Returns every node as a holder. No node erases a purge that was sent before cluster version 4, even if the upgrade is
- * finalized a moment later.
- */
-export function unsupportedHolders({ nodes }: Layout): PurgeHolder[] {
-  const reason = 'it erases its files only after the upgrade is finalized; then purge again';
-  return nodes.map((node) => holderOn(node, 'unsupported', reason));
 }
 
 function holderOn({ id, address }: NodeLayout, kind: PurgeHolder['kind'], reason: string): PurgeHolder {

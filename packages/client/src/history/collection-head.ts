@@ -8,7 +8,7 @@
  * 2. A revert reads the head before the last changes of the key, so it sees every edit that the head contains.
  * 3. Its transaction checks the head's version. Freeing deletes the head first, so no page is missing.
  */
-import type { GroupId, TransactionOperation, Version } from '@kvorum/common';
+import type { TransactionOperation, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes, NO_EXPIRY } from '@kvorum/common';
 import { keyOfId, retainedHeadKeyOf } from '@kvorum/common/internal';
 import type { PageStore } from './pages/page-store.ts';
@@ -29,7 +29,6 @@ export interface CheckedStep {
 export interface CollectionHead {
   readonly id: string;
   readonly owner: Uint8Array;
-  readonly group: GroupId;
   readonly isRetained: boolean;
   readonly version: Version;
   /** The number of reverts since the last edit. */
@@ -52,7 +51,6 @@ export async function readHead(store: PageStore, owner: Uint8Array, id: string):
   return {
     id,
     owner,
-    group: await store.groupOf(key),
     isRetained: inPlace === undefined,
     version: found.version,
     reverts: pageCount.length - String(Number(pageCount)).length,

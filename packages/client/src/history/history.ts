@@ -71,8 +71,7 @@ export interface HistoryAdministration {
    * from the files. The current values stay, and recording continues.
    *
    * @returns The history's settings and size after the purge, and what may still hold the values.
-   * @throws `bad-request` if both `key` and `prefix` are given, or if either is empty or explicitly `undefined`;
-   *   `unsupported-version` for a key or prefix below cluster version 4.
+   * @throws `bad-request` if both `key` and `prefix` are given, or if either is empty or explicitly `undefined`.
    * @example
    * ```ts
    * await client.put('db/password', 'redacted');

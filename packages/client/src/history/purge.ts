@@ -25,11 +25,8 @@ export interface PurgeOptions extends ClusterOptions {
 export interface PurgeHolder {
   readonly node: NodeId;
   readonly address: string;
-  /**
-   * What keeps the values on the node. Only `onProgress` gets `erasing`. `unsupported` means that the cluster version
-   * is below 4.
-   */
-  readonly kind: 'erasing' | 'unreachable' | 'disk-full' | 'snapshot' | 'set-aside' | 'unsupported';
+  /** What keeps the values on the node. Only `onProgress` gets `erasing`. */
+  readonly kind: 'erasing' | 'unreachable' | 'disk-full' | 'snapshot' | 'set-aside';
   /** A readable description of the cause and the remedy. */
   readonly reason: string;
 }

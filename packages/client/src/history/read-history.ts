@@ -2,7 +2,7 @@
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { encodeUtf8, fnv1a, groupOfKey, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
-import { dataGroups, keyAfter, supports } from '@kvorum/common/internal';
+import { dataGroups, keyAfter } from '@kvorum/common/internal';
 import { badArgument, badRequest, checkLimit, keyRange } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
@@ -90,8 +90,7 @@ export async function* readHistory(
   const range = key ? rangeOfKey(key) : keyScope.range(keyRange({ prefix }));
   const sinceWallMs = checkSince(since);
   const layout = context.core.layout ?? (await context.ready(options));
-  const isDetailed = supports(layout, 'undo') || undefined;
-  const filter = { ...filterOf(range, limit, sinceWallMs), isDetailed };
+  const filter = { ...filterOf(range, limit, sinceWallMs), isDetailed: true } as const;
   const subject = `${layout.clusterId} ${range.start.join()} ${key !== undefined}`;
   const parts = startsOf(layout, key, subject, cursor).map(
     (start) => new GroupHistory(context, options, filter, start),

@@ -8,12 +8,12 @@
  * cluster has the noted value.
  */
 import type { Command } from '@kvorum/common';
-import { encodeUtf8, hasLeader, keysWith, mapKeyToBytes } from '@kvorum/common';
+import { encodeUtf8, keysWith, mapKeyToBytes } from '@kvorum/common';
 import type { HistorySetCommand } from '@kvorum/common/internal';
-import { hiddenKinds, supports } from '@kvorum/common/internal';
+import { hiddenKinds } from '@kvorum/common/internal';
+import { hasLog } from '../core/data-path/admission.ts';
 import { resultIn, textDecoder } from '../calls/boundary/results.ts';
 import type { ClientContext } from '../calls/context.ts';
-import { currentLayout } from '../calls/current-layout.ts';
 import type { CallOptions } from '../calls/key-value.ts';
 import { HISTORY_FIELDS } from '../core/backup-settings.ts';
 import { PageStore } from './pages/page-store.ts';
@@ -28,14 +28,7 @@ export class RestoreNotes {
 
   static async read(context: ClientContext, { signal, timeoutMs }: CallOptions): Promise<RestoreNotes> {
     const options = { signal, timeoutMs };
-    const layout = await currentLayout(
-      context,
-      context.core.layout ?? (await context.ready(options)),
-      options,
-      'hiddenKeys',
-    );
-    if (!supports(layout, 'hiddenKeys') || !layout.groups.every(({ protocol }) => hasLeader(protocol)))
-      return new RestoreNotes(undefined);
+    if (!hasLog(context.core.layout ?? (await context.ready(options)))) return new RestoreNotes(undefined);
     const notes = new RestoreNotes(async (command) => resultIn((await context.submit(command, options)).reply));
     const store = new PageStore(context, options);
     for await (const { key, value = new Uint8Array() } of store.scanIn(await store.groupOf(PREFIX), keysWith(PREFIX)))

@@ -1,5 +1,5 @@
 /** The writes of a revert that one transaction can hold. Each checks that its key is still as the preview found it. */
-import type { AtomicCommand, FailedCheck, GroupId, TransactionOperation } from '@kvorum/common';
+import type { AtomicCommand, FailedCheck, TransactionOperation } from '@kvorum/common';
 import {
   equalBytes,
   TRANSACTION_BYTES_MAX,
@@ -37,36 +37,27 @@ const LIMITS = {
 
 export class RevertBatch {
   readonly writes: Write[] = [];
-  readonly #groups = new Set<GroupId>();
   readonly #limits: typeof LIMITS.ordinary;
-  readonly #partitionsMax: number;
   #keys = 0;
   #bytes = 0;
   #readBytes = 0;
 
-  constructor(size: keyof typeof LIMITS, partitionsMax: number) {
-    this.#partitionsMax = partitionsMax;
+  constructor(size: keyof typeof LIMITS) {
     this.#limits = LIMITS[size];
   }
 
   /** Adds a write. Returns false if the batch is full. An empty batch takes any write. */
-  add(write: Write, group: GroupId): boolean {
+  add(write: Write): boolean {
     const { head } = write;
     const keys = this.#keys + 1 + (head === undefined ? 0 : RELINK_STEPS_MAX);
-    const newGroups = [...new Set([group, head?.group ?? group])].filter((each) => !this.#groups.has(each));
     const headBytes = head === undefined ? 0 : RELINK_KEYS_BYTES + head.owner.length + head.next.length;
     const bytes =
       this.#bytes + headBytes + this.#limits.keyCopies * write.key.length + (write.target.value?.length ?? 0);
     // The check and the operation each read the value.
     const readBytes = this.#readBytes + 2 * (write.present?.length ?? 0);
-    const isFull =
-      keys > this.#limits.keys ||
-      bytes > this.#limits.bytes ||
-      readBytes > TRANSACTION_READ_BYTES_MAX ||
-      this.#groups.size + newGroups.length > this.#partitionsMax;
+    const isFull = keys > this.#limits.keys || bytes > this.#limits.bytes || readBytes > TRANSACTION_READ_BYTES_MAX;
     if (isFull && this.writes.length > 0) return false;
     this.writes.push(write);
-    for (const each of newGroups) this.#groups.add(each);
     this.#keys = keys;
     this.#bytes = bytes;
     this.#readBytes = readBytes;

@@ -7,8 +7,7 @@
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, encodeUtf8, fnv1a, groupsOfPrefix, KvorumError } from '@kvorum/common';
 import type { HistoryAnswer, HistoryQuery, HistoryReach } from '@kvorum/common/internal';
-import { NEVER, supports, widthLimitsOf } from '@kvorum/common/internal';
-import { hasLargeTransactions } from '../core/procedures/large-transaction.ts';
+import { NEVER, supports } from '@kvorum/common/internal';
 import { badArgument, badRequest } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
@@ -80,15 +79,6 @@ export class RevertPlan {
     const flags = (this.restoreTtl ? RESTORE_TTL : 0) | (this.isPartial ? PARTIAL : 0);
     const numbers = [this.toMs, flags, ...(this.#revisions ?? [])];
     return withChecksum(this.#subject, numbers.map((number) => number.toString(36)).join('.'));
-  }
-
-  get mayBeLarge(): boolean {
-    return hasLargeTransactions(this.#layout);
-  }
-
-  /** The most partitions in one transaction. */
-  get partitionsMax(): number {
-    return widthLimitsOf(this.#layout).partitionsMax;
   }
 
   revisionOf(group: GroupId): Version {

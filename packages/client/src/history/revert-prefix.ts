@@ -17,7 +17,7 @@ import { HISTORY_HOLD_MS, isSpaceRefusal } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../core/steps/errors.ts';
 import { badArgument, badRequest, checkFlag, rangeBytes } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
-import { currentLayout, requireFeature } from '../calls/current-layout.ts';
+import { currentLayout, layoutWithLog } from '../calls/current-layout.ts';
 import type { Bytes, CallOptions } from '../calls/key-value.ts';
 import { textDecoder, withKeyText, withText } from '../calls/boundary/results.ts';
 import { timeSlice } from '../calls/boundary/time-slices.ts';
@@ -61,7 +61,7 @@ export async function revertPrefix(
   if (prefix.length === 0 && options.all !== true)
     throw badRequest('the empty prefix reverts every key; pass { all: true } to confirm that');
   const call = { signal: options.signal, timeoutMs: options.timeoutMs, onServed: options.onServed };
-  const layout = await requireFeature(context, 'undo', 'a revert of a prefix', call)
+  const layout = await layoutWithLog(context, 'a revert of a prefix', call)
     .then((found) => currentLayout(context, found, call, 'pastDeadlines'))
     .catch(throwAsNotApplied);
   const plan = new RevertPlan(scope, call, layout, range, goal);
@@ -150,9 +150,8 @@ class PrefixRevert {
    * Reverts the keys of all groups in batches. Full batches wait as long as one large transaction could hold them all.
    */
   async #revertGroups(): Promise<void> {
-    const { partitionsMax } = this.#plan;
-    let whole = this.#plan.mayBeLarge ? new RevertBatch('large', partitionsMax) : undefined;
-    let batch = new RevertBatch('ordinary', partitionsMax);
+    let whole: RevertBatch | undefined = new RevertBatch('large');
+    let batch = new RevertBatch('ordinary');
     const full: RevertBatch[] = [];
     for (const group of this.#plan.groups) {
       if (this.#plan.skippedGroups.includes(group)) continue;
@@ -161,11 +160,11 @@ class PrefixRevert {
           await this.#report(difference);
           continue;
         }
-        while (!batch.add(difference, group)) {
+        while (!batch.add(difference)) {
           full.push(batch);
-          batch = new RevertBatch('ordinary', partitionsMax);
+          batch = new RevertBatch('ordinary');
         }
-        if (whole?.add(difference, group) === true) continue;
+        if (whole?.add(difference) === true) continue;
         whole = undefined;
         for (const { writes } of full.splice(0)) await this.#commit(writes);
       }

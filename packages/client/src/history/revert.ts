@@ -9,7 +9,7 @@ import { linkOf, supports } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../core/steps/errors.ts';
 import { checkFlag, checkInteger, checkVersion } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
-import { currentLayout, requireFeature } from '../calls/current-layout.ts';
+import { currentLayout, layoutWithLog } from '../calls/current-layout.ts';
 import type { Bytes, CallOptions } from '../calls/key-value.ts';
 import { unexpected } from '../calls/boundary/results.ts';
 import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
@@ -195,7 +195,7 @@ async function lookUp(
   restoreTtl: boolean,
   options: CallOptions,
 ): Promise<Target | undefined> {
-  if (restoreTtl) await requireFeature(context, 'undo', 'restoring a TTL', options);
+  if (restoreTtl) await layoutWithLog(context, 'restoring a TTL', options);
   const { reply } = await context.submit({ type: 'get', key }, options);
   if (reply.type !== 'value') throw unexpected(reply);
   const currentVersion = reply.found?.version ?? 0;
@@ -205,8 +205,7 @@ async function lookUp(
 
   const layout = await currentLayout(context, await context.ready(options), options, 'pastDeadlines');
   const hasDeadlines = supports(layout, 'pastDeadlines') || undefined;
-  const isDetailed = restoreTtl || supports(layout, 'undo') || undefined;
-  const filter = { ...filterOf(rangeOfKey(key), 1, 0, version), isDetailed, hasDeadlines };
+  const filter = { ...filterOf(rangeOfKey(key), 1, 0, version), isDetailed: true, hasDeadlines } as const;
   const history = new GroupHistory(context, options, filter, { group: groupOfKey(layout, key) });
   await history.fill();
   if (history.newest === undefined) return current;

@@ -127,7 +127,6 @@ it('retries a transaction with inconsistent reads, even if their groups have equ
     random: { nextUint32: () => 0 },
     guard: undefined,
     attemptsMax: 2,
-    hasSnapshots: true,
     leftMs: () => Infinity,
     ...withoutReservations(),
     pause: () => now(undefined),
@@ -165,7 +164,7 @@ it('turns to a snapshot of the cluster under constant writes, and fails if there
   const [a, b] = versionsRead(store, ['a1', 'b1']);
   expect([a, store.pins]).toEqual([b, 1]);
   store.canPin = false;
-  expect(() => versionsRead(store, ['a1', 'b1'])).toThrow(/cluster finalize/);
+  expect(() => versionsRead(store, ['a1', 'b1'])).toThrow(/could not take a snapshot/);
 });
 
 it('turns to a snapshot of the cluster in time if its rounds are slow', () => {
@@ -190,7 +189,6 @@ it('runs a transaction that only reads again when its snapshot of the cluster is
     lostPins: 1,
     guard: undefined,
     attemptsMax: 100,
-    hasSnapshots: true,
     random: { nextUint32: () => 0 },
     leftMs: () => Infinity,
     ...withoutReservations(),

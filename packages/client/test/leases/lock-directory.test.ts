@@ -3,16 +3,14 @@
  */
 import { once } from 'node:events';
 import { hostname } from 'node:os';
-import type { Layout } from '@kvorum/common';
 import { formatLeaseId, homeOfLease, keysWith, NO_KEY } from '@kvorum/common';
 import type { ListedLock } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { create, manage, token, withTls } from '@kvorum/test-support/core/secured-cluster';
-import { b, layoutOf } from '@kvorum/test-support/core/values';
+import { b } from '@kvorum/test-support/core/values';
 import type { ListedLocks } from '../../src/core/leases/lock-listing.ts';
 import { breakClaim, describeLock, listLocks } from '../../src/core/leases/lock-listing.ts';
-import { claimCommand } from '../../src/core/leases/lock-protocol.ts';
 import { outcomeOf, refusal, sharedCluster } from '../shared-cluster.ts';
 import { EngineClient, TIMEOUT_MS } from './engine-client.ts';
 
@@ -158,10 +156,4 @@ it('lets readers list within their prefixes, and only the owner or an admin brea
   expect(() => as('ann').submit({ type: 'lease-link', key: NO_KEY, lease: lease.id, part: undefined }, away)).toThrow(
     /has expired/,
   );
-});
-
-it('sends no label below cluster version 3', () => {
-  const spec = { name: b('job'), ttlMs, permits: 1, value: NO_KEY, waits: true, label: 'web-1' };
-  const layouts = [2, 3].map((clusterVersion): Layout => ({ ...layoutOf(1), clusterVersion }));
-  expect(layouts.map((layout) => claimCommand(layout, spec, 1024).label)).toEqual([undefined, 'web-1']);
 });

@@ -25,12 +25,6 @@ function withWatchLimit(limit: 'watchesPerConnectionMax' | 'watchesPerNodeMax', 
   return { settings: { ...defaultSettings, limits: { ...defaultSettings.limits, [limit]: value } } };
 }
 
-/** Makes the client take the cluster for one whose upgrade is not finalized. */
-function seeVersion2({ core }: EngineClient): void {
-  const layout = core.layout && { ...core.layout, clusterVersion: 2 };
-  vi.spyOn(core, 'layout', 'get').mockReturnValue(layout);
-}
-
 function startGrants(client: EngineClient, count: number) {
   return Array.from({ length: count }, () =>
     client.start<KeptLease>((done) => client.engine.grant(LONG_MS, true)(TIMEOUT_MS, done)),
@@ -100,17 +94,6 @@ describe('a holder', () => {
     twin.revoke(lease.id);
     cluster.run(AT_ONCE_MS);
     expect(lease.isHeld).toBe(false);
-  });
-
-  it('learns of a revocation by renewing before cluster version 3, and opens no watch', () => {
-    const { cluster, ann, ben } = setUp();
-    seeVersion2(ann);
-    const subscribe = vi.spyOn(ann.core.watches, 'subscribe');
-    const lease = ann.grant();
-    cluster.run(AT_ONCE_MS);
-    ben.revoke(lease.id);
-    cluster.run(TTL_MS / 2);
-    expect([lease.isHeld, subscribe.mock.calls]).toEqual([false, []]);
   });
 
   it("leaves the connection's whole limit of watches to the application", () => {
@@ -190,7 +173,6 @@ describe('a burst', () => {
   ])('of waiters %s, and each gets the lock in turn', (_how, options, restarts) => {
     const { cluster, ann, ben } = setUp(options);
     const hasFeed = !('settings' in options);
-    if (!hasFeed) seeVersion2(ann);
     const spec = { ttlMs: LONG_MS, permits: 50 };
     const holders = Array.from({ length: spec.permits }, () => ben.claim(spec)).map((each) => each.wait());
     const subscribe = vi.spyOn(ann.core.watches, 'subscribe');

@@ -90,7 +90,7 @@ it('confirms only the linearizable reads of several partitions', async () => {
 });
 
 it.each(['raft', 'last-writer-wins'])('reads each key once under the protocol %s', async (protocol) => {
-  const server = Object.assign(await FakeServer.start(), { partitions: 4, clusterVersion: 3, protocol });
+  const server = Object.assign(await FakeServer.start(), { partitions: 4, protocol });
   onTestFinished(() => server.stop());
   await using lab = await connect({ servers: server.name });
   expect(await operationsOf(() => lab.getMany(names))).toBe(names.length);

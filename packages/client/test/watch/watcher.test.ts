@@ -184,21 +184,13 @@ describe('a watcher', () => {
     expect(rig.error?.message).toMatch(message);
   });
 
-  it.each(['forbidden', 'unsupported', 'unsupported-version', 'busy'] as const)(
-    'ends with %s, and releases everything',
-    (code) => {
-      const rig = new Rig();
-      rig.servers.refusal = new KvorumError(code, 'no');
-      rig.after(code === 'busy' ? 500 : 100);
-      const { servers, watches, error } = rig;
-      expect([error?.code, servers.clock.timers, servers.streams.size, watches.gate.isOpen]).toEqual([
-        code,
-        0,
-        0,
-        true,
-      ]);
-    },
-  );
+  it.each(['forbidden', 'unsupported', 'busy'] as const)('ends with %s, and releases everything', (code) => {
+    const rig = new Rig();
+    rig.servers.refusal = new KvorumError(code, 'no');
+    rig.after(code === 'busy' ? 500 : 100);
+    const { servers, watches, error } = rig;
+    expect([error?.code, servers.clock.timers, servers.streams.size, watches.gate.isOpen]).toEqual([code, 0, 0, true]);
+  });
 
   it('turns stale and resumes if members refuse it as busy after its start', () => {
     const rig = started();

@@ -359,7 +359,7 @@ export const metricFamilies = {
   peer_clock_offset_seconds: {
     kind: 'gauge',
     unit: 'seconds',
-    help: "How far the peer's wall clock is at least ahead of this node's; negative if it is behind. Needs cluster version 4.",
+    help: "How far the peer's wall clock is at least ahead of this node's; negative if it is behind.",
     labels: { peer: OPEN },
   },
   backup_age_seconds: {

@@ -5,7 +5,6 @@
 import type { ComponentType, JSX } from 'preact';
 import { render } from 'preact';
 import { useState } from 'preact/hooks';
-import { supports } from '@kvorum/common/internal';
 import type { ClusterView } from '../view/cluster-view.ts';
 import { storedToken, storeToken } from './api.ts';
 import { Clients } from './clients.tsx';
@@ -14,7 +13,7 @@ import { Groups } from './groups.tsx';
 import { Health } from './health.tsx';
 import { KeyBrowser } from './keys/key-browser.tsx';
 import { Leases } from './leases.tsx';
-import { Locks, LocksUnavailable } from './locks.tsx';
+import { Locks } from './locks.tsx';
 import { Masthead } from './masthead.tsx';
 import { Nodes } from './nodes.tsx';
 import { Quotas } from './quotas.tsx';
@@ -75,10 +74,9 @@ function Dashboard({
               {view.quotas !== undefined && view.quotas.length > 0 && <Quotas quotas={view.quotas} />}
               <div class="details">
                 <Events view={view} />
-                <KeyBrowser isReadOnly={isReadOnly} hasTtls={supports(view, 'ttls')} />
+                <KeyBrowser isReadOnly={isReadOnly} />
                 <Leases />
-                {/* A request that the cluster version refuses would appear in the chart as a failure. */}
-                {supports(view, 'lockDirectory') ? <Locks /> : <LocksUnavailable />}
+                <Locks />
                 <Clients />
               </div>
             </>

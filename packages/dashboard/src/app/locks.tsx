@@ -78,17 +78,6 @@ export function Locks(): JSX.Element {
   );
 }
 
-export function LocksUnavailable(): JSX.Element {
-  return (
-    <section class="card locks" aria-labelledby="locks-title">
-      <h2 id="locks-title">Locks</h2>
-      <p class="empty">
-        Listing locks needs cluster version 3. Upgrade every node, then run <code>kvorum cluster finalize</code>.
-      </p>
-    </section>
-  );
-}
-
 function LockRow({ lock: { name, nameBase64, permits, holders, waiting } }: { readonly lock: Lock }): JSX.Element {
   return (
     <tr>

@@ -30,7 +30,7 @@ const holder = object(
   { token },
   {
     label: described(string, 'Names the holder. Absent for a claim of an older client.'),
-    lease: described(string, "The id of the holder's lease. Absent before cluster version 3."),
+    lease: described(string, "The id of the holder's lease."),
     ageMs: described(integer(), 'How long it has held the lock. May be absent without a label.'),
     ...bytesFields('value'),
   },
@@ -94,11 +94,7 @@ export const lockRoutes = [
       },
     },
     async handle({ client, name, options }) {
-      const lock = await client.locks.get(name, options).catch((error: unknown) => {
-        if (error instanceof KvorumError && error.code === 'unsupported-version')
-          return client.mutex(name).state(options);
-        throw error;
-      });
+      const lock = await client.locks.get(name, options);
       return json({ holders: lock?.holders.map(holderToJson) ?? [], waiting: lock?.waiting ?? 0 });
     },
   }),

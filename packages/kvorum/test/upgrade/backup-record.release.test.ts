@@ -84,12 +84,3 @@ it("refuses the record from a token with prefixes, and lets a reader's backup su
   expect(await backUpAs('reader')).toBeNull();
   expect(await backUpAs('writer')).toBeGreaterThan(0);
 });
-
-it('backs up a cluster of release 0.5 without a record', async () => {
-  const bench = testBench();
-  const cluster = await Cluster.form(bench, 1, { ...SMALL, program: (await Release.of('0.5')).server });
-  const node = cluster.node(0);
-  await client(node, 'backup', bench.directory('backup.kvorum'));
-  expect(await recordOn(node)).toBeUndefined();
-  expect((await node.kvorum('cluster', 'set', 'backup-interval', '1h')).output).toContain('needs cluster version 6');
-});

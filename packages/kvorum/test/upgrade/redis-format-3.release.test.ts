@@ -147,20 +147,3 @@ it('a revert after FLUSHDB restores all Redis values of format 3 from their reta
   await expectFormat3(redis, '');
   await editFormat3(redis, '');
 });
-
-it('a cluster of version 5 refuses files with Redis values of format 3, but restores other prefixes', async () => {
-  const source = await startFilled();
-  const backup = await source.backUp();
-  const { run, client } = await startNode(await Release.of('0.5'));
-  const refusal = /needs cluster version 6.*kvorum cluster finalize/;
-  expect((await run('restore', backup)).output).toMatch(refusal);
-  expect((await run('restore', backup, '--database', '3')).output).toMatch(refusal);
-  for (const key of ['small-groups', 'paged-groups', 'small-trimmed', 'paged-trimmed', 'string', 'hash']) {
-    expect((await run('restore', backup, '--prefix', key)).output, key).toMatch(refusal);
-    expect((await run('import', await source.export(Release.current, key))).output, key).toMatch(refusal);
-  }
-  await source.redis.flushdb();
-  expect((await run('import', await source.export())).output).toMatch(refusal);
-  expect([await client.count(), await client.count({ prefix: mapKeyToBytes(hiddenKinds.attachment) })]).toEqual([0, 0]);
-  expect(await outputOf(run('restore', backup, '--prefix', 'dense'))).toContain('OK 1 key created');
-});

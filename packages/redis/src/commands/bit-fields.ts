@@ -42,7 +42,7 @@ export function runFields(draft: Draft, key: string, operations: readonly Operat
   const text = draft.text(key) ?? '';
   const end = operations.filter(isWrite).reduce((most, { offset, bits }) => Math.max(most, offset + bits), 0);
   const length = Math.ceil(end / 8);
-  checkStringBytes(draft, length);
+  checkStringBytes(length);
   // Only the bytes from the first field to the last are read, and so only their chunks.
   const start = operations.reduce((least, { offset }) => Math.min(least, offset >>> 3), Infinity);
   const lastBit = operations.reduce((most, { offset, bits }) => Math.max(most, offset + bits), 0);

@@ -1,7 +1,6 @@
 /** XGROUP and XSETID, which manage consumer groups and the counters behind their lag. */
 import { ConsumerGroup } from '../data/consumer-group.ts';
 import type { Draft } from '../data/draft.ts';
-import { requireFeature } from '../data/draft-host.ts';
 import { parseInt64 } from '../data/numbers.ts';
 import type { Stream } from '../data/stream.ts';
 import { ZERO_ID } from '../data/stream.ts';
@@ -70,7 +69,6 @@ function parseOptions(args: Arguments, isCreate: boolean): { makesStream: boolea
 function create(draft: Draft, args: Arguments): Reply {
   const [, key, name, id = '', ...options] = args;
   const { makesStream, entriesRead } = parseOptions(args, true);
-  requireFeature(draft.host.layout, 'consumerGroups', 'a consumer group');
   const stream = makesStream ? draft.collection(key, 'stream') : streamAt(draft, key);
   if (options.length > 3) subcommandSyntaxError('xgroup', args);
   const lastDeliveredId = id === '$' ? stream.lastId : encodeId(parseId(id));
@@ -135,7 +133,6 @@ function setLastId(draft: Draft, [key, id, ...words]: Arguments): Reply {
         fail('ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id');
     } else syntaxError();
   }
-  if (words.length > 0) requireFeature(draft.host.layout, 'consumerGroups', 'XSETID with options');
   const stream = draft.get(key, 'stream') ?? fail('ERR no such key');
   const { size } = stream.entries;
   if (countUpTo(stream, lastId) < size)

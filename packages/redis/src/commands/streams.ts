@@ -1,7 +1,5 @@
 /** The commands that add, remove and list the entries of a stream. */
-import { supports } from '@kvorum/common/internal';
 import type { Draft } from '../data/draft.ts';
-import { requireHiddenKeys } from '../data/draft-host.ts';
 import { encodeItems, parseItems } from '../data/items.ts';
 import { parseInteger } from '../data/numbers.ts';
 import type { Stream } from '../data/stream.ts';
@@ -41,7 +39,7 @@ export const streamCommands: Commands = {
   xtrim: writing(-4, (draft, [key, ...words]) => {
     const trimming = parseTrimming(words, false);
     const stream = draft.get(key, 'stream');
-    const removed = stream === undefined ? 0 : trim(draft, stream, trimming);
+    const removed = stream === undefined ? 0 : trim(stream, trimming);
     if (stream !== undefined && removed > 0) draft.save(key, stream);
     return removed;
   }),
@@ -51,10 +49,8 @@ export const streamCommands: Commands = {
     const ids = given.map((text) => encodeId(parseId(text)));
     stream.entries.prefetch(ids);
     const removed = ids.filter((id) => stream.entries.delete(id));
-    if (countsRemovals(draft)) {
-      stream.removedCount += BigInt(removed.length);
-      for (const id of removed) if (id > stream.maxDeletedId) stream.maxDeletedId = id;
-    }
+    stream.removedCount += BigInt(removed.length);
+    for (const id of removed) if (id > stream.maxDeletedId) stream.maxDeletedId = id;
     if (removed.length > 0) draft.save(key, stream);
     return removed.length;
   }),
@@ -101,16 +97,7 @@ function parseThreshold(kind: string, text: string): (entries: Tree) => number {
   return length < 0 ? fail('ERR The MAXLEN argument must be >= 0.') : ({ size }) => Math.max(0, size - length);
 }
 
-/** Whether streams record their removals. Before the finalize, an older gateway may have to read the header. */
-function countsRemovals(draft: Draft): boolean {
-  return supports(draft.host.layout, 'consumerGroups');
-}
-
-function trim(
-  draft: Draft,
-  stream: Stream,
-  { excess, isApproximate, limit = TRIM_STEP * TRIM_STEP }: Trimming,
-): number {
+function trim(stream: Stream, { excess, isApproximate, limit = TRIM_STEP * TRIM_STEP }: Trimming): number {
   const { entries } = stream;
   let count = excess?.(entries) ?? 0;
   if (isApproximate) {
@@ -119,7 +106,7 @@ function trim(
     if (count < entries.size) count -= count % TRIM_STEP;
   }
   entries.deleteRanks(0, count);
-  if (countsRemovals(draft)) stream.removedCount += BigInt(count);
+  stream.removedCount += BigInt(count);
   return count;
 }
 
@@ -137,7 +124,6 @@ function add(draft: Draft, [key, ...words]: Arguments): Reply {
   const [given = '', ...fields] = trimming.rest;
   if (fields.length < 2 || fields.length % 2 !== 0) arityError('xadd');
   if (!given.endsWith('*') && parseId(given) === 0n) fail('ERR The ID specified in XADD must be greater than 0-0');
-  requireHiddenKeys(draft.host.layout, 'a stream');
   if (draft.get(key, 'stream') === undefined && !trimming.mayCreate) return null;
   const stream = draft.collection(key, 'stream');
   const lastId = decodeId(stream.lastId);
@@ -146,7 +132,7 @@ function add(draft: Draft, [key, ...words]: Arguments): Reply {
   if (id <= lastId) fail('ERR The ID specified in XADD is equal or smaller than the target stream top item');
   stream.lastId = encodeId(id);
   stream.entries.put(stream.lastId, encodeItems(fields));
-  trim(draft, stream, trimming);
+  trim(stream, trimming);
   draft.save(key, stream);
   return formatId(id);
 }

@@ -30,7 +30,7 @@ function setRange(draft: Draft, [key, given, part]: Arguments): Reply {
   const before = draft.text(key) ?? '';
   if (part === '') return before.length;
   const end = offset + part.length;
-  checkStringBytes(draft, end);
+  checkStringBytes(end);
   draft.countComputed(key, Math.min(Math.max(before.length, end), VALUE_BYTES_MAX));
   return overwrite(draft, key, offset, part);
 }

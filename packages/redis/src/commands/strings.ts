@@ -1,7 +1,6 @@
 /** The commands on strings and counters. */
 import { CHUNK_BYTES } from '../data/chunks.ts';
 import type { Draft } from '../data/draft.ts';
-import { missingLongValues } from '../data/draft-chunks.ts';
 import type { Deadline, Ttl } from '../data/draft-host.ts';
 import { addLongDoubles } from '../data/long-double.ts';
 import { LongText, overwritten } from '../data/long-text.ts';
@@ -54,7 +53,7 @@ export const stringCommands: Commands = {
   msetnx: writing(-3, (draft, args) => setAllIfAbsent(draft, pairsOf('msetnx', args)), everyOtherKey),
   append: writing(3, (draft, [key, suffix]) => {
     const { length } = draft.text(key) ?? '';
-    checkStringBytes(draft, length + suffix.length);
+    checkStringBytes(length + suffix.length);
     return overwrite(draft, key, length, suffix);
   }),
   strlen: reading(2, (draft, [key]) => draft.text(key)?.length ?? 0),
@@ -69,10 +68,7 @@ export const stringCommands: Commands = {
   }),
 };
 
-export function checkStringBytes(draft: Draft, bytes: number): void {
-  if (bytes <= VALUE_BYTES_MAX) return;
-  const problem = missingLongValues(draft.host.layout);
-  if (problem !== undefined) fail(`ERR string exceeds maximum allowed size (${VALUE_BYTES_MAX} bytes); ${problem}`);
+export function checkStringBytes(bytes: number): void {
   if (bytes > TEXT_BYTES_MAX) fail(`ERR string exceeds maximum allowed size (${TEXT_BYTES_MAX} bytes)`);
 }
 

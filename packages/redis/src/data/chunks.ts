@@ -5,7 +5,7 @@
  * Invariant: a committed chunk never changes, and its name is never used again. So a chunk that exists belongs to the
  * reference that was read, and it needs no check.
  *
- * From cluster version 6, a string whose stored form would exceed 1 MiB lies in chunks. So does the value of an entry
+ * A string whose stored form would exceed 1 MiB lies in chunks. So does the value of an entry
  * whose page would exceed 1 MiB. The link (pages.ts) then has `redis-3:` in place of `redis-2:`, and keeps that as long
  * as its id.
  * - A chunk, under the head's key, `~` and a name: 256 KiB of the text, or the rest. A name has 12 random characters

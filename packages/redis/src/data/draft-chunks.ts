@@ -5,11 +5,10 @@
  * earlier attempt gives its chunks the same keys, so that they need not be staged again.
  */
 import { KvorumError } from '@kvorum/common';
-import { SINCE, supports } from '@kvorum/common/internal';
 import { RESULT_BYTES_MAX, TEXT_BYTES_MAX, VALUE_BYTES_MAX, withMemoryRemedy } from '../limits.ts';
 import type { Reference } from './chunks.ts';
 import { chunkKeyOf, chunkNameOf, chunksOf, decodeReference } from './chunks.ts';
-import type { Change, DraftHost, Shape } from './draft-host.ts';
+import type { Change, DraftHost } from './draft-host.ts';
 import type { ChunkSource } from './long-text.ts';
 import { LongText } from './long-text.ts';
 import { queryOf } from './names.ts';
@@ -59,12 +58,6 @@ export class DraftChunks implements ChunkSource {
   /** Writes a new text, or the changed chunks of a stored one. Throws `too-large`. */
   write(id: string, text: string | LongText): Reference {
     const { length } = text;
-    const problem = missingLongValues(this.#host.layout);
-    if (problem !== undefined)
-      throw new KvorumError(
-        'too-large',
-        `a value would have ${length} bytes, the limit is ${VALUE_BYTES_MAX}; ${problem}`,
-      );
     if (length > ENTRY_BYTES_MAX)
       throw new KvorumError(
         'too-large',
@@ -94,12 +87,6 @@ export class DraftChunks implements ChunkSource {
     this.#changes.push({ type: 'put', key: chunkKeyOf(id, name), value, ttl: 'none' });
     return name;
   }
-}
-
-/** Returns why the cluster cannot store chunks yet, with the remedy; undefined if it can. */
-export function missingLongValues(layout: Shape): string | undefined {
-  if (supports(layout, 'longValues')) return undefined;
-  return `longer values need cluster version ${SINCE.longValues}: upgrade every member, then run "kvorum cluster finalize"`;
 }
 
 /** A concurrent change has the same effect. The transaction then finds that the head has changed, and starts again. */

@@ -1,9 +1,6 @@
 /** What a draft gets from the transaction that runs it, and what it hands back. */
 import type { Layout, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import type { FeatureName } from '@kvorum/common/internal';
-import { SINCE, supports } from '@kvorum/common/internal';
-import { fail } from '../resp/reply.ts';
 import type { ServerClock } from './server-clock.ts';
 
 export interface Stored {
@@ -79,20 +76,6 @@ export interface DraftHost {
   fetch(needs: readonly string[]): void;
   /** Called before a command handles so many elements. Throws like `fetch` if it needs a thread or more time. */
   expectWork?(elements: number): void;
-}
-
-/**
- * Fails unless the cluster version has hidden keys. A node of an earlier release would misread what the feature stores.
- */
-export function requireHiddenKeys(layout: Shape, feature: string): void {
-  requireFeature(layout, 'hiddenKeys', feature);
-}
-
-/** Fails unless the cluster version has the feature. The error begins with `subject`. */
-export function requireFeature(layout: Shape, feature: FeatureName, subject: string): void {
-  if (supports(layout, feature)) return;
-  const cause = `${subject} needs cluster version ${SINCE[feature]}, and the cluster has ${layout.clusterVersion}`;
-  fail(`ERR ${cause}; upgrade every member, then run "kvorum cluster finalize"`);
 }
 
 export function checkKeyCount(count: number, keysMax: number): void {

@@ -15,12 +15,12 @@ import { bytesOf } from '../resp/request-parser.ts';
 import { ConsumerTest } from './consumer-test.ts';
 import { cursorOf } from './cursor.ts';
 import type { Change, Deadline, DraftHost, Stored, Ttl } from './draft-host.ts';
-import { checkKeyCount, FOREIGN_HEAD, requireHiddenKeys } from './draft-host.ts';
+import { checkKeyCount, FOREIGN_HEAD } from './draft-host.ts';
 import { Glob } from './glob.ts';
 import { encodeItems, parseItems } from './items.ts';
 import { LongText } from './long-text.ts';
 import type { ChannelKind } from './names.ts';
-import { checkChannel, databasePrefix, isHiddenKey, queryOf, receiversQuery, usableKeyOf } from './names.ts';
+import { checkChannel, databasePrefix, isHiddenKey, queryOf, receiversQuery, keyOf } from './names.ts';
 import { headKeyOf } from './pages.ts';
 import { userSizeOf } from './user-size.ts';
 import type { Collection, Value, Values, ValueType } from './value.ts';
@@ -97,8 +97,7 @@ export class Draft {
    * Returns the stored key of a name, and counts it against the limit. Fails for an invalid name. Throws `too-large`.
    */
   keyOf(name: string): string {
-    if (this.database > 0) requireHiddenKeys(this.host.layout, 'a database other than 0');
-    const key = usableKeyOf(this.database, name, this.host.layout);
+    const key = keyOf(this.database, name);
     checkKeyCount(this.#touched.add(key).size, this.host.keysMax);
     return key;
   }
@@ -220,7 +219,6 @@ export class Draft {
 
   /** Returns the number of subscribers. */
   publish(kind: ChannelKind, channel: string, message: string): number {
-    requireHiddenKeys(this.host.layout, 'pub/sub');
     checkChannel(channel);
     if (message.length > VALUE_BYTES_MAX)
       fail(`ERR a message has ${message.length} bytes, the limit is ${VALUE_BYTES_MAX}; store it, and publish its key`);

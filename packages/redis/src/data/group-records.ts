@@ -16,7 +16,7 @@
  * - Pending, under G and an id: C, the time of the last delivery, and the count of deliveries.
  * - Index, under G, C and an id: nothing.
  *
- * A stream's header has one of three sizes. The longer two need cluster version 6.
+ * A stream's header has one of three sizes.
  * - 16 bytes: the last id.
  * - 40 bytes: also the highest id that XDEL has deleted, and the number of removed entries in 8 bytes.
  * - 100 to 999 bytes: also spaces, as a reserve. The stream has groups, and its link has `redis-3:`.

@@ -1,5 +1,5 @@
 /** How the names of Redis become keys of the cluster, and the keys of the gateway's own data. Stateless. */
-import { EVENT_NONCE_BYTES, hiddenKinds, NAMED_PREFIX_BYTES, SINCE, supports } from '@kvorum/common/internal';
+import { EVENT_NONCE_BYTES, hiddenKinds, NAMED_PREFIX_BYTES, supports } from '@kvorum/common/internal';
 import { KEY_BYTES_MAX, NAME_BYTES_MAX } from '../limits.ts';
 import { fail } from '../resp/reply.ts';
 
@@ -22,10 +22,6 @@ export const ALL_MESSAGES = hiddenKinds.event.slice(0, HIDDEN.length + 1);
 /** It has the tag of the other messages, but lies outside the prefix that gateways up to 0.5 watch. */
 export const SHARD_MESSAGES = `${ALL_MESSAGES}s{e}`;
 
-export const NEEDS_LONG_NAMES =
-  `a key of more than ${NAME_BYTES_MAX} bytes in a database other than 0 needs cluster version ${SINCE.longNames}; ` +
-  'upgrade every member, then run "kvorum cluster finalize"';
-
 export interface ClusterVersioned {
   readonly clusterVersion?: number | undefined;
 }
@@ -42,12 +38,6 @@ export function isValidName(database: number, name: string): boolean {
 export function awaitsLongNames(key: string, cluster: ClusterVersioned | undefined): boolean {
   const isLong = key.length > NAMED_PREFIX_BYTES + NAME_BYTES_MAX && key.startsWith(hiddenKinds.named);
   return isLong && !supports(cluster, 'longNames');
-}
-
-/** Like `keyOf`, but also fails for a name that the cluster does not take yet. */
-export function usableKeyOf(database: number, name: string, cluster: ClusterVersioned): string {
-  const key = keyOf(database, name);
-  return awaitsLongNames(key, cluster) ? fail(`ERR ${NEEDS_LONG_NAMES}`) : key;
 }
 
 export function keyOf(database: number, name: string): string {

@@ -10,7 +10,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { groupOfHash, keyHash, KvorumError } from '@kvorum/common';
-import { ATTACHMENT_ID_BYTES, attachmentIdBeside, supports } from '@kvorum/common/internal';
+import { ATTACHMENT_ID_BYTES, attachmentIdBeside } from '@kvorum/common/internal';
 import { VALUE_BYTES_MAX } from '../limits.ts';
 import { toBytes } from '../resp/reply.ts';
 import { CHUNK_NONCE_BYTES, encodeReference } from './chunks.ts';
@@ -234,7 +234,7 @@ export class Writes implements PageHost {
 
   /** Whether the collection belongs in pages, unless its prefix keeps it whole. */
   #isLarge(collection: Collection, encoded: string): boolean {
-    return encoded.length > PAGE_BYTES && supports(this.#host.layout, 'hiddenKeys') && !keepsOrder(collection);
+    return encoded.length > PAGE_BYTES && !keepsOrder(collection);
   }
 
   #isKept(key: string): boolean {

@@ -37,8 +37,6 @@ export interface Description {
 }
 
 interface ReadOptions {
-  /** Whether the cluster takes consumer groups, the counters of streams, and chunks. */
-  readonly takesFormat3: boolean;
   readonly newSorter: () => Sorter;
   readonly onProgress: (elements: number) => void;
 }
@@ -90,9 +88,9 @@ async function describeStream(
 
 /** Reads the key's content; undefined if the key is gone. The content can be read until its sorters are closed. */
 export async function readKey(call: Call, key: Description, options: ReadOptions): Promise<Content | undefined> {
-  const { takesFormat3, newSorter, onProgress } = options;
+  const { newSorter, onProgress } = options;
   const { name, type } = key;
-  if (type === 'string') return readString(call, key, takesFormat3);
+  if (type === 'string') return readString(call, key);
   const sorter = newSorter();
   let hasChunks = false;
   // A small hash keeps the order of its fields.
@@ -102,7 +100,7 @@ export async function readKey(call: Call, key: Description, options: ReadOptions
     if (count > 0) onProgress(count);
     for (const entry of piece) {
       if (needsChunks(entry)) {
-        checkLongEntry(type, entry, takesFormat3);
+        checkLongEntry(type, entry);
         hasChunks = true;
       }
       bytes += bytesOfEntry(entry);
@@ -117,10 +115,10 @@ export async function readKey(call: Call, key: Description, options: ReadOptions
   async function* read(): AsyncIterable<Entry[]> {
     for await (const block of sorter.read()) yield type === 'list' ? block.map(([, item]) => ['', item]) : block;
   }
-  const groups = takesFormat3 && key.hasConsumerGroups ? await readGroups(call, name, read, newSorter) : [];
+  const groups = key.hasConsumerGroups ? await readGroups(call, name, read, newSorter) : [];
   const hasGroups = groups.length > 0;
   const lastId = type === 'stream' ? encodeId(key.lastId) : '';
-  const header = takesFormat3 && key.header ? encodeStreamHeader(key.header, hasGroups) : lastId;
+  const header = key.header ? encodeStreamHeader(key.header, hasGroups) : lastId;
   const whole = unsorted.length === count ? await encodeWhole(type, header, unsorted, groups) : undefined;
   const parts: Parts = { type, header, trees: [read, ...groups] };
   return { ...parts, whole, hasGroups, hasChunks, digest: await digestOf(parts, 'server') };
@@ -136,33 +134,25 @@ export async function* scan(call: Call, count: number, command: string, ...name:
   } while (cursor !== '0');
 }
 
-async function readString(call: Call, key: Description, takesFormat3: boolean): Promise<Content | undefined> {
-  if (key.length > VALUE_BYTES_MAX) checkLongText(key.length, takesFormat3);
+async function readString(call: Call, key: Description): Promise<Content | undefined> {
+  if (key.length > VALUE_BYTES_MAX) checkSize(key.length, TEXT_BYTES_MAX);
   const value = await call<string | null>('get', key.name);
   if (value === null) return undefined;
   const encoded = encodeValue(value);
   const hasChunks = encoded.length > VALUE_BYTES_MAX;
-  if (hasChunks) checkLongText(value.length, takesFormat3);
+  if (hasChunks) checkSize(value.length, TEXT_BYTES_MAX);
   const parts = partsOfString(value);
   const digest = await digestOf(parts, 'server');
   return { ...parts, whole: hasChunks ? undefined : encoded, hasGroups: false, hasChunks, digest };
 }
 
 /** Throws unless chunks can hold an entry that no page can. They hold only values, not members or a hash's fields. */
-function checkLongEntry(type: ValueType, [key, value]: Entry, takesFormat3: boolean): void {
+function checkLongEntry(type: ValueType, [key, value]: Entry): void {
   if (type === 'set' || type === 'zset' || needsChunks([key, '']))
     throw new LeftOut(`a member or a field exceeds ${VALUE_BYTES_MAX} bytes with its page`);
   const texts = type === 'stream' ? (parseItems(value) ?? [value]) : [value];
-  for (const { length } of texts) checkLongText(length, takesFormat3);
+  for (const { length } of texts) checkSize(length, TEXT_BYTES_MAX);
   checkSize(value.length, ENTRY_BYTES_MAX);
-}
-
-function checkLongText(bytes: number, takesFormat3: boolean): void {
-  checkSize(bytes, TEXT_BYTES_MAX);
-  if (!takesFormat3)
-    throw new LeftOut(
-      `a string or an element exceeds ${VALUE_BYTES_MAX} bytes, the limit until "kvorum cluster finalize"`,
-    );
 }
 
 /**

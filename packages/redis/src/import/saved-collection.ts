@@ -6,7 +6,6 @@
  * and each chunk with the expected size.
  */
 import { KvorumError } from '@kvorum/common';
-import { hasRedisFormat3 } from '@kvorum/common/internal';
 import { asStored } from '@kvorum/client/internal';
 import type { Reference } from '../data/chunks.ts';
 import { CHUNK_BYTES, chunkKeyOf } from '../data/chunks.ts';
@@ -62,11 +61,6 @@ export class SavedCollection {
   static unchecked(value: string, read: ReadSaved): SavedCollection | undefined {
     const link = decodeLink(value);
     return link && new SavedCollection(link, read);
-  }
-
-  /** Whether the head needs the feature `redisFormat3`, which the link does not always show. */
-  get hasFormat3(): boolean {
-    return hasRedisFormat3(toBytes(headKeyOf(this.#link.id)), toBytes(this.#head));
   }
 
   /** Returns the size of the pages in bytes; undefined unless the file has all of them. */

@@ -2,7 +2,7 @@
 import { asStored, transactionPartsOf } from '@kvorum/client/internal';
 import type { Layout, Version } from '@kvorum/common';
 import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN } from '@kvorum/common';
-import { awaitsLongNames, DATABASES, isValidName, keyOf, NEEDS_LONG_NAMES } from '../data/names.ts';
+import { DATABASES, isValidName, keyOf } from '../data/names.ts';
 import { largeCollectionIn } from '../data/writes.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
 import { ignoreOutage } from '../services/cluster/own-cluster.ts';
@@ -43,7 +43,6 @@ export async function writeKey(target: OpenTarget, copy: Copy): Promise<Outcome 
   if (database >= DATABASES) throw new LeftOut(`there are only databases 0 to ${DATABASES - 1}`);
   if (!isValidName(database, name)) throw new LeftOut('the name is empty, too long or reserved');
   const key = keyOf(database, name);
-  if (awaitsLongNames(key, target.shape)) throw new LeftOut(NEEDS_LONG_NAMES);
   const found = overwrite && !dryRun ? undefined : await client.get(toBytes(key), asStored({ timeoutMs }));
   if (found && overwrite) return 'replaced';
   const digest = found && (await digestIn(target, key, found.value, 'server'));

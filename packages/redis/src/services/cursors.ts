@@ -55,7 +55,7 @@ export class Cursors {
 
   async find(cursor: string): Promise<string | undefined> {
     const known = this.#known.get(cursor);
-    if (known !== undefined || !this.#cluster.hasHiddenKeys) return known?.position;
+    if (known !== undefined) return known.position;
     const found = await this.#cluster.client.get(toBytes(ownKeys.cursors + cursor));
     return found && fromBytes(found.value);
   }
@@ -66,7 +66,6 @@ export class Cursors {
     const bytes = toBytes(given);
     const position = fromBytes(bytes);
     this.#known.set(cursor, { position, storedMs: -Infinity });
-    if (!this.#cluster.hasHiddenKeys) return;
     const options = { ttlMs: 2 * CURSOR_MS, timeoutMs: WRITE_MS };
     await this.#cluster.client.put(toBytes(ownKeys.cursors + cursor), bytes, options);
     this.#known.set(cursor, { position, storedMs: performance.now() });

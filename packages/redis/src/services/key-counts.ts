@@ -11,7 +11,7 @@
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Version } from '@kvorum/common';
 import { keysWith } from '@kvorum/common';
-import { hiddenKinds, supports } from '@kvorum/common/internal';
+import { hiddenKinds } from '@kvorum/common/internal';
 import { databasePrefix, DATABASES } from '../data/names.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
 import type { OwnCluster } from './cluster/own-cluster.ts';
@@ -49,7 +49,6 @@ export class KeyCounts {
   readonly #seen = new Map<GroupId, Version>();
   readonly #seenHidden = new Map<GroupId, Version>();
   #totals: readonly Count[] = [];
-  #countsTtls = false;
   #running: RunningCount | undefined;
   #countedMs = -Infinity;
   #keptCurrentUntilMs = -Infinity;
@@ -76,7 +75,6 @@ export class KeyCounts {
    * the counts are complete, and recent enough to report.
    */
   async refresh(nowMs: number, waitMs: number): Promise<boolean> {
-    if (!this.#cluster.hasHiddenKeys) return true;
     const count = this.#countIfDue(nowMs);
     if (count !== undefined) await waitAtMost(count.ended, waitMs - (nowMs - count.sinceMs));
     return this.#isComplete() && nowMs - this.#countedMs < Math.max(USABLE_MS_MIN, 2 * this.#pauseMs);
@@ -118,12 +116,6 @@ export class KeyCounts {
   }
 
   async #countChanged(): Promise<void> {
-    if (!this.#countsTtls && supports(this.#cluster.shape, 'ttlCounts')) {
-      // The counts from before the finalize lack the TTLs.
-      this.#countsTtls = true;
-      this.#seen.clear();
-      this.#seenHidden.clear();
-    }
     await this.#revisions.refresh(0);
     const changed = this.#revisions.changedSince(this.#seen);
     const hidden = this.#revisions.changedSince(this.#seenHidden, 'hidden');
@@ -157,7 +149,6 @@ export class KeyCounts {
   async #countDatabase(group: GroupId, database: number): Promise<Count> {
     const parts = transactionPartsOf(this.#cluster.client);
     const range = keysWith(toBytes(databasePrefix(database)));
-    if (!this.#countsTtls) return { ...NO_KEYS, keys: await parts.countIn(group, range) };
     let total = NO_KEYS;
     for await (const { count, ttls = { count: 0, meanMs: 0 } } of parts.countWithTtlsIn(group, range)) {
       const deadlineSumMs = ttls.count * (performance.now() + ttls.meanMs);

@@ -155,7 +155,6 @@ export class Scripts {
    * returns undefined unless the script is cached.
    */
   async fetch(sha: string): Promise<boolean | undefined> {
-    if (!this.#cluster.hasHiddenKeys) return this.get(sha) !== undefined;
     const found = await this.#read(sha).catch(ignoreOutage);
     if (found === undefined || this.#isUnstored(sha)) return this.get(sha) && true;
     if (found !== false) this.#cached.loaded.set(sha, this.get(sha) ?? found);
@@ -166,7 +165,7 @@ export class Scripts {
   /** Removes a script that has turned out not to compile. */
   async forget(sha: string, callerId: string): Promise<void> {
     for (const kind of KINDS) this.#cached[kind].delete(sha);
-    if (this.#cluster.hasHiddenKeys) await this.#cluster.client.delete(toBytes(keyOf('evaluated', sha, callerId)));
+    await this.#cluster.client.delete(toBytes(keyOf('evaluated', sha, callerId)));
   }
 
   /**
@@ -175,7 +174,7 @@ export class Scripts {
    */
   async flush(client: Client, callerId: string): Promise<void> {
     try {
-      if (this.#cluster.hasHiddenKeys) await client.deletePrefix(toBytes(ownKeys.scripts));
+      await client.deletePrefix(toBytes(ownKeys.scripts));
       for (const kind of KINDS) this.#cached[kind].clear();
     } catch (cause) {
       if (!(cause instanceof KvorumError && cause.code === 'forbidden')) throw cause;
@@ -198,7 +197,6 @@ export class Scripts {
   }
 
   async #store(kind: Kind, { sha, source }: Script, callerId: string): Promise<void> {
-    if (!this.#cluster.hasHiddenKeys) return;
     await this.#cluster.client.put(toBytes(keyOf(kind, sha, callerId)), toBytes(source), WRITE_OPTIONS[kind]);
     this.#untrimmedBytes[kind] += sizeOf(source);
     if (this.#untrimmedBytes[kind] < STORED_BYTES_MAX / 8) return;

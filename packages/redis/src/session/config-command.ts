@@ -1,6 +1,5 @@
 /** CONFIG GET, with what libraries and tools look for, and CONFIG SET for the one setting that can change. */
 import { KvorumError } from '@kvorum/common';
-import { requireFeature } from '../data/draft-host.ts';
 import { checkPattern, Glob } from '../data/glob.ts';
 import { DATABASES } from '../data/names.ts';
 import { inPairs } from '../resp/encode-reply.ts';
@@ -49,9 +48,8 @@ async function get({ shared }: SessionContext, patterns: readonly string[]): Pro
   return map(settings.flat());
 }
 
-async function set({ client, shared }: SessionContext, args: readonly string[]): Promise<Reply> {
+async function set({ client }: SessionContext, args: readonly string[]): Promise<Reply> {
   const flags = parseFlags(eventsValueIn(args));
-  requireFeature(await shared.services.cluster.ready(), 'expiryFeed', `CONFIG SET ${EVENTS}`);
   try {
     await writeEventFlags(client, flags);
   } catch (cause) {

@@ -1,6 +1,5 @@
 /** The commands on all keys. They go through the partitions page by page, and are not atomic. */
 import { hiddenKinds } from '@kvorum/common/internal';
-import { requireHiddenKeys } from '../data/draft-host.ts';
 import { databasePrefix } from '../data/names.ts';
 import { failAfterDeleting } from '../execution/failures.ts';
 import { RETRY_MS_MAX } from '../limits.ts';
@@ -13,7 +12,7 @@ export const keyspaceCommands: SessionCommands = {
   scan: {
     arity: -2,
     run: async (session, args) => {
-      const prefix = await prefixOf(session);
+      const prefix = databasePrefix(session.database);
       const { budget, account } = session.store;
       return session.list('scan', () =>
         budget.run(account, performance.now() + RETRY_MS_MAX, (hold) => scanKeys(session, prefix, args, hold)),
@@ -23,25 +22,19 @@ export const keyspaceCommands: SessionCommands = {
   dbsize: {
     arity: 1,
     run: (session) =>
-      session.list('dbsize', async () => session.client.count({ prefix: toBytes(await prefixOf(session)) })),
+      session.list('dbsize', () => session.client.count({ prefix: toBytes(databasePrefix(session.database)) })),
   },
-  flushdb: flushing(async (session) => [await prefixOf(session)]),
-  flushall: flushing(() => Promise.resolve(['', hiddenKinds.named])),
+  flushdb: flushing(({ database }) => [databasePrefix(database)]),
+  flushall: flushing(() => ['', hiddenKinds.named]),
 };
 
-/** The prefix of the selected database. */
-async function prefixOf({ database, shared }: SessionContext): Promise<string> {
-  if (database > 0) requireHiddenKeys(await shared.services.cluster.ready(), 'a database other than 0');
-  return databasePrefix(database);
-}
-
-function flushing(prefixesOf: (session: SessionContext) => Promise<string[]>): SessionCommand {
+function flushing(prefixesOf: (session: SessionContext) => string[]): SessionCommand {
   const run: SessionCommand['run'] = async (session, args) => {
     if (!/^(?:a?sync)?$/i.test(args.join(' ')) || args.includes('')) syntaxError();
     const { client } = session;
     let deleted = 0;
     try {
-      for (const prefix of await prefixesOf(session))
+      for (const prefix of prefixesOf(session))
         deleted += (await client.deletePrefix(toBytes(prefix), { all: true })).deleted;
     } catch (cause) {
       failAfterDeleting(deleted, cause);

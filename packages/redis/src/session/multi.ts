@@ -8,7 +8,7 @@ import type { Version } from '@kvorum/common';
 import type { Step } from '../commands/request.ts';
 import { RequestBuilder } from '../commands/request.ts';
 import type { Script } from '../commands/scripts.ts';
-import { usableKeyOf } from '../data/names.ts';
+import { keyOf } from '../data/names.ts';
 import type { Store } from '../execution/transaction/store.ts';
 import { BATCH_KEYS_MAX, RETRY_MS_MAX } from '../limits.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
@@ -88,10 +88,7 @@ export class Multi {
 
   async watch(store: Store, database: number, names: readonly string[]): Promise<void> {
     this.#failedWatch ??= new WeakRef(names);
-    const cluster = await store.services.cluster.ready();
-    const keys = [...new Set(names)]
-      .map((name) => usableKeyOf(database, name, cluster))
-      .filter((key) => !this.#watched.has(key));
+    const keys = [...new Set(names)].map((name) => keyOf(database, name)).filter((key) => !this.#watched.has(key));
     if (this.#watched.size + keys.length > BATCH_KEYS_MAX) fail(`ERR a connection can watch ${BATCH_KEYS_MAX} keys`);
     const reads = await store.budget.run(store.account, performance.now() + RETRY_MS_MAX, (hold) =>
       store.read(keys, hold),

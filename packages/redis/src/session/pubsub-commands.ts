@@ -3,8 +3,6 @@
  * caller.
  */
 import { KvorumError } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
-import { requireHiddenKeys } from '../data/draft-host.ts';
 import { Glob } from '../data/glob.ts';
 import type { ChannelKind } from '../data/names.ts';
 import { eventKeyOf } from '../data/names.ts';
@@ -48,8 +46,7 @@ export const pubsubCommands: SessionCommands = {
 /** Rejects unless the token may read the channels. It reads a message's key for each, which needs the same right. */
 async function authorize(session: CallerContext, kind: SubscriptionKind, names: readonly string[]): Promise<void> {
   const keys = names.map((name) => toBytes(eventKeyOf('', scopeOf(kind, name))));
-  const { client, peer, shared } = session;
-  requireHiddenKeys(await shared.services.cluster.ready(), 'pub/sub');
+  const { client, peer } = session;
   for (let at = 0; peer.takesTokens && at < keys.length; at += BATCH_KEYS_MAX)
     await Promise.all(keys.slice(at, at + BATCH_KEYS_MAX).map((key) => client.get(key)));
 }
@@ -63,10 +60,7 @@ async function listenForEvents(
   names: readonly string[],
 ): Promise<boolean> {
   if (!names.every((name) => isSentinelSubscription(kind, name))) return false;
-  const { cluster } = session.shared.services;
-  const readable = [...new Set(names)].filter((name) => cluster.hasHiddenKeys && session.mayRead(scopeOf(kind, name)));
-  // Before the finalize, other nodes can count a subscriber only if it is stored.
-  if (!supports(cluster.layout, 'redisReports') && names.every((name) => readable.includes(name))) return false;
+  const readable = [...new Set(names)].filter((name) => session.mayRead(scopeOf(kind, name)));
   await session.subscriptions.listen(kind, names, new Set(readable));
   return true;
 }

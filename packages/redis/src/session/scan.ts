@@ -11,7 +11,6 @@
  * so a kept page has the names of one that was read during the scan that asks for it.
  */
 import { storedValueOf, transactionPartsOf } from '@kvorum/client/internal';
-import { supports } from '@kvorum/common/internal';
 import type { ScanResult } from '@kvorum/client';
 import type { Arguments } from '../commands/command.ts';
 import type { ScanOptions } from '../commands/scan-options.ts';
@@ -77,16 +76,15 @@ async function findRun(cursors: Cursors, prefix: string, cursor: number): Promis
   return ends.shift() === prefix ? { id, ends, stored } : fail(INVALID_CURSOR);
 }
 
-/** Returns a run with a single end, the only form that release 0.4 knows. */
+/** Returns a run with a single end. */
 function runOfOne(prefix: string, end: string): Run {
   return { id: Number(cursorOf(prefix, end)), ends: [end], stored: end };
 }
 
 async function beginRun(scan: Scan, after: string | undefined): Promise<Reply> {
   const { prefix, scope, count } = scan;
-  const { cursors, cluster } = scan.session.shared.services;
-  const pagesMax = supports(cluster.shape, 'scanRuns') ? RUN_PAGES_MAX : 1;
-  const pages = await readPages(scan, after, Math.min(pagesMax, Math.ceil(RUN_KEYS / count)));
+  const { cursors } = scan.session.shared.services;
+  const pages = await readPages(scan, after, Math.min(RUN_PAGES_MAX, Math.ceil(RUN_KEYS / count)));
   const [first, ...later] = pages as [KeptPage, ...KeptPage[]];
   if (first.end === undefined) return ['0', first.names];
   if (later.length === 0) return replyWith(cursors, runOfOne(prefix, first.end), first);

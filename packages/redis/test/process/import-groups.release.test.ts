@@ -11,7 +11,6 @@ import { ioredisAt } from '@kvorum/test-support/redis/library';
 import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
 import { RespClient } from '@kvorum/test-support/redis/resp-client';
 import { testBench } from '@kvorum/test-support/servers/bench';
-import { Release } from '@kvorum/test-support/servers/release';
 import { startImportSource } from '../support/import-source.ts';
 import { hasRedisServer } from '../support/redis-server.ts';
 
@@ -119,26 +118,6 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 200_000 },
     await send(`${GROUP}, acl setuser default -xpending`);
     expect(await run()).toMatchObject({ status: 3, err: expect.stringMatching(/left out.*XPENDING.*"x"/) });
     expect([await to.xlen('x'), await to.xinfo('GROUPS', 'x')]).toEqual([3, []]);
-  });
-
-  it('writes only what release 0.5 can read before the finalize', async () => {
-    await using source = await startImportSource();
-    const bench = testBench();
-    const { cluster, ports } = await formRedisCluster(bench, 1, {
-      partitions: 2,
-      program: (await Release.of('0.5')).server,
-    });
-    await writeFormat3(ioredisAt({ bench, port: source.port }), '');
-    expect(await source.importInto(await cluster.connect()).done).toEqual({
-      status: 3,
-      out: '6 keys imported from redis, 7 left out\n',
-      err: expect.stringMatching(/consumer groups, which were left out.*finalize.*"paged-groups", "small-groups"/),
-    });
-    using target = await RespClient.open(ports[0]);
-    const reads = ['small-groups', 'paged-groups', 'small-trimmed', 'paged-trimmed'].flatMap((key) =>
-      commands(`xadd ${key} 200-* a b, xrange ${key} - +`),
-    );
-    expect(await target.pipeline(reads)).toEqual(await source.redis.pipeline(reads));
   });
 
   it('copies three groups of 100,000 pending entries with a heap of 80 MB', async () => {

@@ -13,7 +13,7 @@ import type { Reply } from '../../src/resp/reply.ts';
 /** The limit of a cluster. */
 const OPERATIONS_MAX = 5000;
 
-export const FINALIZED: Shape = { routing: 'tag', partitions: 4, clusterVersion: 4 };
+export const FINALIZED: Shape = { routing: 'tag', partitions: 4, clusterVersion: 7 };
 
 export class MemoryStore {
   readonly keys: Map<string, string>;

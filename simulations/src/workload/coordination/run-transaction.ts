@@ -74,7 +74,6 @@ export function runTransaction(app: Application, body: Body, done: (end: Transac
     attemptsMax: ATTEMPTS_MAX,
     leftMs: () => Infinity,
     pause: (delayMs) => requests.pause(delayMs),
-    hasSnapshots: host.spansGroups,
     read: (keys) => bounded(source.read(keys)),
     removals: (keys) => bounded(source.removals(keys)),
     pin: () => bounded(source.pin()),

@@ -7,7 +7,7 @@
  * Invariant: a transaction enters the history with an unknown outcome when it is invoked, so a crash of its client
  * needs no handling.
  */
-import { hasLargeTransactions, LargeTransaction } from '@kvorum/client/core/internal';
+import { LargeTransaction } from '@kvorum/client/core/internal';
 import type { CommandResult, Committed, TransactionOperation } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, NO_EXPIRY } from '@kvorum/common';
 import type { Transaction, TransactionRead, TransactionWrite } from '../../checkers/index.ts';
@@ -96,7 +96,7 @@ export class TransactionLoad implements Program {
     done: () => void,
   ): void {
     const { host, core, requests } = app;
-    if (core.layout === undefined || !hasLargeTransactions(core.layout)) return done();
+    if (core.layout === undefined) return done();
     const skipsChanged = host.random.chance(0.5);
     const ports = { clock: requests.clock, random: host.random };
     const transaction = new LargeTransaction(ports, core, { requestMs: host.timeoutMs, partKeysMax, skipsChanged });

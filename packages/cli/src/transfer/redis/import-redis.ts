@@ -6,7 +6,6 @@
  * keys.
  */
 import { KvorumError } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import type { Entry } from '@kvorum/redis/internal';
 import { LeftOut, missingCommands, openTarget, toBytes, writeKey } from '@kvorum/redis/internal';
 import { counted } from '../../text/counted.ts';
@@ -17,7 +16,6 @@ import type { Report } from '../../output/report.ts';
 import { escapeControls } from '../../text/terminal-text.ts';
 import { quote } from '../entry.ts';
 import { explainPartial, report } from '../import-keys.ts';
-import { requireFeature } from '../require-feature.ts';
 import { Tally } from '../write-entries.ts';
 import { explainFailure } from './explain-failure.ts';
 import { FileSorter } from '../../scratch/file-sorter.ts';
@@ -43,11 +41,6 @@ export async function importRedis(command: ImportCommand, context: CommandContex
   const url = parseRedisUrl(command.file);
   const servers = new Servers({ url, tls: await tlsOptions(url), oneShard: command.oneShard, timeoutMs, signal });
   const layout = await layoutOf(context);
-  requireFeature(layout, 'hiddenKeys', 'an import from Redis');
-  const takesFormat3 = supports(layout, 'redisFormat3');
-  const groupsRemedy = takesFormat3
-    ? 'the source must allow XINFO and XPENDING'
-    : 'they need "kvorum cluster finalize"';
   const target = await openTarget(layout, { ...command, client, timeoutMs, signal, newSorter: () => new FileSorter() });
   const prefix = Buffer.from(command.keyPrefix).toString('latin1');
   const tally = new Tally();
@@ -80,7 +73,7 @@ export async function importRedis(command: ImportCommand, context: CommandContex
     const quoteKey = () => nameOf({ ...key, name: named.name.slice(context.namespace.length) });
     tally.count(outcome, quoteKey, found.expiryMs[0] < Infinity);
     if (found.hasConsumerGroups && !found.content.hasGroups)
-      note(key, `had consumer groups, which were left out (${groupsRemedy})`);
+      note(key, 'had consumer groups, which were left out (the source must allow XINFO and XPENDING)');
     if (found.hasConsumerGroups === undefined)
       note(key, 'may have had consumer groups or a later last id; the source refuses XINFO');
     if (await source.hasFieldTtls(key, found.content)) note(key, 'had fields with a TTL, which never expire here');
@@ -103,7 +96,7 @@ export async function importRedis(command: ImportCommand, context: CommandContex
   async function listAll(): Promise<void> {
     for (const connection of await servers.open())
       shards.push({
-        source: new Source(connection, takesFormat3, show),
+        source: new Source(connection, show),
         listed: new FileSorter(),
         copied: new FileSorter(),
       });

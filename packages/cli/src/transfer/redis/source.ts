@@ -38,14 +38,12 @@ export class Source {
   readonly warnings = new Set<string>();
   readonly omissions = new Set<string>();
   readonly #connection: Connection;
-  readonly #takesFormat3: boolean;
   readonly #onProgress: (detail: string, key?: Listed) => void;
   #mayHaveFieldTtls = false;
   #isReplica = false;
 
-  constructor(connection: Connection, takesFormat3: boolean, onProgress: (detail: string, key?: Listed) => void) {
+  constructor(connection: Connection, onProgress: (detail: string, key?: Listed) => void) {
     this.#connection = connection;
-    this.#takesFormat3 = takesFormat3;
     this.#onProgress = onProgress;
   }
 
@@ -122,7 +120,7 @@ export class Source {
       return { key, bytes: 0, read: () => Promise.resolve<Found>(description) };
     const onProgress = (count: number) => this.#onProgress(`${count} of ${description.length} elements read`, key);
     const read = (newSorter: () => Sorter): Promise<Found> =>
-      readKey(call, description, { takesFormat3: this.#takesFormat3, newSorter, onProgress }).then(
+      readKey(call, description, { newSorter, onProgress }).then(
         (content) => content && { ...description, content },
         this.#asFound,
       );

@@ -52,7 +52,7 @@ export type TokenReport =
     }
   | {
       readonly status: 'omitted';
-      readonly reason: 'not-requested' | 'not-admin' | 'not-secured' | 'not-finalized' | 'not-in-backup';
+      readonly reason: 'not-requested' | 'not-admin' | 'not-secured' | 'not-in-backup';
       /** A readable explanation of why the tokens were left out, and of the consequence. */
       readonly message: string;
     };

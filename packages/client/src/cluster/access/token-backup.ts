@@ -30,7 +30,6 @@ export interface TokenRestore {
   finish(): Promise<TokenReport | undefined>;
 }
 
-const FINALIZE = 'upgrade every member, then run "kvorum cluster finalize"';
 const RISK =
   'a first admin token that the original cluster has revoked is valid here if the host folders hold its hash';
 const NOT_REQUESTED = omitted('not-requested', 'tokens and revocations were left out, as requested');
@@ -45,8 +44,6 @@ export async function saveTokens(context: ClusterContext, isRequested: boolean):
   } catch (error) {
     const missing = 'the backup has no tokens and no revocations';
     if (lacksRole(error, mode)) return { report: omitted('not-admin', `${missing}: only an admin can back them up`) };
-    if (error instanceof KvorumError && error.code === 'unsupported-version')
-      return { report: omitted('not-finalized', `${missing}: that needs cluster version 3; ${FINALIZE}`) };
     throw explain(error, 'back up');
   }
 }

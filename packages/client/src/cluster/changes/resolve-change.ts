@@ -2,8 +2,7 @@
  * Validates a caller's change request, and resolves its addresses and node names. Stateless.
  */
 import type { Address, ClusterChange, Layout, NodeId } from '@kvorum/common';
-import { clusterVersionOf, formatAddress, isSameAddress, KvorumError, nodeName, NODES_MAX } from '@kvorum/common';
-import { SINCE, supports } from '@kvorum/common/internal';
+import { formatAddress, isSameAddress, nodeName, NODES_MAX } from '@kvorum/common';
 import { badArgument, badRequest } from '../../calls/options/arguments.ts';
 import { hideTokens } from '../../calls/options/secret.ts';
 import { parseSeed } from '../../calls/options/seeds.ts';
@@ -49,11 +48,6 @@ async function resolveLeaders(
     throw badArgument('the mode of the leaders must be "even" or "single"', mode);
   if (mode === 'even' && node !== undefined)
     throw badRequest('"even" spreads the leaders over all nodes; leave out the node, or choose "single"');
-  // An older node could not decode the request.
-  if (!supports(layout, 'singleLeader')) {
-    const cause = `setting the leaders needs cluster version ${SINCE.singleLeader}, and the cluster has ${clusterVersionOf(layout)}`;
-    throw new KvorumError('unsupported-version', `${cause}; upgrade every member, then run "kvorum cluster finalize"`);
-  }
   if (mode === 'even') return { type: 'leaders', singleLeader: undefined };
   if (node === undefined) return { type: 'leaders', singleLeader: {} };
   const preferred = await resolveNode(context, layout, String(node), 'so it cannot lead');

@@ -7,19 +7,11 @@
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, defaultLimits, groupOfKey, keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
 import type { UsageAnswer, UsageQuery, UsageRow, Use } from '@kvorum/common/internal';
-import {
-  addUse,
-  dataGroups,
-  hiddenKinds,
-  noUse,
-  SEPARATOR_BYTES_MAX,
-  SEPARATORS_MAX,
-  supports,
-} from '@kvorum/common/internal';
+import { addUse, dataGroups, hiddenKinds, noUse, SEPARATOR_BYTES_MAX, SEPARATORS_MAX } from '@kvorum/common/internal';
 import { checkInteger, rangeBytes } from '../../calls/options/arguments.ts';
 import { unlessForeign } from '../../keys/reads/unless-foreign.ts';
 import type { ClientContext } from '../../calls/context.ts';
-import { requireFeature } from '../../calls/current-layout.ts';
+import { layoutWithLog } from '../../calls/current-layout.ts';
 import { textDecoder, unexpected } from '../../calls/boundary/results.ts';
 import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import type { UsageOptions, UsageReport } from './usage.ts';
@@ -52,7 +44,7 @@ export async function du({ context, keyScope }: ClientScope, options: UsageOptio
   checkInteger('the number of separators', separators.length, 1, SEPARATORS_MAX);
   for (const { length } of separators) checkInteger('the length of a separator', length, 1, SEPARATOR_BYTES_MAX);
 
-  const layout = await requireFeature(context, 'quotas', 'du', options);
+  const layout = await layoutWithLog(context, 'du', options);
   const reader = new UsageReader(context, layout, options);
   const prefixes = await reader.readablePrefixes(prefix);
   const total = noUse();
@@ -62,7 +54,7 @@ export async function du({ context, keyScope }: ClientScope, options: UsageOptio
   let count = 0;
   for (let database = 0; database < DATABASES; database += 1) {
     const space = database === 0 ? '' : hiddenKinds.named + database.toString(DATABASES);
-    const keyBytesMax = defaultLimits.keyBytesMax + (supports(layout, 'longNames') ? space.length : 0);
+    const keyBytesMax = defaultLimits.keyBytesMax + space.length;
     const starts = prefixes.map((each) => mapKeyToBytes(space + each)).filter(({ length }) => length <= keyBytesMax);
     const namespaceBytes = keyScope.addedBytes === 0 ? 0 : space.length + keyScope.addedBytes;
     await reader.eachSegment(

@@ -12,7 +12,7 @@ import { submitChange } from '../changes/submit.ts';
 import type { ClusterContext } from '../status/survey.ts';
 import { survey } from '../status/survey.ts';
 import type { ClientContext } from '../../calls/context.ts';
-import { refreshLayout, requireFeature } from '../../calls/current-layout.ts';
+import { refreshLayout, layoutWithLog } from '../../calls/current-layout.ts';
 import { afterWrite } from '../../calls/boundary/after-write.ts';
 import { textDecoder, unexpected } from '../../calls/boundary/results.ts';
 import { checkSize } from '../../calls/options/size.ts';
@@ -38,7 +38,7 @@ export function quotaAdministration(
       if (typeof given !== 'string') throw badArgument('the prefix of a quota must be a string', given);
       const prefix = textDecoder.decode(rangeBytes(given, 'the prefix'));
       const change = limits === null ? { bytes: null, keys: null } : checkLimits(limits);
-      await requireFeature(context, 'quotas', 'a quota', options);
+      await layoutWithLog(context, 'a quota', options);
       const cluster = await clusterOf(options);
       const before = await survey(cluster);
       const quotaIn = ({ quotas }: Layout) => quotas?.find((each) => each.prefix === prefix);

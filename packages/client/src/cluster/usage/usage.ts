@@ -57,7 +57,7 @@ export interface QuotaUsage extends Usage {
   readonly isEstimate: boolean;
 }
 
-/** The calls of `client.cluster` for quotas. They need cluster version 5. */
+/** The calls of `client.cluster` for quotas. */
 export interface QuotaAdministration {
   /**
    * Returns the quotas with their current usage, ordered by prefix. A partition that does not answer sets `isEstimate`
@@ -69,7 +69,7 @@ export interface QuotaAdministration {
    * the quota fails with `too-large`. Needs the role `admin`.
    *
    * @returns The quota and its usage, once the existing keys are counted; `undefined` if the quota was removed.
-   * @throws `bad-request` if `limits` has neither `bytes` nor `keys`; `unsupported-version` below cluster version 5.
+   * @throws `bad-request` if `limits` has neither `bytes` nor `keys`.
    * @example
    * ```ts
    * await client.cluster.setQuota('logs/', { bytes: '16GiB', keys: 1_000_000 });

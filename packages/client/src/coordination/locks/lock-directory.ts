@@ -11,10 +11,7 @@ export interface LockHolderInfo {
   readonly value: Uint8Array;
   /** The value decoded as UTF-8. */
   readonly text: string;
-  /**
-   * The `label` of the holder's claim. `undefined` if that is empty, or if the claim was made before release 0.3 or its
-   * finalize.
-   */
+  /** The `label` of the holder's claim, or `undefined` if it has none. */
   readonly label: string | undefined;
   /** The id of the holder's lease. */
   readonly lease: string;
@@ -71,7 +68,7 @@ export interface BreakLockOptions extends RequestOptions {
   readonly token?: number | undefined;
 }
 
-/** Lists and breaks the locks of all clients. Every call fails with `unsupported-version` below cluster version 3. */
+/** Lists and breaks the locks of all clients. */
 export interface Locks {
   /**
    * Returns one page of the locks that are held. Each partition is read linearizably, but not all at the same instant.

@@ -15,7 +15,7 @@ export interface LockOptions {
   readonly ttlMs?: number | undefined;
   /**
    * Names the holder in `locks.list`, for everyone who may read the lock: one line of at most 256 bytes. Default: the
-   * host name and the process id, as in "web-1 pid 4711". It is dropped below cluster version 3.
+   * host name and the process id, as in "web-1 pid 4711".
    */
   readonly label?: string | undefined;
 }

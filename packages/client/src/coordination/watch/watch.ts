@@ -217,7 +217,7 @@ export interface WaitForOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** The methods of a client that follow changes. They need cluster version 2 and a protocol with a log. */
+/** The methods of a client that follow changes. They need a protocol with a log. */
 export interface Watching {
   /**
    * Iterates over the changes of a key or prefix: in order within each partition, without gaps or duplicates. Writes
@@ -226,7 +226,7 @@ export interface Watching {
    * @returns The watch, at once. Its `ready` resolves when every partition has accepted it.
    * @throws `bad-request` or `bad-cursor` at once for an invalid option. The iterator throws `bad-cursor` for a cursor
    *   of the future, or of another cluster unless this one was restored from a backup, and `forbidden`,
-   *   `unauthenticated`, `unsupported` or `unsupported-version`.
+   *   `unauthenticated` or `unsupported`.
    * @example
    * ```ts
    * for await (const event of client.watch({ prefix: 'config/', start: 'state' }))

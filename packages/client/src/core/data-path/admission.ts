@@ -5,7 +5,7 @@
 import type { Layout, Problem } from '@kvorum/common';
 import { defaultLimits, hasLeader, operationProblem, operationTypes, tagProblem, unwrapped } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
-import { groupsOfSteps, supports } from '@kvorum/common/internal';
+import { groupsOfSteps } from '@kvorum/common/internal';
 import type { Call, Operation } from '../state/task.ts';
 
 /** Basic operations pass unchecked: the API has validated their arguments, and they are the hot path. */
@@ -15,14 +15,15 @@ export function admissionProblem(
 ): Problem | undefined {
   if (operationTypes.has(operation.type)) return undefined;
   if (group >= layout.groups.length) return { code: 'bad-request', message: `the cluster has no group ${group}` };
-  return (
-    operationProblem(operation, defaultLimits) ?? (hasDistributed(layout) ? undefined : tagProblem(layout, operation))
-  );
+  return operationProblem(operation, defaultLimits) ?? (hasLog(layout) ? undefined : tagProblem(layout, operation));
 }
 
-/** Whether a transaction may name keys in any groups. The protocols with a leader have a log. */
-export function hasDistributed(layout: Layout): boolean {
-  return supports(layout, 'distributedTransactions') && layout.groups.every(({ protocol }) => hasLeader(protocol));
+/**
+ * Whether every group has a log, as the protocols with a leader do. Transactions across groups, snapshots, idempotency
+ * keys and the history need one.
+ */
+export function hasLog(layout: Layout): boolean {
+  return layout.groups.every(({ protocol }) => hasLeader(protocol));
 }
 
 /** Turns an admitted transaction whose keys are in several groups into a `distributed` command. */

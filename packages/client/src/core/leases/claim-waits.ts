@@ -11,8 +11,6 @@ import type { Action, Callback } from '../steps/steps.ts';
 import { waiting } from '../steps/steps.ts';
 
 export const OWN_WATCHES_MAX = 128;
-/** Without a lease feed, the waiters beyond this number poll. */
-const OWN_WATCHES_WITHOUT_FEED_MAX = 1024;
 const POLL_MS = 1000;
 
 export interface WaitingClaim {
@@ -39,11 +37,8 @@ export class ClaimWaits {
   }
 
   #listen(claim: WaitingClaim, finish: Callback<Change | undefined>): () => void {
-    const { hasLeaseFeed, clock } = this.#requests;
+    if (this.#ownWatches < OWN_WATCHES_MAX) return this.#watch(claim, finish);
     const read = (): void => finish(undefined);
-    if (this.#ownWatches < (hasLeaseFeed ? OWN_WATCHES_MAX : OWN_WATCHES_WITHOUT_FEED_MAX))
-      return this.#watch(claim, finish);
-    if (!hasLeaseFeed) return clock.setTimer(POLL_MS, read);
     const listener = { onChange: finish, onMissed: read, onUnavailable: read };
     return this.#keeper.feedOf(claim.group).follow(claim.token, claim.from, listener);
   }

@@ -47,7 +47,7 @@ export function* claimIdempotently(context: ClaimContext, spec: ClaimSpec): Step
   const layout = yield* requests.layout();
   const group = groupOfKey(layout, name);
   const id = drawLeaseId(requests.random, group);
-  const command = withIdempotency(claimCommand(layout, spec, id), idempotency);
+  const command = withIdempotency(claimCommand(spec, id), idempotency);
   const repeatMs = Math.min(REPEAT_MS_MAX, ttlMs / REPEATS_PER_TTL_MIN);
   let mayBeStored = false;
   const send: Action<ReplyOf<'claim' | 'acquired'>> = (timeoutMs, done) =>

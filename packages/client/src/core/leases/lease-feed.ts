@@ -94,7 +94,6 @@ export class LeaseFeed {
   /** Opens the subscriptions that the number of leases calls for. */
   #update(): void {
     this.#cancelReview ??= this.#requests.clock.setTimer(REVIEW_MS, () => this.#review());
-    if (!this.#requests.hasLeaseFeed) return;
     if (this.#followed.size <= (this.#shared === undefined ? SHARING.above : SHARING.until)) {
       this.#closeShared();
       for (const [token, each] of this.#followed) each.own ??= this.#subscribe(token, each.from);

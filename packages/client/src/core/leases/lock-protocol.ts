@@ -8,9 +8,8 @@
  * 3. A waiter keeps its place for as long as its claim exists, and otherwise joins the end of the queue.
  * 4. A client does not read a holder that it has released itself, even if the release is still being retried.
  */
-import type { Change, Idempotency, Layout, LeaseId, LockCommand, LockStateAnswer, Version } from '@kvorum/common';
+import type { Change, Idempotency, LeaseId, LockCommand, LockStateAnswer, Version } from '@kvorum/common';
 import { drawLeaseId, groupOfKey, homeOfLease, KvorumError } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import type { ClaimWaits } from './claim-waits.ts';
 import type { Draft } from './draft.ts';
 import type { Keeper } from './keeper.ts';
@@ -74,19 +73,9 @@ export function readHolders(requests: Requests, revoker: Revoker, name: Uint8Arr
   });
 }
 
-/** Leaves out the label below cluster version 3, where a server may be unable to decode it. */
-export function claimCommand(layout: Layout, spec: ClaimSpec, lease: LeaseId): LockCommand {
+export function claimCommand(spec: ClaimSpec, lease: LeaseId): LockCommand {
   const { name: key, ttlMs, permits, value, waits, label } = spec;
-  return {
-    type: 'lock',
-    key,
-    lease,
-    ttlMs,
-    permits,
-    value,
-    waits,
-    ...(supports(layout, 'lockDirectory') && { label }),
-  };
+  return { type: 'lock', key, lease, ttlMs, permits, value, waits, label };
 }
 
 export function* claimLock(context: ClaimContext, spec: ClaimSpec): Steps<HeldClaim | undefined> {
@@ -138,9 +127,8 @@ export function* observeLock(
 function* claimOnce(context: ClaimContext, spec: ClaimSpec, id: LeaseId): Steps<HeldClaim | undefined> {
   const { requests, keeper, claimWaits, draft } = context;
   const { name, ttlMs } = spec;
-  const layout = yield* requests.layout();
   const sentMs = requests.nowMs();
-  const command = requests.send(claimCommand(layout, spec, id), 'claim');
+  const command = requests.send(claimCommand(spec, id), 'claim');
   const { token, isHeld } = yield* draft.create(id, command);
   if (token === 0) return undefined;
   let claim: LockStateAnswer['claim'] = isHeld ? 'held' : 'waiting';

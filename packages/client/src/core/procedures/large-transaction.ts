@@ -7,8 +7,7 @@
 import type { CommandResult, FailedCheck, GroupId, Layout, TransactionOperation, Version } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
 import type { EndPartsCommand, PartCommand } from '@kvorum/common/internal';
-import { PARTS_HOME, supports, widthLimitsOf } from '@kvorum/common/internal';
-import { hasDistributed } from '../data-path/admission.ts';
+import { PARTS_HOME } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routing/routes.ts';
 import { throwAsNotApplied } from '../steps/errors.ts';
 import type { RequestCore, Submitted } from './requests.ts';
@@ -54,10 +53,6 @@ const WAIT_MS_MAX = 300_000;
 /** The limit on attempts. An attempt is lost when a leader fails. */
 const ATTEMPTS_MAX = 8;
 
-export function hasLargeTransactions(layout: Layout): boolean {
-  return supports(layout, 'largeTransactions') && hasDistributed(layout);
-}
-
 export class LargeTransaction {
   readonly #ports: Ports;
   readonly #core: RequestCore;
@@ -83,9 +78,6 @@ export class LargeTransaction {
       part = { steps: [], bytes: 0 };
       this.#open.set(group, part);
     }
-    const { partitionsMax } = widthLimitsOf(this.#core.layout);
-    if (this.#open.size > partitionsMax)
-      throw new KvorumError('too-large', `the transaction exceeds ${partitionsMax} partitions; give its keys a tag`);
     part.steps.push(step);
     part.bytes += bytes;
     this.#parts.delete(part.steps);

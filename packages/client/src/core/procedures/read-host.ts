@@ -1,7 +1,7 @@
 /** The requests of snapshot reads and transactions, on a client core that has its layout. Stateless. */
 import type { Layout, PageEntry, Versioned } from '@kvorum/common';
 import { ANY_PAGE, groupOfKey, KvorumError } from '@kvorum/common';
-import { hasDistributed } from '../data-path/admission.ts';
+import { hasLog } from '../data-path/admission.ts';
 import type { ClientCore } from '../client-core.ts';
 import { submitting, unexpectedReply } from './requests.ts';
 import type { KeyRead, PinnedReader, ReadHost } from './snapshot-read.ts';
@@ -30,7 +30,7 @@ export function readHost(core: ClientCore, pinsLifetimes = false): ReadHost {
       });
     },
     *removals(keys) {
-      if (!hasDistributed(core.layout as Layout)) return keys.map(() => Infinity);
+      if (!hasLog(core.layout as Layout)) return keys.map(() => Infinity);
       return (yield* ask('removals', keys)).map(({ reply }) => {
         if (reply.type !== 'removals') throw unexpectedReply('removals', reply);
         return reply.versionMax;
@@ -54,7 +54,7 @@ export function* readAtOnce(core: ClientCore, keys: readonly Uint8Array[]): Step
 }
 
 function* pin(core: ClientCore, withLifetimes: boolean, options?: SnapshotOptions): Steps<PinnedReader | undefined> {
-  if (!hasDistributed(core.layout as Layout)) return undefined;
+  if (!hasLog(core.layout as Layout)) return undefined;
   try {
     return pinnedReader(core.layout as Layout, yield* openSnapshot(core, options), withLifetimes);
   } catch (error) {

@@ -14,7 +14,7 @@ import type {
   WatchTarget,
 } from '@kvorum/common';
 import { groupOfKey, KvorumError, PARTITIONS_MAX } from '@kvorum/common';
-import { definitionOf, supports } from '@kvorum/common/internal';
+import { definitionOf } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
 import type { Freshness } from '../levels.ts';
 import type { ClientPorts } from '../routing/routes.ts';
@@ -53,11 +53,6 @@ export class Requests {
   }
 
   readonly nowMs = (): number => this.clock.monotonicMs();
-
-  get hasLeaseFeed(): boolean {
-    const { layout } = this.#core;
-    return supports(layout, 'leaseFeed');
-  }
 
   /** The number of partitions, or the most that there can be while the layout is unknown. */
   get partitions(): number {

@@ -12,10 +12,9 @@
 import type { AtomicCommand, GroupId, Layout } from '@kvorum/common';
 import { bytesToMapKey, groupOfKey, KvorumError } from '@kvorum/common';
 import type { ReserveCommand } from '@kvorum/common/internal';
-import { extended, groupsOfSteps, NARROW, RESERVATION_MS, RESERVED_KEYS_MAX, supports } from '@kvorum/common/internal';
+import { extended, groupsOfSteps, NARROW, RESERVATION_MS, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routing/routes.ts';
 import type { Operation } from '../state/task.ts';
-import { hasLargeTransactions } from './large-transaction.ts';
 import type { RequestCore } from './requests.ts';
 import { submitting } from './requests.ts';
 import type { Action, Steps } from '../steps/steps.ts';
@@ -72,7 +71,7 @@ export class Reservation {
    * it.
    */
   insist(): void {
-    if (hasLargeTransactions(this.#core.layout as Layout)) this.#skips = 0;
+    this.#skips = 0;
   }
 
   /**
@@ -83,11 +82,11 @@ export class Reservation {
     const { clock, random } = this.#ports;
     const { layout } = this.#core;
     this.#skips -= 1;
-    if (this.#skips >= 0 || layout === undefined || !supports(layout, 'reservations')) return;
+    if (this.#skips >= 0 || layout === undefined) return;
     this.#id = (random.nextUint32() >>> 16) * 2 ** 32 + random.nextUint32();
     const bookings = divide(layout, this.#wanted.values());
     this.#bookings = bookings;
-    const isWide = bookings.length > NARROW.partitionsMax && supports(layout, 'wideTransactions');
+    const isWide = bookings.length > NARROW.partitionsMax;
     for (let next = 0, end = 1; ;) {
       const staleMs = clock.monotonicMs() - FRESH_MS;
       const isStale = ({ grantedMs }: Booking): boolean => grantedMs < staleMs;
@@ -116,7 +115,7 @@ export class Reservation {
    * opening gaps.
    */
   yielding(command: AtomicCommand): AtomicCommand {
-    return supports(this.#core.layout, 'yielding') ? Object.assign(command, { yields: true }) : command;
+    return Object.assign(command, { yields: true });
   }
 
   /** Records that the commit has been answered, and so has ended the reservation in its groups. */
@@ -132,9 +131,9 @@ export class Reservation {
       if (grantedMs > -Infinity) this.#core.submit(this.within(command), RESERVATION_MS, () => undefined);
   }
 
-  /** Like `renew`, but no write passes. Does nothing before cluster version 5. */
+  /** Like `renew`, but no write passes. */
   prolong(): void {
-    if (this.#acquiredMs === Infinity || !hasLargeTransactions(this.#core.layout as Layout)) return;
+    if (this.#acquiredMs === Infinity) return;
     this.#acquiredMs = this.#ports.clock.monotonicMs();
     for (const { command } of this.#bookings)
       this.#core.submit(
@@ -150,7 +149,7 @@ export class Reservation {
    */
   *widen(keys: readonly Uint8Array[]): Steps<void> {
     const layout = this.#core.layout as Layout;
-    if (this.#id === undefined || !hasLargeTransactions(layout)) return;
+    if (this.#id === undefined) return;
     const added = divide(
       layout,
       keys.map((key) => ({ key, isWritten: true })),

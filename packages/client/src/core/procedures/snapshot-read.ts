@@ -139,5 +139,5 @@ export function* readPinned(
 
 function keptChanging(): KvorumError {
   const cause = `the keys changed during each of ${ROUNDS_MAX} reads, and the cluster could not take a snapshot`;
-  return new KvorumError('conflict', `${cause}; try again, and after an upgrade run "kvorum cluster finalize"`);
+  return new KvorumError('conflict', `${cause}; try again`);
 }

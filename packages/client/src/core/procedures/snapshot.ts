@@ -7,7 +7,7 @@
  */
 import type { GroupId, Layout, Page, Query, ScanQuery, Served, Versioned } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
-import { dataGroups, hasPhrase, supports } from '@kvorum/common/internal';
+import { dataGroups, hasPhrase } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
 import type { Answer } from '../links/node-link.ts';
 import type { SnapshotRequest, SnapshotStream, Streams } from '../routing/streams.ts';
@@ -34,7 +34,7 @@ export interface ClusterSnapshot {
 }
 
 export interface SnapshotOptions {
-  /** Whether the snapshot outlives its connection, if the cluster supports that. */
+  /** Whether the snapshot outlives its connection. */
   readonly isResumable?: boolean;
   /** Whether the first `unavailable` is thrown, instead of being retried until the timeout. */
   readonly failsFast?: boolean;
@@ -63,7 +63,7 @@ const READ_GRACE_MS = 2000;
  * unavailable.
  */
 export function hasNoInstant(error: unknown): boolean {
-  return error instanceof KvorumError && ['unsupported', 'unsupported-version', 'conflict'].includes(error.code);
+  return error instanceof KvorumError && ['unsupported', 'conflict'].includes(error.code);
 }
 
 /** The caller must release the snapshot. */
@@ -72,9 +72,8 @@ export function* openSnapshot(
   options: SnapshotOptions = {},
 ): Steps<ClusterSnapshot> {
   const { streams } = core;
-  const { backup } = options;
+  const { backup, isResumable = false } = options;
   const layout = yield* perform(waiting<Layout>((finish, timeoutMs) => [core.whenReady(timeoutMs, finish)]));
-  const isResumable = options.isResumable === true && supports(layout, 'resumableSnapshots');
   const attempt: Action<SnapshotAttachment> = (leftMs, done) => {
     const resumable = { mayPauseLong: backup?.mayPauseLong() === true, resumes: undefined };
     return opening(streams, { type: 'snapshot', ...(isResumable && { resumable }) })(backup?.timeoutMs ?? leftMs, done);

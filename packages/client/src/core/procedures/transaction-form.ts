@@ -2,7 +2,7 @@
  * Chooses the form in which a transaction commits. Stateless.
  *
  * - `ordinary`: one command within the limits of `client.atomic()`.
- * - `extended`: one command with higher limits. It remains because the watches of release 0.4 cannot join parts.
+ * - `extended`: one command with higher limits.
  * - `multi-part`: a `LargeTransaction`. The cluster commits one at a time.
  */
 import type { Layout, TransactionCheck, TransactionOperation } from '@kvorum/common';
@@ -26,10 +26,7 @@ interface SizedStep {
   readonly value?: Uint8Array | string;
 }
 
-/**
- * The most unchecked deletes in one command. More would delay a replica's heartbeats, and release 0.4 never sent them
- * together.
- */
+/** The most unchecked deletes in one command. More would delay a replica's heartbeats. */
 const BLIND_DELETES_MAX = 8000;
 
 /**

@@ -34,8 +34,6 @@ export interface BodyRun<Result> {
 export interface TransactionHost extends RetryHost, ReadHost {
   readonly guard: TransactionCheck | undefined;
   readonly attemptsMax: number;
-  /** Whether the cluster supports cluster snapshots. */
-  readonly hasSnapshots: boolean;
   readonly reservation: Reservation;
   /** Whether a conflict on these keys probably came from the client's own transactions. */
   hasOwnRival(keys: readonly Uint8Array[]): boolean;
@@ -127,16 +125,14 @@ function* mayStemFromConflict(host: TransactionHost, reads: readonly KeyRead[], 
 }
 
 /**
- * Whether the values that were read all existed at one moment. Deciding that usually needs neither the log nor the
+ * Whether the values that were read all existed at one moment. Deciding that needs neither the log nor the
  * right to write.
  */
 function* areConsistent(host: TransactionHost, reads: readonly KeyRead[]): Steps<boolean> {
   if (isSnapshot(reads)) return true;
   const again = yield* host.read(reads.map(keyOf));
   if (again.some(({ found }, index) => found?.version !== reads[index]?.found?.version)) return false;
-  if (isSnapshot(again) || (yield* steadyBetween(host, reads, again)).every(Boolean)) return true;
-  // Only absent keys are in doubt. Before the cluster is finalized, nothing but the log can settle that.
-  return !host.hasSnapshots && (yield* commit(host, reads, []));
+  return isSnapshot(again) || (yield* steadyBetween(host, reads, again)).every(Boolean);
 }
 
 /**

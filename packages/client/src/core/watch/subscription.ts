@@ -29,7 +29,7 @@ import type {
 } from '@kvorum/common';
 import { copyBytes, decodeChanges, KvorumError } from '@kvorum/common';
 import type { LargeCommit } from '@kvorum/common/internal';
-import { checkInvariant, supports } from '@kvorum/common/internal';
+import { checkInvariant } from '@kvorum/common/internal';
 import type { Answer, ReplyStream } from '../links/node-link.ts';
 import type { ResetReason } from './followed-group.ts';
 import { FollowedGroup } from './followed-group.ts';
@@ -380,9 +380,8 @@ export class Subscription {
     if (code === 'limit-exceeded') return this.#startedMs === undefined;
     // One node's refusal of the credentials is not final: see denial.ts.
     if (code === 'unauthenticated') return false;
-    const layout = this.#host.layout();
-    // The node has not learned yet that the upgrade was finalized.
-    if (code === 'unsupported-version' && supports(layout, 'watch')) return false;
+    // The node has not learned the cluster's version yet, but other members have.
+    if (code === 'unsupported-version') return false;
     return !retryable;
   }
 

@@ -58,7 +58,7 @@ export class PageStore {
     const markers = new RestoreMarkers([group], async (command) =>
       resultIn((await this.#context.submit(command, this.#options, undefined, group)).reply),
     );
-    return ((await markers.read())?.size ?? 0) > 0;
+    return (await markers.read()).size > 0;
   }
 
   /**

@@ -1,14 +1,12 @@
 /** Commits a large transaction without blocking the event loop. Stateless. */
-import { KvorumError } from '@kvorum/common';
-import { SINCE } from '@kvorum/common/internal';
 import type { KeyStep, LargeOutcome } from '../../core/procedures/large-transaction.ts';
-import { hasLargeTransactions, LargeTransaction } from '../../core/procedures/large-transaction.ts';
+import { LargeTransaction } from '../../core/procedures/large-transaction.ts';
 import type { Submitted } from '../../core/procedures/requests.ts';
 import type { Action } from '../../core/steps/steps.ts';
 import { run } from '../../core/steps/steps.ts';
 import { toPromise } from '../../calls/boundary/bridge.ts';
 import type { ClientContext } from '../../calls/context.ts';
-import { currentLayout } from '../../calls/current-layout.ts';
+import { layoutWithLog } from '../../calls/current-layout.ts';
 import type { CallOptions } from '../../calls/key-value.ts';
 import { forEachInSlices } from '../../calls/boundary/time-slices.ts';
 
@@ -19,13 +17,7 @@ export async function commitLarge(
   options: CallOptions,
   skipsChanged = false,
 ): Promise<LargeOutcome> {
-  if (!hasLargeTransactions(await currentLayout(context, await context.ready(options), options, 'largeTransactions'))) {
-    const remedy = 'upgrade every member, then run "kvorum cluster finalize"';
-    throw new KvorumError(
-      'too-large',
-      `a transaction of this size needs cluster version ${SINCE.largeTransactions}; ${remedy}`,
-    );
-  }
+  await layoutWithLog(context, 'a transaction of this size', options);
   const replies: Submitted[] = [];
   const transaction = new LargeTransaction(context, context.core, {
     requestMs: context.timeoutOf(options),

@@ -12,12 +12,11 @@ import type {
   TransactionCheck,
   TransactionOperation,
 } from '@kvorum/common';
-import { drawLeaseId, groupOfKey, KvorumError, tagProblem, withIdempotency } from '@kvorum/common';
-import { admissionProblem, hasDistributed, homeKey } from '../../core/data-path/admission.ts';
+import { drawLeaseId, groupOfKey, KvorumError, withIdempotency } from '@kvorum/common';
+import { admissionProblem, homeKey } from '../../core/data-path/admission.ts';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
 import { badRequest, checkSignal } from '../../calls/options/arguments.ts';
 import type { ClientContext } from '../../calls/context.ts';
-import { currentLayout } from '../../calls/current-layout.ts';
 import type { CallOptions, GuardOptions, ServedBy } from '../../calls/key-value.ts';
 import type { Convert } from '../../calls/boundary/results.ts';
 import { resultIn, unexpected } from '../../calls/boundary/results.ts';
@@ -65,31 +64,6 @@ export function commit<Result>(
   convert: (verdict: Verdict, served: ServedBy) => Result,
   keyScope = KeyScope.WHOLE,
 ): Promise<Result> {
-  const { layout } = context.core;
-  if (layout === undefined || hasDistributed(layout) || tagProblem(layout, command) === undefined)
-    return prepareAndSend(context, command, options, convert, keyScope);
-  return currentLayout(context, layout, options).then(() =>
-    prepareAndSend(context, command, options, convert, keyScope),
-  );
-}
-
-/** Like `commit`, in the scope's own way if it has one. */
-export function commitIn<Result>(
-  scope: WriteScope,
-  command: AtomicCommand,
-  options: Omit<GuardOptions, 'guard'>,
-  convert: (verdict: Verdict, served: ServedBy) => Result,
-): Promise<Result> {
-  return scope.commit?.(command, options, convert) ?? commit(scope.context, command, options, convert, scope.keyScope);
-}
-
-function prepareAndSend<Result>(
-  context: ClientContext,
-  command: AtomicCommand,
-  options: Omit<GuardOptions, 'guard'>,
-  convert: (verdict: Verdict, served: ServedBy) => Result,
-  keyScope: KeyScope,
-): Promise<Result> {
   const convertReply: Convert<Result> = (reply, served) => {
     const result = resultIn(reply);
     if (result.type !== 'committed' && result.type !== 'rejected') throw unexpected(result);
@@ -107,6 +81,16 @@ function prepareAndSend<Result>(
       return send(failingAsExpired(context, command), options);
     },
   );
+}
+
+/** Like `commit`, in the scope's own way if it has one. */
+export function commitIn<Result>(
+  scope: WriteScope,
+  command: AtomicCommand,
+  options: Omit<GuardOptions, 'guard'>,
+  convert: (verdict: Verdict, served: ServedBy) => Result,
+): Promise<Result> {
+  return scope.commit?.(command, options, convert) ?? commit(scope.context, command, options, convert, scope.keyScope);
 }
 
 /**

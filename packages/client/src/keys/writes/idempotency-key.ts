@@ -7,16 +7,14 @@
  * Invariant: the digests depend on the key and the request alone, and are the same in every release.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import type { Command, Idempotency, Layout } from '@kvorum/common';
+import type { Command, Idempotency } from '@kvorum/common';
 import {
   encodeCommands,
   encodeUtf8,
-  hasLeader,
   IDEMPOTENCY_DIGEST_BYTES,
   IDEMPOTENCY_KEY_BYTES_MAX,
   IDEMPOTENCY_RETENTION_MS,
 } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import { backgroundClock } from '../../adapters/system-clock.ts';
 import { badArgument, badRequest } from '../../calls/options/arguments.ts';
 import type { IdempotencyOptions } from '../../calls/key-value.ts';
@@ -99,11 +97,6 @@ export function idempotencyKeyExpiryMs(key: unknown): number {
         'begins with ten digits and "-" as idempotencyKeyFrom(id)',
     );
   return createdAtMs + LIFETIME_MS;
-}
-
-/** Whether the cluster stores the results of writes with a key. The protocols with a leader have a log. */
-export function hasIdempotencyKeys(layout: Layout): boolean {
-  return supports(layout, 'idempotencyKeys') && layout.groups.every(({ protocol }) => hasLeader(protocol));
 }
 
 /**

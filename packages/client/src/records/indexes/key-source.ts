@@ -1,7 +1,6 @@
 /** Reads the stored keys of a bucket and its indexes, all at one level or all from one cluster snapshot. */
 import type { KeyLifetime, Layout, ScanDetail, Versioned } from '@kvorum/common';
 import { groupsOfPrefix } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import type { BucketFormat } from '../buckets/bucket-format.ts';
 import { storedResult, textDecoder, unexpected } from '../../calls/boundary/results.ts';
 import type { ClientContext } from '../../calls/context.ts';
@@ -83,7 +82,6 @@ export class KeySource {
 
   /** False if no key with this prefix has a TTL or a lease. */
   async mayExpire(prefix: string): Promise<boolean> {
-    if (!supports(this.layout, 'ttlCounts')) return true;
     const answers = groupsOfPrefix(this.layout, Buffer.from(prefix)).map(async (group) => {
       for await (const { ttls } of countWithTtls(group, this.#source.ask, keyRange({ prefix })))
         if (ttls?.count !== 0) return true;

@@ -39,10 +39,7 @@ interface TransactionScope<Result> {
   readonly body: (tx: Transaction) => Result | Promise<Result>;
   /** Wraps one run of the body, up to the end of the reads that it has left pending. */
   readonly enclose: (run: () => Promise<Result>) => Promise<Result>;
-  /**
-   * Rejects if `key` cannot be in one transaction with `firstKey`. The commit checks the keys that are only written.
-   */
-  read(key: Uint8Array, firstKey: Uint8Array): Promise<KeyRead>;
+  read(key: Uint8Array): Promise<KeyRead>;
   /** Serves the reads for indexes that the commit need not check. */
   readonly source: () => Promise<KeySource>;
   /** Resolves in a later turn of the event loop. */
@@ -281,7 +278,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     const name = bytesToMapKey(key);
     const fetch =
       this.#fetches.get(name) ??
-      this.#scope.read(key, this.firstKey ?? key).then((read) => {
+      this.#scope.read(key).then((read) => {
         if (this.#phase !== 'failed' && this.#phase !== 'thrown') this.reads.push(read);
         return read;
       });

@@ -3,8 +3,7 @@
  * requests.
  */
 import type { AtomicCommand } from '@kvorum/common';
-import { bytesToMapKey, crossPartition, KvorumError, sharePartition } from '@kvorum/common';
-import { hasDistributed } from '../../core/data-path/admission.ts';
+import { bytesToMapKey } from '@kvorum/common';
 import { clientClosed, deadlineMissed } from '../../core/steps/errors.ts';
 import { readHost } from '../../core/procedures/read-host.ts';
 import { Reservation } from '../../core/procedures/reservation.ts';
@@ -16,7 +15,7 @@ import { transact } from '../../core/procedures/transaction.ts';
 import { badArgument, checkSignal, checkTimeout } from '../../calls/options/arguments.ts';
 import { awaiting, runProcedure, throwIfAborted, toPromise } from '../../calls/boundary/bridge.ts';
 import type { ClientContext } from '../../calls/context.ts';
-import { currentLayout, requireLog } from '../../calls/current-layout.ts';
+import { requireLog } from '../../calls/current-layout.ts';
 import { KeySource } from '../indexes/key-source.ts';
 import type { CallOptions } from '../../calls/key-value.ts';
 import { storedResult } from '../../calls/boundary/results.ts';
@@ -68,8 +67,7 @@ export async function runTransaction<Result>(
   const deadlineMs = options.timeoutMs === undefined ? Infinity : clock.monotonicMs() + checkTimeout(options.timeoutMs);
   const guard = guardOf(options, keyScope);
   const isNested = author === 'application' && isInAttempt(context);
-  let layout = context.core.layout ?? (await context.ready(options));
-  requireLog(layout, 'transactions');
+  requireLog(context.core.layout ?? (await context.ready(options)), 'transactions');
 
   let latest: Attempt<Result> | undefined;
   const leftMs = (): number => deadlineMs - clock.monotonicMs();
@@ -89,12 +87,7 @@ export async function runTransaction<Result>(
       callOptions(),
       (reply, served) => ({ key, found: storedResult(reply, served), group: served.group, served }),
     );
-  const read = async (reader: KeyReader, key: Uint8Array, firstKey: Uint8Array): Promise<KeyRead> => {
-    if (!hasDistributed(layout) && !sharePartition(layout, firstKey, key)) {
-      layout = await currentLayout(context, layout, callOptions());
-      const { code, message } = crossPartition(layout, firstKey, key);
-      if (!hasDistributed(layout)) throw new KvorumError(code, message);
-    }
+  const read = async (reader: KeyReader, key: Uint8Array): Promise<KeyRead> => {
     if (reader === host) return get(key);
     return (await runReads(context, reader.read([key]), callOptions()))[0] as KeyRead;
   };
@@ -131,7 +124,6 @@ export async function runTransaction<Result>(
     },
     queue: (keys) => awaiting(() => toPromise(waitInQueue(keys), signal, 'the transaction')),
     reserve: () => awaiting(() => reserve(context, reservation, leftMs(), onAnswer, signal)),
-    hasSnapshots: hasDistributed(layout),
     read: (keys) => awaiting(() => Promise.all(keys.map(get))),
     removals: (keys) => request(reads.removals(keys)),
     pin: () => request(reads.pin()),
@@ -156,7 +148,7 @@ export async function runTransaction<Result>(
     if (context.isClosing) throw clientClosed();
     throwIfAborted(signal, 'the transaction');
     traceAttempt(number);
-    const readKey = (key: Uint8Array, firstKey: Uint8Array) => withLocalErrors(keyScope, read(reader, key, firstKey));
+    const readKey = (key: Uint8Array) => withLocalErrors(keyScope, read(reader, key));
     latest = new Attempt({ keys: keyScope, guard, body, enclose, nextTurn, source, read: readKey }, number);
     return latest;
   });

@@ -115,8 +115,8 @@ export interface Atomic {
    *
    * @returns `applied: true` with one result per operation, or `applied: false` with the current state of each key
    *   whose check failed.
-   * @throws `lock-lost`, `lease-expired`, `not-a-number`, `out-of-range`, `too-large` or `limit-exceeded`; before
-   *   `cluster finalize`, `cross-partition` if the keys do not share a `{tag}`. Nothing was applied in these cases.
+   * @throws `lock-lost`, `lease-expired`, `not-a-number`, `out-of-range`, `too-large` or `limit-exceeded`. Nothing was
+   *   applied in these cases.
    */
   commit(options?: GuardOptions): Promise<AtomicResult>;
 }

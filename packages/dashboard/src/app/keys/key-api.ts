@@ -9,7 +9,7 @@ const PAGE_KEYS = 10;
 const USAGE_ENTRIES = 20;
 /** Enough to transfer the largest value at 150 kbit/s. The node answers sooner if the cluster is unavailable. */
 export const TIMEOUT_MS = 60_000;
-/** The status with which cluster version 1, which has no TTLs or leases, refuses them. */
+/** The status with which the register protocols, which have no TTLs or leases, refuse them. */
 const UNSUPPORTED = 501;
 
 /** Both fields are absent if the key does not expire. */
@@ -37,8 +37,6 @@ export interface KeyQuery {
   /** Empty for a listing without folders. */
   readonly separator: string;
   readonly pageName: string | undefined;
-  /** False at cluster version 1. */
-  readonly hasTtls: boolean;
 }
 
 export interface KeyPage {
@@ -75,10 +73,7 @@ interface Listing {
   readonly next?: string;
 }
 
-export async function listKeys(
-  { prefix, separator, pageName, hasTtls }: KeyQuery,
-  signal: AbortSignal,
-): Promise<KeyPage> {
+export async function listKeys({ prefix, separator, pageName }: KeyQuery, signal: AbortSignal): Promise<KeyPage> {
   const query = `prefix=${percentEncode(prefix)}&limit=${PAGE_KEYS}&values=true&timeout=3s`;
   const path = `/v1/kv?${query}${parameter('separator', separator)}${parameter('page', pageName)}`;
   const { entries, folders = [], next } = await getJson<Listing>(path, TIMEOUT_MS, signal);
@@ -89,7 +84,7 @@ export async function listKeys(
       entries.map(async (entry) => {
         const key = bytesOf(entry.key, entry.keyBase64);
         const value = bytesOf(entry.value, entry.valueBase64);
-        const expiry = hasTtls ? await readExpiry(key) : {};
+        const expiry = await readExpiry(key);
         return { key, value, isLargeRedisValue: entry.largeRedisValue, version: String(entry.version), expiry };
       }),
     ),

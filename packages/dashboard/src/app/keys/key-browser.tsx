@@ -23,13 +23,7 @@ import { useKeyPage } from './use-key-page.ts';
 
 const SEPARATORS = { list: ['/', ':', '.', ''], usage: ['/:', '/', ':', '.'] };
 
-export function KeyBrowser({
-  isReadOnly,
-  hasTtls,
-}: {
-  readonly isReadOnly: boolean;
-  readonly hasTtls: boolean;
-}): JSX.Element {
+export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JSX.Element {
   const path = useRef<HTMLElement>(null);
   const [mode, setMode] = useState<keyof typeof SEPARATORS>('list');
   const [separators, setSeparators] = useState({ list: '/', usage: '/:' });
@@ -38,7 +32,7 @@ export function KeyBrowser({
   const [editing, setEditing] = useState<{ readonly entry?: Entry }>();
   const [historyKey, setHistoryKey] = useState<Bytes>();
   const [revertedPrefix, setRevertedPrefix] = useState<Bytes>();
-  const listing = useKeyPage({ prefix, separator: separators.list, pageName: pages.at(-1), hasTtls });
+  const listing = useKeyPage({ prefix, separator: separators.list, pageName: pages.at(-1) });
   const { page, error }: Partial<typeof listing> = mode === 'list' ? listing : {};
   const rows = page && page.folders.length + page.entries.length;
   const next = listing.isCurrent ? page?.next : undefined;

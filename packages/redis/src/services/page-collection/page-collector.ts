@@ -79,7 +79,7 @@ export class PageCollector {
   /** Visits the partitions that are due. Resolves when their candidates are settled. */
   async tick(): Promise<void> {
     const { cluster, revisions, choice } = this.#dependencies;
-    if (!cluster.hasHiddenKeys || this.#restedGroups().length === 0 || !(await choice.isSelf())) return;
+    if (cluster.layout === undefined || this.#restedGroups().length === 0 || !(await choice.isSelf())) return;
     // The changes that are known do not wait for a member that is slow to report.
     const refreshed = revisions.refresh(this.#source.delayMsMax);
     await Promise.all([this.#visitDue(), refreshed.then(() => this.#visitDue())]);

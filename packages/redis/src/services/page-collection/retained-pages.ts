@@ -8,7 +8,7 @@
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId } from '@kvorum/common';
 import type { HistoryLimits, HistoryReach, RetentionRecord } from '@kvorum/common/internal';
-import { decodeRetention, NEVER, RETENTION_RECORDS, supports } from '@kvorum/common/internal';
+import { decodeRetention, NEVER, RETENTION_RECORDS } from '@kvorum/common/internal';
 import { fromBytes } from '../../resp/reply.ts';
 import type { OwnCluster } from '../cluster/own-cluster.ts';
 import type { Candidate, CandidateSource } from './page-collector.ts';
@@ -52,7 +52,6 @@ export class RetainedPages implements CandidateSource {
   }
 
   pauseMs(): number {
-    if (!supports(this.#cluster.layout, 'retainedPages')) return Infinity;
     let retained = 0;
     for (const [group, { count, bytes }] of this.#totals) {
       // The limit has shrunk, perhaps because a disk is filling up.

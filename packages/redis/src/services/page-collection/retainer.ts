@@ -11,15 +11,7 @@ import { storedValueOf, transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Versioned } from '@kvorum/common';
 import { NO_EXPIRY } from '@kvorum/common';
 import type { HistoryReach, KeyVersion } from '@kvorum/common/internal';
-import {
-  encodeRetention,
-  isHidden,
-  keyOfId,
-  linkOf,
-  retainedHeadKeyOf,
-  retentionKeyOf,
-  supports,
-} from '@kvorum/common/internal';
+import { encodeRetention, isHidden, keyOfId, linkOf, retainedHeadKeyOf, retentionKeyOf } from '@kvorum/common/internal';
 import { parseItems } from '../../data/items.ts';
 import { fromBytes } from '../../resp/reply.ts';
 import type { OwnCluster } from '../cluster/own-cluster.ts';
@@ -43,9 +35,9 @@ export class Retainer {
 
   /** Retains the pages of an owner record while the evidence holds. Returns undefined if they are to be freed. */
   async retain(id: string, record: Versioned, evidence: readonly KeyVersion[]): Promise<Outcome | undefined> {
-    const { client, layout } = this.#cluster;
+    const { client } = this.#cluster;
     const owner = record.value;
-    if (!supports(layout, 'retainedPages') || isHidden(owner)) return undefined;
+    if (isHidden(owner)) return undefined;
     const limits = this.#revisions.historyLimitsOf(this.#group);
     if (limits === undefined) return 'later';
     if (limits.bytes === 0) return undefined;

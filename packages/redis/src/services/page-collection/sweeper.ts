@@ -10,8 +10,7 @@
  * 4. Nothing is freed by the first sweep that sees its record.
  * 5. If the key has a history, the transaction of rule 2 retains the pages instead (retainer.ts).
  *
- * A sweep also deletes stored messages. Their partition stores those that reach it before its leader has learned of the
- * finalize.
+ * A sweep also deletes stored messages. The data of earlier releases can have some.
  *
  * State: for each partition, the highest version of a record that its last sweep saw, and the partitions of the owners.
  */

@@ -8,7 +8,7 @@
 import type { Client } from '@kvorum/client';
 import { transactionPartsOf } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
-import { KEYSPACE_EVENTS_KEY, supports } from '@kvorum/common/internal';
+import { KEYSPACE_EVENTS_KEY } from '@kvorum/common/internal';
 import { RETRY_MS_MAX } from '../../limits.ts';
 import type { OwnCluster } from '../cluster/own-cluster.ts';
 import { ignoreOutage } from '../cluster/own-cluster.ts';
@@ -32,8 +32,7 @@ export function decodeEventSetting(stored: string): EventSetting {
 }
 
 /** Without a quorum it asks any replica, because monitors send `CONFIG GET *` during outages too. */
-export async function readEventFlags({ client, layout }: OwnCluster): Promise<string> {
-  if (!supports(layout, 'expiryFeed')) return '';
+export async function readEventFlags({ client }: OwnCluster): Promise<string> {
   const entry = await client.get(KEYSPACE_EVENTS_KEY, { timeoutMs: QUORUM_WAIT_MS }).catch((cause: unknown) => {
     ignoreOutage(cause);
     return client.get(KEYSPACE_EVENTS_KEY, { level: 'eventual' });
