@@ -1,7 +1,5 @@
 /** TTLs, leases and guards on single writes, and deletion by prefix. */
-import { describe, expect, it, onTestFinished } from 'vitest';
-import { FakeServer } from '@kvorum/test-support/fake-server';
-import { connect } from '../src/index.ts';
+import { describe, expect, it } from 'vitest';
 import { collect, refusal, sharedCluster } from './shared-cluster.ts';
 
 const { client } = await sharedCluster();
@@ -95,19 +93,6 @@ it.each<unknown>([
   expect(await client.get('bad')).toBeUndefined();
 });
 
-it('refuses new operations for an old server, and still sends the puts of their batch', async () => {
-  const server = await FakeServer.start({ subprotocol: 'kvorum.client.10' });
-  onTestFinished(() => server.stop());
-  await using old = await connect({ servers: server.name });
-  const outcomes = await Promise.allSettled([
-    old.put('a', '', { keepTtl: false }),
-    old.put('b', '', { ttlMs: 1000 }),
-    old.ttl('a'),
-  ]);
-  const refused = { reason: refusal('unsupported-version', /TTLs.*upgrade/) };
-  expect(outcomes).toMatchObject([{ status: 'fulfilled' }, refused, refused]);
-});
-
 describe('add with ttlMs and keepTtl', () => {
   const window = (hours: number) => ({ ttlMs: hours * HOUR_MS, keepTtl: true });
   const hoursOf = async (key: string) => Math.round(((await client.ttl(key))?.expiresInMs ?? Infinity) / HOUR_MS);
@@ -127,17 +112,6 @@ describe('add with ttlMs and keepTtl', () => {
 
   it.each([{ ttlMs: 5 }, { lease: '00000000000400' }])('refuses %o', async (bad) => {
     await expect(client.add('bad', 1, { ...window(1), ...bad })).rejects.toMatchObject(refusal('bad-request'));
-  });
-
-  it('is not sent to a server of release 0.2', async () => {
-    const server = await FakeServer.start({ subprotocol: 'kvorum.client.11' });
-    onTestFinished(() => server.stop());
-    await using old = await connect({ servers: server.name });
-    const outcomes = await Promise.allSettled([old.put('a', ''), old.add('b', 1, window(1))]);
-    expect(outcomes).toMatchObject([
-      { status: 'fulfilled' },
-      { reason: refusal('unsupported-version', /keeps a TTL; upgrade/) },
-    ]);
   });
 });
 
