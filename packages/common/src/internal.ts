@@ -44,7 +44,6 @@ export type { ViolationReporter } from './invariants.ts';
 export { checkInvariant, InvariantViolation, isStrictMode, reportViolationsTo, withStrictMode } from './invariants.ts';
 export { nodeNames } from './ids.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';
-export type { Feature } from './key-value/definitions.ts';
 export {
   ATTACHMENT_ID_BYTES,
   attachmentIdBeside,
@@ -66,7 +65,7 @@ export {
   UNLINKED_NOTES,
   visibleParts,
 } from './keys/hidden-keys.ts';
-export { isLongNamedKey, keyValueProblem, limitsFor } from './key-value/definitions.ts';
+export { keyValueProblem, limitsFor } from './key-value/definitions.ts';
 export type { KeyScope } from './keys/hidden-keys.ts';
 export type { HistoryLimits, KeyVersion, RetentionRecord } from './keys/retained-pages.ts';
 export {
@@ -156,6 +155,7 @@ export {
   INTENTS_PER_GROUP_MAX,
   RESERVATION_MS,
   LOCK_LABEL_BYTES_MAX,
+  TRANSACTION_PARTS_MAX,
 } from './settings/limits.ts';
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './transport/partial-records.ts';
 export { atReceiptRate, DELAY_NOTICE, readAsClient, RECEIPT_INTERVAL_MS, sendReceipt } from './transport/receipts.ts';

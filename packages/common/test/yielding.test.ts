@@ -7,10 +7,8 @@ const key = new Uint8Array(IDEMPOTENCY_DIGEST_BYTES);
 const plain = { type: 'distributed', key, checks: [], operations: [{ type: 'delete', key }] };
 const commands = [plain, { ...plain, yields: true }];
 
-it('a transaction that yields needs cluster version 5, and cannot have an idempotency key', () => {
-  const versionOf = (command) => definitionOf('distributed').newerOption(command)?.clusterVersion;
+it('a transaction that yields cannot have an idempotency key', () => {
   const problemOf = (command) =>
     definitionOf('idempotent').problem(withIdempotency(command, { key, fingerprint: key }), defaultLimits)?.code;
-  expect(commands.map(versionOf)).toEqual([undefined, 5]);
   expect(commands.map(problemOf)).toEqual([undefined, 'bad-request']);
 });

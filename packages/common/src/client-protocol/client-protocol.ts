@@ -93,13 +93,12 @@ export interface ExecuteRequest {
    * peers encode it.
    */
   readonly principal?: number;
-  /** The name of the principal's token, for the history. It needs cluster version 3. @internal */
+  /** The name of the principal's token, for the history. @internal */
   readonly author?: string;
   /** The prefixes of that token, if the commands name attachments. They need cluster version 8. @internal */
   readonly prefixes?: readonly Uint8Array[];
   /**
-   * The reservation that a `reserve` command is about, or that a commit ends. It needs cluster version 4, and is not
-   * logged.
+   * The reservation that a `reserve` command is about, or that a commit ends. It is not logged.
    *
    * @internal
    */
@@ -164,7 +163,7 @@ export type RequestBody =
    */
   | {
       readonly type: 'snapshot';
-      /** Present if the snapshot is to outlive its connection. It needs cluster version 6. @internal */
+      /** Present if the snapshot is to outlive its connection. @internal */
       readonly resumable?: {
         /** Set by a backup for which the usual write pause was too short. */
         readonly mayPauseLong: boolean;

@@ -37,7 +37,7 @@ export interface BasicDefinition<Command> extends CommandDefinition<Command> {
   apply(records: Records, command: Command, version: Version): BasicResult | Failed;
 }
 
-const basic = { clusterVersion: 1, scope: 'key', grows: () => true } as const;
+const basic = { scope: 'key', grows: () => true } as const;
 
 export const basicCommands: { readonly [T in keyof CommandFields]: BasicDefinition<CommandOf<T>> } = {
   put: {

@@ -7,6 +7,7 @@ import type { Reader, Writer } from '../encoding/codec.ts';
 import type { ErrorCode } from '../errors/errors.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
+import type { FeatureName } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
 import { isOfKind, NAMED_PREFIX_BYTES } from '../keys/hidden-keys.ts';
 import type { KeyRange } from '../keys/records.ts';
@@ -18,15 +19,6 @@ export interface Problem {
 }
 
 export type KeyLimits = Pick<Limits, 'keyBytesMax' | 'valueBytesMax'>;
-
-/** Something that a cluster supports from a certain version on. */
-export interface Feature {
-  readonly clusterVersion: number;
-  /** The feature's name in error messages. It names the client's call, because users do not know the commands. */
-  readonly displayName: string;
-  /** Clients use it only after they have seen its cluster version. */
-  readonly isNegotiated?: true;
-}
 
 /**
  * The keys and lock names, or the range, that a token's prefixes must cover. `group` means the whole group, which no
@@ -43,7 +35,9 @@ export interface Target {
   readonly revisionMax: number;
 }
 
-export interface Definition<Operation> extends Feature {
+export interface Definition<Operation> {
+  /** The operation's name in error messages. It names the client's call, because users do not know the commands. */
+  readonly displayName: string;
   /** Identifies the operation in frames and in the log. A tag is never reused. */
   readonly tag: number;
   /** The `operation` label of its metrics. The default is its type. */
@@ -66,11 +60,8 @@ export interface Definition<Operation> extends Feature {
   problem(operation: Operation, limits: KeyLimits): Problem | undefined;
   /** Checks valid arguments against the cluster. The state machine knows no layout, and relies on this. */
   targetProblem?(operation: Operation, target: Target): Problem | undefined;
-  /**
-   * Returns the feature of an option that the operation uses, if the option needs a higher cluster version than the
-   * operation's type.
-   */
-  newerOption?(operation: Operation): Feature | undefined;
+  /** Returns the feature that the operation needs, if it has to wait for the finalize. */
+  requiredFeature?(operation: Operation): FeatureName | undefined;
 }
 
 export interface CommandDefinition<Command> extends Definition<Command> {

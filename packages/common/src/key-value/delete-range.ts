@@ -23,7 +23,6 @@ export interface RangeDeleted {
 
 export const deleteRangeCommand: CommandDefinition<DeleteRangeCommand> = {
   tag: 6,
-  clusterVersion: 2,
   displayName: 'a delete by prefix',
   scope: rangeScope,
   isGroupAddressed: true,

@@ -25,7 +25,7 @@ export type Expiry =
   | { readonly type: 'past-deadline'; readonly ttlMs: number; readonly deadlineMs: number }
   /** Like `ttl`. The key also stores `unixMs`, the same deadline by the sender's clock. Needs cluster version 8. */
   | { readonly type: 'unix-deadline'; readonly ttlMs: number; readonly unixMs: number }
-  /** A new key gets this TTL, and an existing one keeps its expiry. Needs cluster version 3. */
+  /** A new key gets this TTL, and an existing one keeps its expiry. */
   | { readonly type: 'initial-ttl'; readonly ttlMs: number }
   /** The key is deleted when the lease ends. The lease must have a part in the key's group. */
   | { readonly type: 'lease'; readonly lease: LeaseId };
@@ -82,7 +82,6 @@ export interface TtlAnswer {
 
 export const ttlQuery: Definition<TtlQuery> = {
   tag: 2,
-  clusterVersion: 2,
   displayName: 'reading a TTL',
   scope: 'key',
   write: () => undefined,

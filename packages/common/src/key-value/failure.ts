@@ -7,7 +7,6 @@ import {
   TRANSACTION_BYTES_MAX,
   TRANSACTION_READ_BYTES_MAX,
 } from '../settings/limits.ts';
-import { NARROW } from './width.ts';
 import type { ResultDefinition } from './definitions.ts';
 import { anyBytes, readKind } from '../encoding/fields.ts';
 
@@ -16,7 +15,7 @@ export interface Failed {
   readonly type: 'failed';
   readonly code: FailureCode;
   readonly version?: undefined;
-  /** Explains an `out-of-range`, from cluster version 4 on. @internal */
+  /** Explains an `out-of-range`. @internal */
   readonly breach?: BoundBreach;
 }
 
@@ -39,7 +38,7 @@ const failureTexts = {
     'nothing was changed; read fewer keys',
   'limit-exceeded':
     `a partition has at most ${LEASES_PER_GROUP_MAX} leases and lock claims and ${LEASED_BYTES_PER_GROUP_MAX} bytes of leased key names, ` +
-    `and a lease at most ${LEASE_KEYS_MAX} keys per partition and, before cluster version 6, keys in ${NARROW.leasePartsMax} partitions besides its home; nothing was changed`,
+    `and a lease at most ${LEASE_KEYS_MAX} keys per partition; nothing was changed`,
   'permits-mismatch': 'the lock is in use with another number of permits; all contenders must use the same number',
   'idempotency-conflict':
     'the idempotency key was already used for a different request, which was executed; this one changed nothing; a repeat needs the same arguments',

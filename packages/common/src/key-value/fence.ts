@@ -35,7 +35,6 @@ export const FENCE_REVISION_JUMP = 2 ** 32;
 
 export const fenceCommand: CommandDefinition<FenceCommand> = {
   tag: 13,
-  clusterVersion: 2,
   displayName: 'fence',
   scope: 'group',
   isGroupAddressed: true,

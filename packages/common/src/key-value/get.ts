@@ -16,7 +16,6 @@ export interface ValueAnswer {
 
 export const getQuery: Definition<GetQuery> = {
   tag: 0,
-  clusterVersion: 1,
   displayName: 'get',
   scope: 'key',
   write: () => undefined,

@@ -1,6 +1,5 @@
 /** The query for a page of a group's past changes, and the commands that change how many of them the group keeps. */
 import type { Reader, Writer } from '../encoding/codec.ts';
-import { SINCE } from '../settings/features.ts';
 import {
   HISTORY_AGE_MS_DEFAULT,
   HISTORY_AGE_MS_MAX,
@@ -52,7 +51,7 @@ export interface HistoryQuery {
   /** Selects only the changes that wrote this version, or that replaced it and retained its value. */
   readonly version: Version | undefined;
   readonly changesMax: number;
-  /** Also asks for the details of each change, and for the reach. Needs cluster version 4. */
+  /** Also asks for the details of each change, and for the reach. */
   readonly isDetailed?: true | undefined;
   /** With `isDetailed`, also asks for the deadlines and the log time. Needs cluster version 8. */
   readonly hasDeadlines?: true | undefined;
@@ -95,7 +94,7 @@ export interface HistoryPolicy {
   readonly bytes: number;
   /** The prefixes under which a change always keeps the value that it replaces. */
   readonly prefixes: readonly Uint8Array[];
-  /** The prefixes under which changes are not recorded. Needs cluster version 4. */
+  /** The prefixes under which changes are not recorded. */
   readonly excluded?: readonly Uint8Array[] | undefined;
 }
 
@@ -114,10 +113,7 @@ export type HistorySetCommand = {
   readonly key: Uint8Array;
   /** Also drops all changes so far. */
   readonly purges: boolean;
-  /**
-   * Whether the sender knows `excluded`, so the command may have that field, and the result has it. Needs cluster
-   * version 4.
-   */
+  /** Whether the sender knows `excluded`, so the command may have that field, and the result has it. */
   readonly isDetailed?: true | undefined;
 } & { readonly [Name in keyof HistoryPolicy]: HistoryPolicy[Name] | undefined };
 
@@ -156,13 +152,7 @@ export interface HistoryPolicyResult extends HistoryPolicy {
   readonly version?: undefined;
 }
 
-const feature = { clusterVersion: 3, displayName: 'history', isGroupAddressed: true } as const;
-const undo = { clusterVersion: 4, displayName: 'undoing changes', isNegotiated: true } as const;
-const deadlines = {
-  clusterVersion: SINCE.pastDeadlines,
-  displayName: 'reading deadlines',
-  isNegotiated: true,
-} as const;
+const feature = { displayName: 'history', isGroupAddressed: true } as const;
 
 export const historyQuery: Definition<HistoryQuery> = {
   ...feature,
@@ -181,7 +171,7 @@ export const historyQuery: Definition<HistoryQuery> = {
     const [sinceWallMs, version, changesMax] = [reader.uint(), readOptionalUint(reader), reader.uint()];
     return { type: 'history', key, end, before, sinceWallMs, version, changesMax, ...detail };
   },
-  newerOption: ({ isDetailed, hasDeadlines }) => isDetailed && (hasDeadlines ? deadlines : undo),
+  requiredFeature: ({ isDetailed, hasDeadlines }) => (isDetailed && hasDeadlines ? 'pastDeadlines' : undefined),
   problem: (query, limits) =>
     rangeProblem(query, limits) ??
     integerProblem('the number of changes in a page', query.changesMax, 1, PAGE_KEYS_MAX),
@@ -245,7 +235,6 @@ export const historySetCommand: CommandDefinition<HistorySetCommand> = {
   }),
   payloadBytes: ({ prefixes = [], excluded = [] }) =>
     [...prefixes, ...excluded].reduce((sum, prefix) => sum + prefix.length, 0),
-  newerOption: ({ isDetailed }) => isDetailed && undo,
   problem: (command) => keylessProblem(command) ?? policyProblem(command),
   grows: () => false,
   needsAdmin: () => true,
@@ -271,7 +260,6 @@ export const historyHoldCommand: CommandDefinition<HistoryHoldCommand> = {
     end: readOptionalBytes(reader),
   }),
   payloadBytes: ({ end }) => end?.length ?? 0,
-  newerOption: () => undo,
   problem: rangeProblem,
   grows: () => false,
 };

@@ -79,7 +79,6 @@ function definitionOf(type: WrappedCommand['type']): CommandDefinition<WrappedCo
 
 export const idempotentCommand: CommandDefinition<IdempotentCommand> = {
   tag: 14,
-  clusterVersion: 2,
   displayName: 'a write with an idempotency key',
   scope: ({ command }) => scopeIn(definitionOf(command.type), command),
   write: (writer, { idempotency, command }) => {
@@ -106,12 +105,7 @@ export const idempotentCommand: CommandDefinition<IdempotentCommand> = {
     return definitionOf(command.type).problem(command, limits);
   },
   targetProblem: ({ command }, target) => definitionOf(command.type).targetProblem?.(command, target),
-  newerOption: ({ command }) => {
-    const definition = definitionOf(command.type);
-    return definition.clusterVersion > idempotentCommand.clusterVersion
-      ? definition
-      : definition.newerOption?.(command);
-  },
+  requiredFeature: ({ command }) => definitionOf(command.type).requiredFeature?.(command),
   grows: ({ command }) => definitionOf(command.type).grows(command),
   deletes: ({ command }) => definitionOf(command.type).deletes?.(command) === true,
   needsAdmin: ({ command }) => definitionOf(command.type).needsAdmin?.(command) === true,

@@ -7,9 +7,9 @@
  */
 import type { Reader, Writer } from '../encoding/codec.ts';
 import type { GroupId } from '../ids.ts';
-import { SINCE } from '../settings/features.ts';
+import type { FeatureName } from '../settings/features.ts';
 import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, LEASES_PER_COMMAND_MAX, PARTITIONS_MAX } from '../settings/limits.ts';
-import type { CommandDefinitions, Feature, KeyLimits, Problem, ResultDefinitions, Target } from './definitions.ts';
+import type { CommandDefinitions, KeyLimits, Problem, ResultDefinitions, Target } from './definitions.ts';
 import { badRequest, countProblem, integerProblem, keylessProblem, tooLarge } from './definitions.ts';
 import { readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
 import type { LeaseId } from './lease-id.ts';
@@ -72,16 +72,9 @@ export type LeaseResult = { readonly version?: undefined } & (
 
 const LEASE_ID_BYTES = 8;
 
-export const lockAdministration = { clusterVersion: 3, displayName: 'listing or breaking locks' };
-
-const NAMESPACES: Feature = {
-  clusterVersion: SINCE.leaseNamespaces,
-  displayName: 'the leases of a namespace',
-  isNegotiated: true,
-};
+export const lockAdministration = { displayName: 'listing or breaking locks' };
 
 const onLeases = {
-  clusterVersion: 2,
   displayName: 'a lease',
   metricLabel: 'lease',
   // The state machine confines a sender to its own leases, whose keys and claims were authorized when they were
@@ -104,7 +97,7 @@ export const leaseCommands: CommandDefinitions<LeaseCommand> = {
       ttlMs: reader.uint(),
       remainingMs: reader.uint(),
     }),
-    newerOption: namespaceOption,
+    requiredFeature: namespaceFeature,
     problem: (grant, limits) =>
       namespaceProblem(grant, limits) ??
       leaseIdProblem(grant.lease) ??
@@ -165,7 +158,6 @@ export const leaseCommands: CommandDefinitions<LeaseCommand> = {
     ...onLeases,
     ...lockAdministration,
     tag: 15,
-    isNegotiated: true,
     scope: 'group',
     isRevocation: true,
     write: (writer, { lease }) => void writer.uint(lease),
@@ -179,7 +171,7 @@ export const leaseCommands: CommandDefinitions<LeaseCommand> = {
     tag: 11,
     write: (writer, { after }) => void writer.uint(after),
     read: (reader, key) => ({ type: 'lease-list', key, after: reader.uint() }),
-    newerOption: namespaceOption,
+    requiredFeature: namespaceFeature,
     problem: namespaceProblem,
   },
 };
@@ -221,8 +213,8 @@ export function homeProblem(lease: LeaseId, { group }: Target): Problem | undefi
   return home === group ? undefined : badLease(lease, `has its home in group ${home}, not in group ${group}`);
 }
 
-function namespaceOption({ key }: LeaseCommand): Feature | undefined {
-  return key.length === 0 ? undefined : NAMESPACES;
+function namespaceFeature({ key }: LeaseCommand): FeatureName | undefined {
+  return key.length === 0 ? undefined : 'leaseNamespaces';
 }
 
 function namespaceProblem({ key }: LeaseCommand, { keyBytesMax }: KeyLimits): Problem | undefined {

@@ -32,7 +32,7 @@ export interface LockCommand {
   readonly value: Uint8Array;
   /** If false and no permit is free, nothing is created. */
   readonly waits: boolean;
-  /** Names the claimant in listings, and may be empty. A command with this field needs cluster version 3. */
+  /** Names the claimant in listings, and may be empty. */
   readonly label?: string | undefined;
 }
 
@@ -75,11 +75,11 @@ export interface LockStateAnswer {
 
 const claimStates = ['held', 'waiting', 'gone'] as const;
 
-/** The bits of the byte after a claim's value. Release 0.2.0 reads that byte as a boolean. */
+/** The bits of the byte after a claim's value. */
 const WAITS = 1;
 const HAS_LABEL = 2;
 
-const onLock = { clusterVersion: 2, displayName: 'a lock or an election', scope: 'key' } as const;
+const onLock = { displayName: 'a lock or an election', scope: 'key' } as const;
 
 export const lockCommand: CommandDefinition<LockCommand> = {
   ...onLock,
@@ -104,8 +104,6 @@ export const lockCommand: CommandDefinition<LockCommand> = {
     integerProblem('the number of permits', permits, 1, LOCK_PERMITS_MAX) ??
     (value.length > LOCK_VALUE_BYTES_MAX ? tooLarge("lock's value", value.length, LOCK_VALUE_BYTES_MAX) : undefined),
   targetProblem: ({ lease }, target) => homeProblem(lease, target),
-  newerOption: ({ label }) =>
-    label === undefined ? undefined : { clusterVersion: 3, displayName: "a lock's label", isNegotiated: true },
   grows: () => true,
 };
 

@@ -1,25 +1,23 @@
 /**
  * The lookups and checks that work on commands and queries alike, through their definitions.
  *
- * The basic operations and `scan` exist in every cluster version. The others need a protocol with a log, and the
- * version that their definition names. Later versions have also changed existing operations on the wire:
- * - Cluster version 3 (protocol 12): the keys of an `atomic` need only be in one group. Before, they also had to share
- *   a tag unless there was only one partition, or the refusal was `cross-partition`. `atomic` gains `expire`, which is
- *   a `touch` that raises the version, and the expiry `initial-ttl`, which applies only to a new key. TTLs may exceed
- *   365 days. The last byte of `lock`, which is 1 if it waits and otherwise 0, may add 2, and a label then follows.
- * - Cluster version 4 (protocol 13): TTLs may be under 100 ms. Ranges omit hidden keys, and an `atomic` or
- *   `distributed` that names one has larger limits. An `add` that crosses its `min` or `max` gives `failed` with 255 in
- *   place of the code, and then the key, the counter's value, the delta and the bound; older clients get
- *   `out-of-range`. Adding 2 to a boolean asks for the details of a `history` page, or for the excluded prefixes of
- *   `history-set`. The votes and finishes of two-phase commit carry times, and a `decide` with an idempotency key lists
- *   the keys of the other participants.
- * - Cluster version 5 (protocol 14): with `yields`, a reservation rejects a `distributed` without a failed check.
- *   `reserve` can prolong a reservation. The client of a large transaction sends each `part` and `end-parts` to group
- *   1, alone in a `reserved-execute` whose id names the transaction. Part 0 asks to begin, and an `end-parts` of 0
- *   parts aborts. The commit is logged as `decide-parts`, which no client may send.
- * - Cluster version 6 (protocol 15): `scan` gains the detail `ttl-count`. Its page has its own encoding, which adds the
- *   number of expiring keys and their mean remaining time to a count.
- * - Cluster version 8 (protocol 17): a step can have the expiry `past-deadline` or `unix-deadline`, and a `record`
+ * The basic operations and `scan` exist under every protocol. The others need a protocol with a log. These rules
+ * complete their encodings:
+ * - The keys of an `atomic` must be in one group, or the refusal is `cross-partition`. Its `expire` is a `touch` that
+ *   raises the version, and the expiry `initial-ttl` applies only to a new key.
+ * - The last byte of `lock`, which is 1 if it waits and otherwise 0, may add 2, and a label then follows.
+ * - Ranges omit hidden keys, and an `atomic` or `distributed` that names one has larger limits.
+ * - An `add` that crosses its `min` or `max` gives `failed` with 255 in place of the code, and then the key, the
+ *   counter's value, the delta and the bound.
+ * - Adding 2 to a boolean asks for the details of a `history` page, or for the excluded prefixes of `history-set`.
+ * - The votes and finishes of two-phase commit carry times, and a `decide` with an idempotency key lists the keys of
+ *   the other participants. With `yields`, a reservation rejects a `distributed` without a failed check.
+ * - The client of a large transaction sends each `part` and `end-parts` to group 1, alone in a `reserved-execute` whose
+ *   id names the transaction. Part 0 asks to begin, and an `end-parts` of 0 parts aborts. The commit is logged as
+ *   `decide-parts`, which no client may send.
+ * - The page of a `scan` with the detail `ttl-count` has its own encoding, which adds the number of expiring keys and
+ *   their mean remaining time to a count.
+ * - From cluster version 8 (protocol 17), a step can have the expiry `past-deadline` or `unix-deadline`, and a `record`
  *   answer can have a Unix time. Adding 4 in place of 2 to the boolean of a `history` query's position also asks for
  *   deadlines. The page then ends with the group's log time and the two deadlines of each change.
  */

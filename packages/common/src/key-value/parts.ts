@@ -8,7 +8,7 @@ import type { CommandDefinitions, Problem, Target } from './definitions.ts';
 import { badRequest, keylessProblem, keyValueProblem } from './definitions.ts';
 import type { Version } from '../keys/records.ts';
 import type { Steps } from './transactions.ts';
-import { groupsOfSteps, newestOptionOf, readSteps, skipSteps, stepsDefinition } from './transactions.ts';
+import { groupsOfSteps, featureOfSteps, readSteps, skipSteps, stepsDefinition } from './transactions.ts';
 import type { IntentId } from './two-phase.ts';
 import { ITEM_BYTES, readDataGroup, TIME_MS_MAX } from './two-phase.ts';
 
@@ -44,11 +44,9 @@ export interface DecidePartsCommand {
 export type PartsCommand = PartCommand | EndPartsCommand | DecidePartsCommand;
 
 const feature = {
-  clusterVersion: 5,
   displayName: 'a transaction of this size',
   metricLabel: 'atomic',
   isGroupAddressed: true,
-  isNegotiated: true,
 } as const;
 
 export const partsCommands: CommandDefinitions<PartsCommand> = {
@@ -56,7 +54,7 @@ export const partsCommands: CommandDefinitions<PartsCommand> = {
     ...stepsDefinition,
     ...feature,
     tag: 26,
-    newerOption: newestOptionOf,
+    requiredFeature: featureOfSteps,
     write: (writer, command) => stepsDefinition.write(writer.uint(command.number), command),
     read: (reader, key) => ({ type: 'part', key, number: reader.uint(), ...readSteps(reader) }),
     skip: (reader) => {

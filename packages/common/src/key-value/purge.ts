@@ -15,10 +15,8 @@ export interface PurgeCommand {
   readonly end: Uint8Array | undefined;
 }
 
-const feature = { clusterVersion: 4, displayName: 'a purge of a key or a prefix' } as const;
-
 export const purgeCommand: CommandDefinition<PurgeCommand> = {
-  ...feature,
+  displayName: 'a purge of a key or a prefix',
   tag: 25,
   isGroupAddressed: true,
   metricLabel: 'delete-range',
@@ -26,8 +24,6 @@ export const purgeCommand: CommandDefinition<PurgeCommand> = {
   write: (writer, { end }) => writeOptionalBytes(writer, end),
   read: (reader, key) => ({ type: 'purge', key, end: readOptionalBytes(reader) }),
   payloadBytes: ({ end }) => end?.length ?? 0,
-  // `isNegotiated` makes the client retry the command if a node has not yet seen the finalize.
-  newerOption: () => ({ ...feature, isNegotiated: true }),
   problem: rangeProblem,
   grows: () => false,
   needsAdmin: () => true,

@@ -1,5 +1,4 @@
 /** The query for what one group holds under each quota. Leaders send it in their surveys (quota-account.ts). */
-import { SINCE } from '../settings/features.ts';
 import { QUOTA_PREFIX_BYTES_MAX, QUOTAS_MAX } from '../settings/limits.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { keylessProblem } from './definitions.ts';
@@ -36,7 +35,6 @@ export interface QuotaUseAnswer {
 
 export const quotaUseQuery: Definition<QuotaUseQuery> = {
   tag: 9,
-  clusterVersion: SINCE.quotas,
   displayName: 'a quota',
   metricLabel: 'get',
   // The status shows the same figures to every role.

@@ -1,5 +1,4 @@
 /** The command that tells a cluster about its backups, so that it can report their absence. */
-import { SINCE } from '../settings/features.ts';
 import type { GroupId } from '../ids.ts';
 import type { CommandDefinition } from './definitions.ts';
 import { badRequest, integerProblem, keylessProblem } from './definitions.ts';
@@ -23,10 +22,8 @@ export interface RecordBackupCommand {
   readonly everyMs: number | undefined;
 }
 
-const feature = { clusterVersion: SINCE.backupRecord, displayName: 'the backup record' } as const;
-
 export const recordBackupCommand: CommandDefinition<RecordBackupCommand> = {
-  ...feature,
+  displayName: 'the backup record',
   tag: 29,
   isGroupAddressed: true,
   metricLabel: 'atomic',
@@ -44,8 +41,6 @@ export const recordBackupCommand: CommandDefinition<RecordBackupCommand> = {
     everyMs: reader.bool() ? reader.uint() : undefined,
   }),
   payloadBytes: () => 0,
-  // `isNegotiated` makes the client retry the command if a node has not yet seen the finalize.
-  newerOption: () => ({ ...feature, isNegotiated: true }),
   problem: (command) =>
     keylessProblem(command) ??
     integerProblem('the age of a backup', command.ageMs ?? 0, 0, Number.MAX_SAFE_INTEGER) ??

@@ -23,7 +23,6 @@ export interface RecordAnswer {
 
 export const recordQuery: Definition<RecordQuery> = {
   tag: 7,
-  clusterVersion: 3,
   displayName: 'reading a value with its TTL',
   metricLabel: 'get',
   scope: 'key',

@@ -18,7 +18,6 @@ export interface RemovalsAnswer {
 
 export const removalsQuery: Definition<RemovalsQuery> = {
   tag: 5,
-  clusterVersion: 3,
   displayName: 'a snapshot read',
   metricLabel: 'get',
   scope: 'key',

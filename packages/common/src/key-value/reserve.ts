@@ -19,10 +19,7 @@ export interface ReserveCommand {
   /** The keys to reserve for reading. Other reservations may read them too. */
   readonly reads: readonly Uint8Array[];
   readonly writes: readonly Uint8Array[];
-  /**
-   * Prolongs the granted reservation, adds `writes` to it at once, and lets no write pass. It has no `reads`. Needs
-   * cluster version 5.
-   */
+  /** Prolongs the granted reservation, adds `writes` to it at once, and lets no write pass. It has no `reads`. */
   readonly prolongs?: true | undefined;
 }
 
@@ -42,7 +39,6 @@ const KEY_BYTES = 128;
 
 /** The marker of `prolongs` on the wire. It takes the place of the number of reads. */
 const PROLONGS = RESERVED_KEYS_MAX + 1;
-const PROLONGING = { clusterVersion: 5, displayName: 'a long reservation', isNegotiated: true } as const;
 
 const keysOf = ({ key, reads, writes }: ReserveCommand): Uint8Array[] => [key, ...reads, ...writes];
 const readKey = (reader: Reader): Uint8Array => reader.bytes(anyBytes);
@@ -50,9 +46,7 @@ const writeKey = (writer: Writer, key: Uint8Array): void => void writer.bytes(ke
 
 export const reserveCommand: CommandDefinition<ReserveCommand> = {
   tag: 23,
-  clusterVersion: 4,
   displayName: 'a reservation',
-  isNegotiated: true,
   hasPriority: true,
   scope: keysOf,
   write: (writer, { reads, writes, prolongs }) =>
@@ -63,7 +57,6 @@ export const reserveCommand: CommandDefinition<ReserveCommand> = {
     const command = { type: 'reserve', key, reads, writes: reader.list(RESERVED_KEYS_MAX, readKey) } as const;
     return length === PROLONGS ? { ...command, prolongs: true } : command;
   },
-  newerOption: ({ prolongs }) => prolongs && PROLONGING,
   payloadBytes: ({ reads, writes }) => [...reads, ...writes].reduce((sum, key) => sum + KEY_BYTES + key.length, 0),
   problem: (command, limits) =>
     countProblem('keys in the reservation', command.reads.length + command.writes.length, RESERVED_KEYS_MAX) ??

@@ -1,6 +1,5 @@
 /** The query for a page of a group's keys in order, and the encoding of pages. */
 import type { Reader, Writer } from '../encoding/codec.ts';
-import { SINCE } from '../settings/features.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { rangeProblem, rangeScope } from './definitions.ts';
 import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from '../encoding/fields.ts';
@@ -57,11 +56,8 @@ export interface Page {
   readonly ttls?: { readonly count: number; readonly meanMs: number };
 }
 
-const TTL_COUNTS = { clusterVersion: SINCE.ttlCounts, displayName: 'a count of TTLs', isNegotiated: true } as const;
-
 export const scanQuery: Definition<ScanQuery> = {
   tag: 1,
-  clusterVersion: 1,
   displayName: 'scan',
   scope: rangeScope,
   isGroupAddressed: true,
@@ -77,7 +73,6 @@ export const scanQuery: Definition<ScanQuery> = {
     detail: readKind(reader, scanDetails),
     keysMax: reader.uint(),
   }),
-  newerOption: ({ detail }) => (detail === 'ttl-count' ? TTL_COUNTS : undefined),
   problem: rangeProblem,
 };
 

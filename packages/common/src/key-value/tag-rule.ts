@@ -1,9 +1,8 @@
 /**
- * Which keys are certain to share a group. The answer depends on the keys and the routing mode, never on a hash. Below
- * cluster version 3 a transaction may name only such keys, so that one that works in one cluster with several
- * partitions works in every other.
+ * Which keys are certain to share a group. The answer depends on the keys and the routing mode, never on a hash. Where
+ * the protocol has no two-phase commit, a transaction may name only such keys, so that one that works in one cluster
+ * with several partitions works in every other.
  */
-import { supports } from '../settings/features.ts';
 import { DecodeError, decodeUtf8, equalBytes } from '../encoding/codec.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
@@ -14,7 +13,7 @@ import { unwrapped } from './operations.ts';
 import type { Query } from './queries.ts';
 import { stepsDefinition } from './transactions.ts';
 
-type Partitioning = Pick<Layout, 'routing' | 'groups' | 'clusterVersion'>;
+type Partitioning = Pick<Layout, 'routing' | 'groups'>;
 
 /** Refuses an `atomic` command whose keys and lock names are not certain to share a group. @internal */
 export function tagProblem(layout: Partitioning, operation: Command | Query): Problem | undefined {
@@ -39,10 +38,7 @@ export function crossPartition(layout: Partitioning, a: Uint8Array, b: Uint8Arra
         'and under a key prefix "shop/job" goes with "shop/{shop/job}/state"'
       : 'This cluster routes by whole keys and ignores tags such as "{order:7}", so a transaction can name only one key. ' +
         'Restore a backup into a new cluster to use tags';
-  const until = !supports(layout, 'distributedTransactions')
-    ? 'until "kvorum cluster finalize" has completed the upgrade, '
-    : '';
-  const cause = `${until}a transaction must stay within one partition, but ${quoted(a)} and ${quoted(b)} may be in different ones`;
+  const cause = `a transaction must stay within one partition, but ${quoted(a)} and ${quoted(b)} may be in different ones`;
   return { code: 'cross-partition', message: `${cause}. ${remedy}` };
 }
 

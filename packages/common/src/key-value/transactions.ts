@@ -2,13 +2,12 @@
  * The `atomic` command: checks and operations on the keys of one group, executed all or nothing at one revision. The
  * checks come first. The operations follow in order, and each sees the effects of the earlier ones.
  */
-import { SINCE } from '../settings/features.ts';
+import type { FeatureName } from '../settings/features.ts';
 import type { Reader, Writer } from '../encoding/codec.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
 import { groupOfKey } from '../layout/partitions.ts';
 import {
-  KEY_TTL_MS_MIN,
   EXTENDED_TRANSACTION_BYTES_MAX,
   EXTENDED_TRANSACTION_STEPS_MAX,
   TRANSACTION_BYTES_MAX,
@@ -17,14 +16,7 @@ import {
 } from '../settings/limits.ts';
 import type { BasicResult } from './basic-commands.ts';
 import { basicResults } from './basic-commands.ts';
-import type {
-  CommandDefinition,
-  Feature,
-  KeyLimits,
-  Problem,
-  ReplyDefinition,
-  ResultDefinitions,
-} from './definitions.ts';
+import type { CommandDefinition, KeyLimits, Problem, ReplyDefinition, ResultDefinitions } from './definitions.ts';
 import { badRequest, countProblem, integerProblem, keyValueProblem, tooLarge } from './definitions.ts';
 import type { Expiry } from './expiry.ts';
 import { expiryProblem, readExpiry, writeExpiry } from './expiry.ts';
@@ -128,50 +120,20 @@ export const stepsDefinition = {
 export const atomicCommand: CommandDefinition<AtomicCommand> = {
   ...stepsDefinition,
   tag: 5,
-  clusterVersion: 2,
   displayName: 'a transaction or a write with a TTL, lease or guard',
   read: (reader, key) => {
     const { checks, operations } = readSteps(reader);
     return { type: 'atomic', key, checks, operations };
   },
   skip: skipSteps,
-  newerOption: newerOptionOf,
+  requiredFeature: featureOfSteps,
 };
 
-export function newerOptionOf(command: Steps): Feature | undefined {
-  const { operations } = command;
-  const newest = newestOptionOf(command);
-  if (newest !== undefined) return newest;
-  if (operations.some(hasShortTtl)) return { clusterVersion: 4, displayName: `a TTL under ${KEY_TTL_MS_MIN} ms` };
-  if (ordinaryExcess(command) !== undefined && namesHiddenKey(command))
-    return { clusterVersion: SINCE.hiddenKeys, displayName: 'a large transaction', isNegotiated: true };
-  const displayName = newerUseOf(operations.find(newerUseOf));
-  return displayName === undefined ? undefined : { clusterVersion: 3, displayName };
-}
-
-/** The option, if any, that is newer than every kind of transaction. */
-export function newestOptionOf({ operations }: Steps): Feature | undefined {
+export function featureOfSteps({ operations }: Steps): FeatureName | undefined {
   const uses = (type: Expiry['type']): boolean =>
     operations.some((step) => 'expiry' in step && step.expiry.type === type);
-  if (uses('past-deadline'))
-    return { clusterVersion: SINCE.pastDeadlines, displayName: 'restoring a deadline', isNegotiated: true };
-  if (uses('unix-deadline'))
-    return { clusterVersion: SINCE.unixDeadlines, displayName: 'storing a deadline', isNegotiated: true };
-  return undefined;
-}
-
-const VERSION_2_TTL_MS_MAX = 365 * 24 * 60 * 60 * 1000;
-
-function hasShortTtl(step: TransactionOperation): boolean {
-  return 'expiry' in step && 'ttlMs' in step.expiry && step.expiry.ttlMs > 0 && step.expiry.ttlMs < KEY_TTL_MS_MIN;
-}
-
-/** Returns the name of the feature for which the step needs cluster version 3, if any. */
-function newerUseOf(step: TransactionOperation | undefined): string | undefined {
-  if (step === undefined || !('expiry' in step)) return undefined;
-  if (step.type === 'expire') return 'a change of a TTL that raises the version';
-  if (step.expiry.type === 'initial-ttl') return 'an add that both sets and keeps a TTL';
-  return step.expiry.type === 'ttl' && step.expiry.ttlMs > VERSION_2_TTL_MS_MAX ? 'a TTL above 365 days' : undefined;
+  if (uses('past-deadline')) return 'pastDeadlines';
+  return uses('unix-deadline') ? 'unixDeadlines' : undefined;
 }
 
 export function readSteps(reader: Reader): Omit<Steps, 'key'> {

@@ -21,15 +21,13 @@ import type { Version } from '../keys/records.ts';
 import type { Committed, Rejected, Steps } from './transactions.ts';
 import {
   groupsOfSteps,
-  newerOptionOf,
-  newestOptionOf,
+  featureOfSteps,
   readSteps,
   shareProblem,
   skipSteps,
   stepsDefinition,
   transactionResults,
 } from './transactions.ts';
-import { widthLimitsOf } from './width.ts';
 
 /** The outcome of a transaction, or of one group's share of it. @internal */
 export type TransactionOutcome = Committed | Rejected | Failed;
@@ -52,8 +50,7 @@ export interface Owners {
 export interface DistributedCommand extends Steps {
   readonly type: 'distributed';
   /**
-   * Whether another's reservation rejects the transaction, with no failed check, instead of making it wait. Needs
-   * cluster version 5.
+   * Whether another's reservation rejects the transaction, with no failed check, instead of making it wait.
    *
    * @internal
    */
@@ -76,7 +73,7 @@ export interface PrepareCommand extends Steps {
   readonly ageMs: number | undefined;
   /**
    * The kind of share. No quota refuses a `netted` share, or a `part` of a large transaction, because home judges their
-   * sum. Needs cluster version 5.
+   * sum.
    */
   readonly kind?: ShareKind | undefined;
 }
@@ -94,7 +91,7 @@ export interface DecideCommand extends Steps {
   readonly others: Verdict;
   /** 0 for home's share, 1 for the others. */
   readonly owners: Owners;
-  /** The keys of the other shares, if the result is stored for an idempotency key. Needs cluster version 4. */
+  /** The keys of the other shares, if the result is stored for an idempotency key. */
   readonly otherKeys?: readonly Uint8Array[] | undefined;
 }
 
@@ -111,7 +108,7 @@ export interface Decision {
 export interface Fates {
   readonly commit: readonly Version[];
   readonly abort: readonly Version[];
-  /** The decisions of the committed intents. Needs cluster version 4. */
+  /** The decisions of the committed intents. */
   readonly decisions?: readonly Decision[] | undefined;
 }
 
@@ -172,15 +169,13 @@ export interface Settled extends Fates {
   readonly version?: undefined;
 }
 
-const feature = { clusterVersion: 3, displayName: 'a transaction across partitions', metricLabel: 'atomic' } as const;
+const feature = { displayName: 'a transaction across partitions', metricLabel: 'atomic' } as const;
 const internal = { ...feature, isInternal: true, isGroupAddressed: true, scope: 'group' } as const;
 /**
  * What the commands that release locks and delete commit records have in common: neither overload nor a full disk may
  * refuse them.
  */
 const cleanup = { ...internal, hasPriority: true, problem: keylessProblem, grows: () => false } as const;
-
-const NEWER_KIND = { clusterVersion: 5, displayName: 'this kind of transaction', isNegotiated: true } as const;
 
 /** The largest encoding of a revision, with its group or base. */
 export const ITEM_BYTES = 16;
@@ -197,7 +192,7 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
     ...stepsDefinition,
     ...feature,
     tag: 16,
-    newerOption: (command) => (command.yields ? (newestOptionOf(command) ?? NEWER_KIND) : newerOptionOf(command)),
+    requiredFeature: featureOfSteps,
     write: (writer, command) => stepsDefinition.write(command.yields ? writer.uint(EXTENDED) : writer, command),
     read: (reader, key) => {
       const yields = reader.takeMarker(EXTENDED);
@@ -211,11 +206,7 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
       return skipSteps(reader);
     },
     targetProblem: (command, { layout }) =>
-      countProblem(
-        'partitions in the transaction',
-        groupsOfSteps(layout, command).size,
-        widthLimitsOf(layout).partitionsMax,
-      ),
+      countProblem('partitions in the transaction', groupsOfSteps(layout, command).size, TRANSACTION_PARTITIONS_MAX),
   },
   prepare: {
     ...stepsDefinition,
@@ -237,7 +228,6 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
       readOptionalUint(reader);
       return skipSteps(reader);
     },
-    newerOption: ({ kind }) => kind && NEWER_KIND,
     // An intent whose home group does not exist could never be resolved.
     targetProblem: ({ home }, { layout }) =>
       home < layout.groups.length ? undefined : badRequest(`there is no group ${home}`),
@@ -288,7 +278,6 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
       const intents = reader.list(INTENTS_PER_GROUP_MAX, (r) => ({ revision: r.uint(), base: r.uint() }));
       return { type: 'resolve', key, group, kind, intents };
     },
-    newerOption: ({ kind }) => kind && NEWER_KIND,
     payloadBytes: ({ intents }) => ITEM_BYTES * intents.length,
   },
   forget: {

@@ -1,5 +1,4 @@
 /** The query that sums the keys of a range by the next segment of their names, one page at a time. */
-import { SINCE } from '../settings/features.ts';
 import type { Reader, Writer } from '../encoding/codec.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { rangeProblem, rangeScope } from './definitions.ts';
@@ -50,7 +49,6 @@ export interface UsageAnswer {
 
 export const usageQuery: Definition<UsageQuery> = {
   tag: 8,
-  clusterVersion: SINCE.quotas,
   displayName: 'du',
   metricLabel: 'scan',
   scope: rangeScope,

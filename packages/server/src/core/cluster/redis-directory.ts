@@ -17,12 +17,11 @@
  *    speaks against it: a node that is unwell loses its partitions, and the clients follow those. An excused primary
  *    counts as such a node, as in rule 5.
  *
- * State: the peers' reports, the last report sent, and the term with its primary. Before cluster version 6 there are no
- * reports, so each node names itself.
+ * State: the peers' reports, the last report sent, and the term with its primary.
  */
 import type { Address, Clock, GroupId, Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP, NODES_MAX } from '@kvorum/common';
-import { leaderRanking, supports } from '@kvorum/common/internal';
+import { leaderRanking } from '@kvorum/common/internal';
 import type { PeerMessage } from '../messages/peer-protocol.ts';
 import type { RedisReport } from '../messages/redis-report.ts';
 import type { Verdict } from './peers/peer-health.ts';
@@ -150,11 +149,6 @@ export class RedisDirectory {
     return this.#host.member()?.isNamed === true;
   }
 
-  /** Whether this node exchanges reports. */
-  #exchangesReports(): boolean {
-    return this.isMember && supports(this.#host.member()?.layout, 'redisReports');
-  }
-
   setSubscribers(counts: readonly number[]): void {
     this.#subscribers = counts;
     this.update();
@@ -172,7 +166,7 @@ export class RedisDirectory {
     const roundsSinceReport = round - (this.#reportedInRound.get(from) ?? -Infinity);
     const hasRecentReport = roundsSinceReport > 0 && roundsSinceReport < REPEAT_ROUNDS;
     if (hasRecentReport && this.#host.member()?.answers(from) === true) return;
-    if (this.#ownReport === undefined || !this.#exchangesReports()) return;
+    if (this.#ownReport === undefined || !this.isMember) return;
     this.#reportedInRound.set(from, round);
     this.#host.send(from, { type: 'redis-report', report: this.#ownReport });
   }
@@ -302,7 +296,7 @@ export class RedisDirectory {
     };
     if (this.#ownReport !== undefined && isSameReport(report, this.#ownReport)) return;
     this.#ownReport = report;
-    if (!this.#exchangesReports()) return;
+    if (!this.isMember) return;
     for (const { id } of member.layout.nodes)
       if (id !== member.self) this.#host.send(id, { type: 'redis-report', report });
   }

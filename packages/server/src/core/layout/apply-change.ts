@@ -7,7 +7,7 @@
 import type { ChangeGoal, ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { EPOCH_MAX, hasLeader, nodeName, NODES_MAX } from '@kvorum/common';
 import type { Quota } from '@kvorum/common/internal';
-import { changedQuotas, intendedMembers, nodeNames, supports } from '@kvorum/common/internal';
+import { changedQuotas, intendedMembers, nodeNames } from '@kvorum/common/internal';
 import { pluralize } from '../support/pluralize.ts';
 import type { IsDown, Planner } from './moves.ts';
 import { EVACUATE, hasQuorum, planMove, replan, replicationOf, without } from './moves.ts';
@@ -79,11 +79,6 @@ export function applyChange(layout: Layout, change: ResolvedChange, view: Change
 }
 
 function setQuotas(layout: Layout, changes: readonly Quota[]): ChangeOutcome {
-  if (!supports(layout, 'quotas'))
-    return refuse(
-      'a quota needs cluster version 5; upgrade every member, then run "kvorum cluster finalize"',
-      'unsupported-version',
-    );
   if (layout.epoch >= EPOCH_MAX) return refuse('the layout has reached its last epoch', 'out-of-range');
   const { quotas: former = [], ...unlimited } = layout;
   const quotas = changedQuotas(former, changes);
@@ -106,12 +101,6 @@ function refuseSingleLeader(layout: Layout, preferred: NodeId | undefined): Refu
     return refuse(
       `this cluster runs ${leaderless.protocol}, which has no leaders; only a cluster whose protocol has them can have a single leader`,
       'unsupported',
-    );
-  }
-  if (!supports(layout, 'singleLeader')) {
-    return refuse(
-      'a single leader needs cluster version 7; upgrade every member, then run "kvorum cluster finalize"',
-      'unsupported-version',
     );
   }
   if (preferred === undefined) return undefined;

@@ -3,7 +3,6 @@
  */
 import type { ErrorCode, Layout, NodeId } from '@kvorum/common';
 import { EPOCH_MAX, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 
 export interface Refused {
   readonly refusal: { readonly code: ErrorCode; readonly message: string };
@@ -26,11 +25,7 @@ export function refuseUnsupported(layout: Layout): Refused | undefined {
     );
   }
   if (layout.epoch >= EPOCH_MAX) return refuse('the layout has reached its last epoch', 'out-of-range');
-  if (supports(layout, 'changes')) return undefined;
-  return refuse(
-    'changing the members needs cluster version 2, but this cluster is at version 1; upgrade every member, then run "kvorum cluster finalize"',
-    'unsupported-version',
-  );
+  return undefined;
 }
 
 export function refuseUnknown({ nodes }: Layout, ids: readonly NodeId[]): Refused | undefined {

@@ -5,7 +5,7 @@
  */
 import type { Address, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { EPOCH_MAX, NODES_MAX } from '@kvorum/common';
-import { canonicalHost, supports, Topology } from '@kvorum/common/internal';
+import { canonicalHost, Topology } from '@kvorum/common/internal';
 import type { IsDown } from './moves.ts';
 import { without } from './moves.ts';
 
@@ -43,7 +43,6 @@ export function removeNodes(layout: Layout, ids: ReadonlySet<NodeId>): Layout {
   if (ids.size === 0) return layout;
   const unnamed = ids.has(layout.singleLeader?.preferred ?? 0) && { singleLeader: {} };
   const shrunk = { ...layout, ...unnamed, nodes: layout.nodes.filter(({ id }) => !ids.has(id)) };
-  if (!supports(layout, 'removedNodes')) return shrunk;
   const latest = layout.nodes.flatMap(({ id, instance, leaving: reason }) =>
     ids.has(id) && reason ? { instance, reason } : [],
   );

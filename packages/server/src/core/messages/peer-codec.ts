@@ -43,7 +43,7 @@ const kinds = [
   'snapshot-retain',
   'spare',
   'disk-full',
-  // A `forward` whose request has a principal. It needs cluster version 2.
+  // A `forward` whose request has a principal.
   'forward-as',
   'silence-request',
   'silence-reply',
@@ -53,11 +53,11 @@ const kinds = [
   'pin',
   // A `snapshot-part` with `isChanges` set.
   'snapshot-changes',
-  // A `forward-as` whose request also has an author. It needs cluster version 3.
+  // A `forward-as` whose request also has an author.
   'forward-by',
   'clock-request',
   'clock-reply',
-  // A `forward` with a reader. It needs cluster version 5.
+  // A `forward` with a reader.
   'forward-for',
   'memory',
   'large-request',

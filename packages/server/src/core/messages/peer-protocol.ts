@@ -11,7 +11,7 @@
  * - A `snapshot-part` that covers only deleted keys holds a placeholder record, because an empty part ends the
  *   transfer. In `snapshot-changes`, an empty value deletes a record. `snapshot-request-sized` is a `snapshot-request`,
  *   preceded by the size that the part may have. The sender may choose a smaller size.
- * - From cluster version 3, `spare` may name a removed node, which the layout tells apart.
+ * - `spare` may name a removed node, which the layout tells apart.
  * - `disk-space` is sent while the sender can take less than 1 GiB. `memory` is sent every ten rounds, and when
  *   `isFull` changes. `clock-request` is sent at most every 10 s.
  * - A `sync-wave` without groups says that a wave will follow.
@@ -38,7 +38,7 @@ export interface Silence {
   readonly ms: number;
 }
 
-/** The messages of the control plane. They need cluster version 2, and those about silence need 3. */
+/** The messages of the control plane. */
 export type ControlMessage =
   /** The sender has just received a join request from this spare. */
   | { readonly type: 'spare'; readonly spare: Pick<NodeLayout, 'instance' | 'address' | 'zone'> }
@@ -50,22 +50,16 @@ export type ControlMessage =
 
 export type PeerMessage =
   | ControlMessage
-  /** A step of a cluster snapshot. It needs cluster version 3. */
+  /** A step of a cluster snapshot. */
   | { readonly type: 'pin'; readonly body: PinMessage }
-  /**
-   * The sender's remaining disk space, sent to its groups' peers in every round while it is short. It needs cluster
-   * version 3.
-   */
+  /** The sender's remaining disk space, sent to its groups' peers in every round while it is short. */
   | {
       readonly type: 'disk-space';
       readonly isLow: boolean;
       readonly isBacklogged: boolean;
       readonly spareBytes: number;
     }
-  /**
-   * A node with a full disk asks for the sizes of the groups. Request and reply need cluster version 3. See
-   * rebuild-guard.ts.
-   */
+  /** A node with a full disk asks for the sizes of the groups. See rebuild-guard.ts. */
   | { readonly type: 'size-request'; readonly shortage: number }
   | {
       readonly type: 'size-reply';
@@ -73,16 +67,16 @@ export type PeerMessage =
       readonly epoch: number;
       readonly groups: readonly { readonly group: GroupId; readonly bytes: number }[];
     }
-  /** The `size-request` of a damaged node, which only a clean scrub answers. It needs cluster version 6. */
+  /** The `size-request` of a damaged node, which only a clean scrub answers. */
   | { readonly type: 'scrub-request'; readonly shortage: number }
   /** The answer of a node whose scrub is not clean. */
   | { readonly type: 'scrub-refusal'; readonly shortage: number }
-  /** Asks for the receiver's wall clock; the reply repeats `probe`. Both need cluster version 4. See clock-watch.ts. */
+  /** Asks for the receiver's wall clock; the reply repeats `probe`. See clock-watch.ts. */
   | { readonly type: 'clock-request'; readonly probe: number }
   | { readonly type: 'clock-reply'; readonly probe: number; readonly wallMs: number }
   /**
-   * The sender's memory for the sessions and the leases of each replica, and for a large transaction. It needs cluster
-   * version 5. See member-budgets.ts.
+   * The sender's memory for the sessions and the leases of each replica, and for a large transaction. See
+   * member-budgets.ts.
    */
   | {
       readonly type: 'memory';
@@ -91,26 +85,23 @@ export type PeerMessage =
       readonly partBytes: number;
       readonly isFull: boolean;
     }
-  /** The sender works on a large request. It needs cluster version 5. See grace-period.ts. */
+  /** The sender works on a large request. See grace-period.ts. */
   | { readonly type: 'large-request' }
-  /**
-   * This frame has the sender's part of the entries that `origin` causes in these groups. It needs cluster version 6.
-   * See sync-waves.ts.
-   */
+  /** This frame has the sender's part of the entries that `origin` causes in these groups. See sync-waves.ts. */
   | {
       readonly type: 'sync-wave';
       readonly origin: NodeId;
       readonly number: number;
       readonly groups: readonly GroupId[];
     }
-  /** The state of the sender's Redis port. It needs cluster version 6. See redis-directory.ts. */
+  /** The state of the sender's Redis port. See redis-directory.ts. */
   | { readonly type: 'redis-report'; readonly report: RedisReport }
-  /** Asks how long the receiver's syncs take. Request and reply need cluster version 6. See disk-speed.ts. */
+  /** Asks how long the receiver's syncs take. See disk-speed.ts. */
   | { readonly type: 'sync-time-request'; readonly isSlow: boolean; readonly wantsProbe: boolean }
   | { readonly type: 'sync-time-reply'; readonly syncMs: number }
-  /** The sender finds the receiver erratic. It needs cluster version 6. See complaints.ts. */
+  /** The sender finds the receiver erratic. See complaints.ts. */
   | { readonly type: 'complaint' }
-  /** The sender awaits the receiver's decisions. It needs cluster version 7. See decision-requests.ts. */
+  /** The sender awaits the receiver's decisions. See decision-requests.ts. */
   | { readonly type: 'decision-request' }
   /** A step of the agreement on a group's downtime. It needs cluster version 8. */
   | { readonly type: 'time'; readonly group: GroupId; readonly body: TimeMessage }
@@ -173,7 +164,7 @@ export type PeerMessage =
        * position.
        */
       readonly resume: SnapshotProgress | undefined;
-      /** The size that the part may have, if that is more than one chunk. It needs cluster version 6. @internal */
+      /** The size that the part may have, if that is more than one chunk. @internal */
       readonly bytes?: number;
     }
   /** One part of a replica snapshot. An empty part is the last, unless `isChanges` is set. */
@@ -190,7 +181,7 @@ export type PeerMessage =
       readonly checksum: number;
       readonly records: readonly StateRecord[];
       /**
-       * The records replace or delete those of earlier parts, and lead to a later `index`. It needs cluster version 3.
+       * The records replace or delete those of earlier parts, and lead to a later `index`.
        *
        * @internal
        */

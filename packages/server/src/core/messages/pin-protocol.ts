@@ -1,6 +1,6 @@
 /**
- * The messages between the coordinator of a cluster snapshot and the nodes that lead the groups. They need cluster
- * version 3. docs/internals/transactions.md describes the protocol.
+ * The messages between the coordinator of a cluster snapshot and the nodes that lead the groups.
+ * docs/internals/transactions.md describes the protocol.
  */
 import type { ErrorCode, GroupId, Reader, Writer } from '@kvorum/common';
 import { errorCodes, FRAME_BYTES_MAX, PARTITIONS_MAX, readKind } from '@kvorum/common';
@@ -16,7 +16,7 @@ export interface PinnedCommit extends IntentId {
  * `pause` makes a second pin, which nobody reads.
  */
 export type PinRequest =
-  /** A pause is about to follow. This step and `long-pause` need cluster version 6. */
+  /** A pause is about to follow. */
   | { readonly step: 'announce' }
   | { readonly step: 'pause' | 'long-pause'; readonly barrier: number; readonly groups: readonly GroupId[] }
   /** All groups are pinned. `commits` are those that name an intent of this pin. */

@@ -8,7 +8,7 @@
 import type { Address, Connection, Credential, GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { checkSettings, defaultSettings, formatAddress, MetricsRegistry } from '@kvorum/common';
 import type { HistoryLimits, KeyScope, NodeStatus, QuotaStatus } from '@kvorum/common/internal';
-import { dataGroups, describeDamage, supports } from '@kvorum/common/internal';
+import { dataGroups, describeDamage } from '@kvorum/common/internal';
 import type { Term } from '@kvorum/consensus';
 import { AccessControl } from './access/access-control.ts';
 import { ControlPlane } from '../cluster/changes/control-plane.ts';
@@ -101,7 +101,6 @@ export class NodeCore {
       storage: ports.logStorage,
       replica: (group) => local.groups?.replicas.get(group),
       peerCommits: this.#peerCommits,
-      hasDecisionRequests: () => supports(local.knownLayout, 'decisionRequests'),
       hasSingleLeader: () => local.knownLayout?.singleLeader !== undefined,
       endTurn: () => {
         this.#requests.endTurn();

@@ -200,17 +200,12 @@ export class RequestDispatcher {
   }
 
   /**
-   * Binds a request that uses a session to its sender. The log holds a principal from cluster version 2 on, and its
-   * name from 3 on. From 8 on, it holds the prefixes of a token whose commands name attachments.
+   * Binds a request that uses a session to its sender. From cluster version 8 on, the log also holds the prefixes of a
+   * token whose commands name attachments.
    */
   #withSender(request: GroupRequest, { principal, credential }: ClientLink, layout: Layout): GroupRequest {
-    if (
-      principal === 0 ||
-      !supports(layout, 'tokens') ||
-      (request.type !== 'execute' && request.type !== 'open-session')
-    )
-      return request;
-    const token = supports(layout, 'history') ? this.#handlers.access.tokenOf(credential) : undefined;
+    if (principal === 0 || (request.type !== 'execute' && request.type !== 'open-session')) return request;
+    const token = this.#handlers.access.tokenOf(credential);
     if (request.type !== 'execute' || token === undefined) return extended(request, { principal });
     const { name: author, prefixes } = token;
     const needsPrefixes = prefixes.length > 0 && supports(layout, 'pageRights') && namesAttachments(request.commands);

@@ -4,7 +4,7 @@
 import type { PeerTransport, SecurityStatus } from '@kvorum/common';
 import { clusterVersionOf, formatAddress, keysWith, METADATA_GROUP, NO_KEY } from '@kvorum/common';
 import type { NodeStatus, ReplicaFigures, RevertReach } from '@kvorum/common/internal';
-import { BACKUP_RECORD_GROUP, supports } from '@kvorum/common/internal';
+import { BACKUP_RECORD_GROUP } from '@kvorum/common/internal';
 import type { Ballot } from '@kvorum/consensus';
 import { symptomsOf } from '../cluster/peers/peer-health.ts';
 import type { LocalNode } from './lifecycle/local-node.ts';
@@ -91,13 +91,8 @@ export function nodeStatus(
       ...(replica.describe() as ReplicaFigures),
       restore: restoreMarkerOf(replica.applied),
       backup:
-        replica.group === BACKUP_RECORD_GROUP && supports(knownLayout, 'backupRecord')
-          ? replica.logState?.coordination?.backups.statusAt(wallMs)
-          : undefined,
-      revert:
-        replica.group !== METADATA_GROUP && supports(knownLayout, 'undo')
-          ? revertReachOf(replica.logState?.coordination)
-          : undefined,
+        replica.group === BACKUP_RECORD_GROUP ? replica.logState?.coordination?.backups.statusAt(wallMs) : undefined,
+      revert: replica.group !== METADATA_GROUP ? revertReachOf(replica.logState?.coordination) : undefined,
     })),
   };
 }

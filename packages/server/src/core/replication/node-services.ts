@@ -39,8 +39,6 @@ export interface NodeServices {
   readonly historyShares: () => number;
   /** Whether the tombstones of a mass expiry would use up a disk reserve. */
   readonly shouldPaceExpiry: () => boolean;
-  /** Whether the cluster's version lets an entry limit the keys that it expires. */
-  readonly limitsExpiry: () => boolean;
   /** The number of the node's groups that have overdue keys, led or followed. */
   readonly overdueGroups: () => number;
   /** Whether the node's groups together have so much unwritten data that a follower must wait. */
@@ -72,7 +70,6 @@ export const noServices: NodeServices = {
   spareForHistory: () => undefined,
   historyShares: () => 0,
   shouldPaceExpiry: () => false,
-  limitsExpiry: () => false,
   overdueGroups: () => 0,
   isDiskBehind: () => false,
   mayApply: () => true,

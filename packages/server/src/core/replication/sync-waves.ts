@@ -18,7 +18,6 @@
  * at most one hold.
  */
 import type { CancelTimer, Clock, GroupId, Layout, NodeId } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../messages/peer-protocol.ts';
 import type { GroupReplica } from './group-replica.ts';
 
@@ -71,7 +70,7 @@ export class SyncWaves {
    */
   start(candidates: readonly GroupId[]): boolean {
     const { self, loop } = this.#host;
-    if (loop.isCommitting || !supports(this.#host.layout(), 'syncWaves')) return false;
+    if (loop.isCommitting) return false;
     const groups = candidates.filter((group) => this.#isNear(this.#leaderOf(group)));
     const leaders = new Set(groups.map((group) => this.#leaderOf(group)));
     if (leaders.size < 2) return false;

@@ -9,7 +9,7 @@
  */
 import type { GroupId, GroupReply, GroupRequest, NodeId } from '@kvorum/common';
 import { isRead, nodeName } from '@kvorum/common';
-import { extended, supports } from '@kvorum/common/internal';
+import { extended } from '@kvorum/common/internal';
 import { mark } from '../support/marks.ts';
 import type { PeerMessage } from '../messages/peer-protocol.ts';
 import { noAnswer } from '../messages/replies.ts';
@@ -76,8 +76,7 @@ export class Forwarder {
     this.#inFlight.set(id, { waiter, to, incarnation, isRead: isRead(request), roundsLeft });
     waiter.budget?.onForwarded?.();
     // A message names either the reader or the principal.
-    const reader =
-      isRead(request) && supports(this.#host.layout(), 'forwardedReaders') ? waiter.budget?.reader : undefined;
+    const reader = isRead(request) ? waiter.budget?.reader : undefined;
     this.#host.send(to, { type: 'forward', id, incarnation, hops: hops + 1, request, reader });
   }
 

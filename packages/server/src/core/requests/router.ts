@@ -6,7 +6,6 @@
  * dropped silently.
  */
 import type { GroupReply, GroupRequest, LocalRead, NodeId, OperationType } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import { isLayoutRead } from '../layout/replicated-layout.ts';
 import type { PeerMessage } from '../messages/peer-protocol.ts';
 import type { Waiter } from '../replication/group-replica.ts';
@@ -74,7 +73,7 @@ export class Router {
     if (waiter === undefined) return;
     const { request, hops } = message;
     const isMetadata =
-      this.#host.isLayoutChange(request) || isLayoutRead(request) || this.#mayUseTokenTable(from, request);
+      this.#host.isLayoutChange(request) || isLayoutRead(request) || this.#host.mayUseTokenTable(from, request);
     const checked = isMetadata ? undefined : this.#validator.checkForwarded(request);
     if (typeof checked === 'object') waiter.reply(checked);
     else if (request.type === 'read' && request.snapshot !== undefined) this.#host.readPin(from, request, waiter);
@@ -94,10 +93,6 @@ export class Router {
   /** Fails the forwarded requests that are still in flight. */
   close(): void {
     this.#forwarder.close();
-  }
-
-  #mayUseTokenTable(peer: NodeId, request: GroupRequest): boolean {
-    return this.#host.mayUseTokenTable(peer, request) && supports(this.#host.layout(), 'tokens');
   }
 
   #route(request: GroupRequest, type: OperationType | undefined, hops: number, waiter: Waiter): void {

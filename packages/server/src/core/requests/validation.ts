@@ -14,7 +14,6 @@ import type {
   GroupReply,
   GroupRequest,
   Layout,
-  Limits,
   LocalRead,
   OperationType,
   Problem,
@@ -22,7 +21,6 @@ import type {
 } from '@kvorum/common';
 import {
   changesRestoreMarker,
-  clusterVersionOf,
   COMMAND_BYTES_PER_REQUEST_MAX,
   CommandCursor,
   GetCursor,
@@ -36,13 +34,10 @@ import {
   tagProblem,
   unwrapped,
 } from '@kvorum/common';
-import { definitionOf, groupsOfSteps, isLongNamedKey, scopeOf, supports } from '@kvorum/common/internal';
+import { definitionOf, groupsOfSteps, SINCE, supports } from '@kvorum/common/internal';
 import { soleCommand } from '../messages/sole-command.ts';
 import { refusal, wrongGroup } from '../messages/replies.ts';
-import { gate, gateOperation, LONG_NAMES, RESTORE_MARKER } from './feature-gate.ts';
 import type { RouterHost } from './router-host.ts';
-
-const NOT_RAISED = refusal('unavailable', 'this node does not know yet that the cluster version has been raised');
 
 /** The commands of two-phase commit that travel between nodes. A `decide` never leaves its coordinator. */
 const BETWEEN_NODES: ReadonlySet<OperationType> = new Set(['prepare', 'finish', 'resolve', 'forget', 'reserve']);
@@ -65,7 +60,6 @@ export class RequestValidator {
     if (request.group === METADATA_GROUP) return refusal('bad-request', 'group 0 holds the layout, not keys');
     if (request.group >= layout.groups.length) return wrongGroup(layout, `there is no group ${request.group}`);
     if (request.type === 'revision') return undefined;
-    if ('principal' in request && !supports(layout, 'tokens')) return NOT_RAISED;
     if (request.type === 'open-session') return this.#checkSupported(request.group, layout, request.type);
     if (request.type === 'execute') return this.#checkCommands(request, layout);
     const { query, group } = request;
@@ -84,17 +78,15 @@ export class RequestValidator {
     const command = request.type === 'execute' && request.session === 0 ? soleCommand(request)?.decode() : undefined;
     if (command === undefined || !BETWEEN_NODES.has(command.type) || group === METADATA_GROUP)
       return this.check(request);
-    if (!supports(layout, 'distributedTransactions')) return NOT_RAISED;
     return this.#checkOperation(command, group, layout) ?? command.type;
   }
 
   /** One invalid command refuses the batch. The client can resend the others without it. */
-  #checkCommands({ session, group, commands, reservation }: ExecuteRequest, layout: Layout): Validation {
+  #checkCommands({ session, group, commands }: ExecuteRequest, layout: Layout): Validation {
     if (session === 0) return refusal('bad-request', 'session 0 is reserved');
-    if (reservation !== undefined && !supports(layout, 'reservations')) return NOT_RAISED;
     const offered = this.#host.protocols.get(layout.groups[group]?.protocol ?? '')?.traits.operations;
     for (const command = new CommandCursor(commands); command.next();) {
-      // Only basic commands fit, and every cluster version has those.
+      // Only basic commands fit, and none of those has to wait for the finalize.
       const isInGroup = groupOfKey(layout, command.bytes, command.keyStart, command.keyEnd) === group;
       if (isInGroup && command.fits(this.#host.settings.limits) && offered?.has(command.type) === true) continue;
       const decoded = command.decode();
@@ -102,9 +94,6 @@ export class RequestValidator {
       if (definitionOf(type).isInternal === true) return refusal('bad-request', `only nodes may send ${type}`);
       if (type === 'distributed' && commands.length > 1)
         return refusal('bad-request', 'a transaction across partitions needs a request of its own');
-      // A client sends it only after it has seen the cluster version.
-      if (type === 'distributed' && !supports(layout, 'distributedTransactions')) return NOT_RAISED;
-      if ((type === 'part' || type === 'end-parts') && !supports(layout, 'largeTransactions')) return NOT_RAISED;
       const problem = this.#checkOperation(decoded, group, layout);
       if (problem !== undefined || commands.length === 1) return problem ?? type;
     }
@@ -137,15 +126,11 @@ export class RequestValidator {
 
   #checkOperation(operation: Command | Query, group: GroupId, layout: Layout): GroupReply | undefined {
     // A restore begins with a scan, and only the groups that can scan keep a marker.
-    if (changesRestoreMarker(operation))
-      return this.#checkSupported(group, layout, 'scan') ?? gate(RESTORE_MARKER, clusterVersionOf(layout));
-    const unavailable =
-      this.#checkSupported(group, layout, operation.type) ?? gateOperation(operation, clusterVersionOf(layout));
+    if (changesRestoreMarker(operation)) return this.#checkSupported(group, layout, 'scan');
+    const unavailable = this.#checkSupported(group, layout, operation.type) ?? refusalBeforeFinalize(layout, operation);
     if (unavailable !== undefined) return unavailable;
     const problem = operationProblem(operation, this.#host.settings.limits) ?? spanProblem(layout, operation);
     if (problem !== undefined) return refusal(problem.code, problem.message);
-    if (!supports(layout, 'longNames') && hasLongNamedKey(operation, this.#host.settings.limits))
-      return gate(LONG_NAMES, clusterVersionOf(layout));
     const key = routingKey(operation);
     if (key !== undefined && groupOfKey(layout, key) !== group) {
       return wrongGroup(layout, `the key is not in group ${group}`);
@@ -188,17 +173,20 @@ export class RequestValidator {
   }
 }
 
-function hasLongNamedKey(operation: Command | Query, limits: Limits): boolean {
-  const scope = scopeOf(operation);
-  return scope !== 'group' && 'length' in scope && scope.some((key) => isLongNamedKey(key, limits));
+/** Keeps a new operation from the log and from peers, which may run the previous release until the finalize. */
+function refusalBeforeFinalize(layout: Layout, operation: Command | Query): GroupReply | undefined {
+  const feature = definitionOf(operation.type).requiredFeature?.(operation);
+  if (feature === undefined || supports(layout, feature)) return undefined;
+  // A client uses a feature only after it has seen its version. So this node lags, and the client should retry.
+  const cause = `the request needs cluster version ${SINCE[feature]}, which this node has not seen yet`;
+  return refusal('unavailable', cause);
 }
 
-/** From cluster version 3 on, a client sends `atomic` whenever the keys happen to be in one group. */
+/** A client sends `atomic` whenever the keys happen to be in one group. */
 function spanProblem(layout: Layout, operation: Command | Query): Problem | undefined {
   const command = unwrapped(operation);
   if (command.type !== 'atomic') return undefined;
-  const isInOneGroup = supports(layout, 'distributedTransactions') && groupsOfSteps(layout, command).size === 1;
-  return isInOneGroup ? undefined : tagProblem(layout, command);
+  return groupsOfSteps(layout, command).size === 1 ? undefined : tagProblem(layout, command);
 }
 
 /**

@@ -118,7 +118,6 @@ describe('refuses', () => {
   const many = Array.from({ length: NODES_MAX - 2 }, (_, index) => index + 4);
 
   it.each<[string, Layout, ResolvedChange, number[], RegExp]>([
-    ['cluster version 1', without(three, 'clusterVersion'), add(4), [], /^unsupported-version: .*cluster finalize/],
     ['the last epoch', { ...three, epoch: EPOCH_MAX }, add(4), [], /^out-of-range/],
     ['a lab protocol', lab, add(4), [], /^unsupported: this cluster runs raft/],
     ['a drain below the factor', three, drain(3), [], /leave 2 nodes, fewer than the replication factor 3; add/],

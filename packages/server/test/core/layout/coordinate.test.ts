@@ -83,7 +83,6 @@ describe('healing', () => {
   it.each<[string, Layout, number[], number[]]>([
     ['without a target', cluster(3), [3], []],
     ['without a quorum', cluster(3, 1), [3], [4]],
-    ['at cluster version 1', without(cluster(4), 'clusterVersion'), [3], [5]],
   ])('does nothing %s', (_, layout, dead, spares) => {
     expect(coordinate(layout, viewOf({ dead, spares: spares.map((number) => spare(number)) }))).toBeUndefined();
   });

@@ -24,7 +24,6 @@ it('the setting changes nothing else, and repeating it is no change', () => {
 });
 
 it.each([
-  ['before finalize', { ...even, clusterVersion: 6 }, 2, /cluster version 7.*kvorum cluster finalize/],
   ['for a protocol without leaders', layoutOf('abd'), 2, /abd, which has no leaders/],
   ['for an unknown node', even, 9, /n9 is not a node/],
   ['for a node that leaves', markNodes(even, 'drained', ({ id }) => id === 2), 2, /n2 is leaving/],

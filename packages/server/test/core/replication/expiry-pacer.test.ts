@@ -8,12 +8,11 @@ import type { LoggedCommand } from '../../../src/core/state/batch.ts';
 import type { GroupState } from '../../../src/core/state/group-state.ts';
 import { FEW_TOMBSTONE_BYTES } from '../../../src/core/state/tombstone-limit.ts';
 
-function rig({ overdueGroups = 1, limitsExpiry = true, costMs = 0.5, isIdle = false } = {}) {
+function rig({ overdueGroups = 1, costMs = 0.5, isIdle = false } = {}) {
   const group = { dueInMs: 0, needsPause: false, logLength: 5, applied: { index: 5, logMs: 0, leaseMs: 0 } };
   const seat = {
     settings: defaultSettings,
     workBudget: { costMs, isIdle },
-    limitsExpiry: () => limitsExpiry,
     overdueGroups: () => overdueGroups,
     shouldPaceExpiry: () => group.needsPause,
   };
@@ -39,8 +38,8 @@ function rig({ overdueGroups = 1, limitsExpiry = true, costMs = 0.5, isIdle = fa
 }
 
 describe('the limit on expired keys', () => {
-  it('is absent without deadlines, and while release 0.2 may read the entry', () => {
-    expect([rig().keysMax(Infinity, 0), rig({ limitsExpiry: false }).keysMax(0, 0)]).toEqual([undefined, undefined]);
+  it('is absent without deadlines', () => {
+    expect(rig().keysMax(Infinity, 0)).toBeUndefined();
   });
 
   it('refills faster while the node has no requests', () => {
@@ -54,10 +53,8 @@ describe('the limit on expired keys', () => {
 
   it('refills with elapsed time, and more slowly when many groups are overdue', () => {
     const many = rig({ overdueGroups: 12 });
-    const intervals = [rig(), many, rig({ overdueGroups: 12, limitsExpiry: false })].map(({ pacer }) =>
-      pacer.intervalMs(),
-    );
-    expect(intervals).toEqual([4, 48, 0]);
+    const intervals = [rig(), many].map(({ pacer }) => pacer.intervalMs());
+    expect(intervals).toEqual([4, 48]);
     expect([0, 12, 48, 96].map((elapsedMs) => many.keysMax(0, elapsedMs))).toEqual([0, 16, 64, 64]);
   });
 

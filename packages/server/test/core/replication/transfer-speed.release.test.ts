@@ -23,14 +23,14 @@ function copy({
   linkRate = 1000,
   diskRate = 200,
   syncMs = 1,
-  canSizeParts = true,
+  hasSmallParts = false,
   limits = {} as Partial<Limits>,
   senderLimits = {} as Partial<Limits>,
 }) {
   const clock = new ManualClock();
   const value = new Uint8Array(valueBytes);
   const count = (mib * MIB) / valueBytes;
-  const seen = { writingMs: 0, writeBytesMax: 0, queuedMsMax: 0, partBytesMax: 0, sizedRequests: 0, views: 0 };
+  const seen = { writingMs: 0, writeBytesMax: 0, queuedMsMax: 0, partBytesMax: 0, views: 0 };
   const startMs = clock.monotonicMs();
   let tookMs: number | undefined;
   let linkFreeMs = 0;
@@ -56,8 +56,8 @@ function copy({
   };
   const send = (_: number, message: PeerMessage): void => {
     if (message.type === 'snapshot-request') {
-      if (message.bytes !== undefined) seen.sizedRequests += 1;
-      clock.setTimer(roundTripMs / 2, () => sender.onRequest(1, message));
+      const request = hasSmallParts ? { ...message, bytes: undefined } : message;
+      clock.setTimer(roundTripMs / 2, () => sender.onRequest(1, request));
     }
     if (message.type !== 'snapshot-part') return;
     const bytes = recordBytes(message.records);
@@ -81,7 +81,6 @@ function copy({
     othersOf: () => [2],
     incarnationOf: () => 1,
     isAlive: () => true,
-    canSizeParts: () => canSizeParts,
     onInstalled: () => (tookMs = clock.monotonicMs() - startMs),
   };
   const metrics = new MetricsRegistry();
@@ -105,7 +104,7 @@ describe('a replica snapshot', () => {
   });
 
   it('puts more than a window of small parts into each write of a busy disk, within the memory budget', () => {
-    const busy = { syncMs: 200, canSizeParts: false };
+    const busy = { syncMs: 200, hasSmallParts: true };
     expect(copy(busy).writeBytesMax).toSatisfy((bytes) => bytes > 3 * MIB && bytes <= 4 * MIB);
     expect(copy({ ...busy, mib: 5, limits: limitsWithin(MEMORY_BYTES_MIN) }).writeBytesMax).toBeLessThan(640 * KIB);
   });
@@ -124,12 +123,6 @@ describe('a replica snapshot', () => {
     const { rate, queuedMsMax } = copy({ linkRate: 20 });
     expect(rate).toBeGreaterThan(17);
     expect(queuedMsMax).toBeLessThan(40);
-  });
-
-  it('requests no part size from an older sender, and still exceeds 20 MiB/s', () => {
-    const { rate, sizedRequests } = copy({ canSizeParts: false });
-    expect(sizedRequests).toBe(0);
-    expect(rate).toBeGreaterThan(20);
   });
 
   it.each(['limits', 'senderLimits'])('keeps its parts within the smallest memory budget in %s', (side) => {

@@ -39,7 +39,7 @@ import { nodeRequest } from '../../../src/core/messages/sole-command.ts';
 import { Router } from '../../../src/core/requests/router.ts';
 import { distributed, once, resolve } from '../features/transactions/commands.ts';
 
-const whole = { ...layoutOf(4), clusterVersion: undefined };
+const whole = layoutOf(4);
 const key = keyIn(whole, 1);
 const read = (group: GroupId = 1, name = key): GroupRequest => ({
   type: 'read',
@@ -178,7 +178,6 @@ describe('request checks', () => {
     ],
     ['an empty key', read(1, b('')), 'bad-request', /key is empty/],
     ['a restore marker that does not decode', marking(b('junk')), 'bad-request', /key is empty/],
-    ['a restore marker at cluster version 1', marking(marker), 'unsupported-version', /needs cluster version 2/],
     ['group 0', read(0), 'bad-request', /group 0/],
     ['a session of group 0', { type: 'open-session', group: 0 } as const, 'bad-request', /group 0/],
     ['session 0', put(b('v'), { session: 0 }), 'bad-request', /session 0 is reserved/],
@@ -193,9 +192,8 @@ describe('request checks', () => {
     expect(rig.replies).toHaveLength(1);
   });
 
-  it('let a restore marker pass from cluster version 2 on', () => {
+  it('let a restore marker pass', () => {
     const rig = new Rig().follow(2);
-    rig.layout = { ...whole, clusterVersion: 2 };
     rig.submit(marking(marker), true);
     expect(rig.forwarded().request).toEqual(marking(marker));
   });
@@ -251,15 +249,13 @@ describe('a named key', () => {
   const named = (nameBytes: number) => mapKeyToBytes(tag.padEnd(NAMED_PREFIX_BYTES + nameBytes));
 
   it.each([
-    [1013, 5, undefined],
-    [1014, 5, 'unsupported-version'],
-    [1024, 6, undefined],
-    [1025, 6, 'too-large'],
-  ])('with a name of %i bytes in cluster version %i gets the refusal %s', (nameBytes, clusterVersion, code) => {
+    [1013, undefined],
+    [1024, undefined],
+    [1025, 'too-large'],
+  ])('with a name of %i bytes gets the refusal %s', (nameBytes, code) => {
     const long = named(nameBytes);
     for (const request of [read(1, long), gets(key, long), commands({ type: 'put', key: long, value: key })]) {
       const rig = new Rig().follow(1);
-      rig.layout = { ...whole, clusterVersion };
       rig.submit(request);
       expect(rig.replies).toMatchObject(code === undefined ? [] : [{ code }]);
     }
@@ -267,7 +263,6 @@ describe('a named key', () => {
 
   it('of the full length does not hide a later invalid key of its batch', () => {
     const rig = new Rig().follow(1);
-    rig.layout = { ...whole, clusterVersion: 6 };
     expect(rig.submit(gets(named(1024), new Uint8Array(1025)))).toMatchObject({ code: 'too-large' });
   });
 });
@@ -284,7 +279,7 @@ describe('without forwarding', () => {
   it('passes the type of a two-phase command to admission, for client, internal and forwarded requests', () => {
     const rig = new Rig().follow(1);
     const groups = whole.groups.map((group) => ({ ...group, protocol: 'complete' }));
-    rig.layout = { ...whole, groups, clusterVersion: 3 };
+    rig.layout = { ...whole, groups };
     const transaction = distributed([{ type: 'delete', key }]);
     const inquiry = nodeRequest(1, resolve({ group: 2, revision: 5 }));
     for (const request of [put(b('v')), commands(transaction), commands(once(transaction))]) rig.submit(request);
@@ -358,7 +353,7 @@ describe('forwarding', () => {
     (request) => {
       const refusals = [2, 3].map((from) => {
         const rig = new Rig();
-        rig.layout = { ...layoutOf(2), clusterVersion: 2 };
+        rig.layout = layoutOf(2);
         rig.router.onForward(from, { type: 'forward', id: 8, incarnation: 3, hops: 1, request });
         return rig.sent.filter(({ message }) => message.type === 'forwarded');
       });

@@ -11,7 +11,6 @@ function relay(request) {
     settings,
     incarnation: 1,
     incarnationOf: () => 1,
-    layout: () => ({ clusterVersion: 5 }),
     readBudgetOf: (peer) => budgets.of(peer),
     send: (_, message) => writePeerMessage(frame, message),
   });

@@ -10,17 +10,16 @@ import {
   withIdempotency,
 } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import { b, historyOf, keyIn, layoutOf, ScriptedProtocol, setHistory, text } from '@kvorum/test-support/core/values';
+import { b, keyIn, layoutOf, ScriptedProtocol, text } from '@kvorum/test-support/core/values';
 import type { RouterHost } from '../../../src/core/requests/router.ts';
 import { RequestValidator } from '../../../src/core/requests/validation.ts';
 
-const released = { ...layoutOf(4), clusterVersion: undefined };
-const finalized = { ...released, clusterVersion: 2 };
-const key = keyIn(released, 1);
+const current = { ...layoutOf(4), clusterVersion: 8 };
+const key = keyIn(current, 1);
 const leaseAt = (home: number): number => drawLeaseId({ nextUint32: () => 7 }, home);
 const lease = leaseAt(1);
 
-function check(request: GroupRequest, layout: Layout = finalized, offered = allOperationTypes) {
+function check(request: GroupRequest, layout: Layout = current, offered = allOperationTypes) {
   const host: Pick<RouterHost, 'layout' | 'clock' | 'settings' | 'protocols'> = {
     layout: () => layout,
     clock: { monotonicMs: () => 0, wallMs: () => 0 },
@@ -58,7 +57,7 @@ const commands: Command[] = [
   link,
   { ...link, lease: leaseAt(2), part: undefined },
   fence,
-  { type: 'delete-range', key: keyIn(released, 2), end: undefined },
+  { type: 'delete-range', key: keyIn(current, 2), end: undefined },
   { type: 'lease-renew', key: NO_KEY, leases: [lease, leaseAt(2)] },
   { type: 'lease-revoke', key: NO_KEY, lease: leaseAt(2) },
   { type: 'lease-list', key: NO_KEY, after: 0 },
@@ -68,46 +67,36 @@ const queries: Query[] = [
   { type: 'lock-state', key, token: 0 },
 ];
 
-it('an initial TTL needs cluster version 3', () => {
-  const operations = [{ type: 'add', key, delta: 1n, expiry: { type: 'initial-ttl', ttlMs: 1000 } }] as const;
-  const add = { type: 'atomic', key, checks: [], operations } as const;
-  for (const request of [execute(add), execute(once(add))]) {
-    expect(check(request, { ...released, clusterVersion: 3 })).toBeUndefined();
-    expect(check(request, { ...released, clusterVersion: 2 })).toMatchObject({ code: 'unsupported-version' });
-  }
-});
-
 it.each([
   ...commands.map((command) => [command.type, execute(command)] as const),
   ...queries.map((query) => [query.type, read(query)] as const),
-])('%s needs cluster version 2 and a protocol with a log', (_type, request) => {
+])('%s needs a protocol with a log', (_type, request) => {
   expect(check(request)).toBeUndefined();
-  expect(check(request, released)).toMatchObject({
-    code: 'unsupported-version',
-    message: expect.stringContaining('kvorum cluster finalize') as string,
-  });
-  // Finalizing would not help, so it is not offered as the remedy.
-  expect(check(request, released, operationTypes)).toMatchObject({
+  expect(check(request, current, operationTypes)).toMatchObject({
     code: 'unsupported',
     message: expect.stringContaining('use a protocol with a log') as string,
   });
 });
 
-it.each<[string, GroupRequest, ErrorCode]>([
-  ['a listing of locks', read({ type: 'lock-list', key: NO_KEY, end: undefined, locksMax: 1 }), 'unsupported-version'],
-  ['a read of the history', read(historyOf('')), 'unsupported-version'],
-  ['a change of the history', execute(setHistory({})), 'unsupported-version'],
-  ['a break', execute({ type: 'lease-break', key: NO_KEY, lease }), 'unsupported-version'],
-  ['a labelled claim', execute({ ...lock, label: 'host' }), 'unavailable'],
-  ['a wrapped claim with an empty label', execute(once({ ...lock, label: '' })), 'unavailable'],
-])('%s needs cluster version 3', (_what, request, code) => {
-  expect(check(request)).toMatchObject({ type: 'refused', code });
-  expect(check(request, { ...finalized, clusterVersion: 3 })).toBeUndefined();
+it.each([
+  { type: 'past-deadline', ttlMs: 1000, deadlineMs: 5 },
+  { type: 'unix-deadline', ttlMs: 1000, unixMs: 5 },
+])('a $type needs cluster version 8 in every kind of transaction', (expiry) => {
+  const steps = { key, checks: [], operations: [{ type: 'put', key, value: key, expiry }] };
+  const transactions = [
+    { type: 'atomic', ...steps },
+    { type: 'distributed', ...steps },
+  ];
+  for (const command of [...transactions, ...transactions.map(once)]) {
+    const request = { ...execute(command), commands: encodeCommands([{ sequence: 0, command }]) };
+    expect(check(request, { ...current, clusterVersion: 7 })).toMatchObject({ code: 'unavailable' });
+    expect(check(request)).toBeTypeOf('string');
+  }
 });
 
 it.each([grant, { type: 'lease-list', after: 0 }])('the namespace of $type needs cluster version 8', (command) => {
   const checkAt = (clusterVersion: number, prefix: string) =>
-    check(execute({ ...command, key: b(prefix) }), { ...finalized, clusterVersion });
+    check(execute({ ...command, key: b(prefix) }), { ...current, clusterVersion });
   expect(checkAt(7, 'shop/')).toMatchObject({ code: 'unavailable' });
   expect(checkAt(8, 'shop/')).toBeUndefined();
   expect(checkAt(8, 'x'.repeat(1025))).toMatchObject({ code: 'too-large' });
@@ -117,22 +106,22 @@ it.each([
   ['two\nlines', 'bad-request'],
   ['é'.repeat(129), 'too-large'],
 ])('refuses a label that is not one short line: %#', (label, code) => {
-  expect(check(execute({ ...lock, label }), { ...finalized, clusterVersion: 3 })).toMatchObject({ code });
+  expect(check(execute({ ...lock, label }))).toMatchObject({ code });
 });
 
 it.each<[string, Command, ErrorCode]>([
   ['an operation on another tag', { ...atomic, operations: [{ type: 'get', key: b('other') }] }, 'cross-partition'],
   ['a guard with another tag', { ...atomic, checks: [{ type: 'lock', key: b('other'), token: 1 }] }, 'cross-partition'],
-  ['a transaction of another group', { ...atomic, key: keyIn(released, 2), operations: [] }, 'wrong-group'],
+  ['a transaction of another group', { ...atomic, key: keyIn(current, 2), operations: [] }, 'wrong-group'],
   ['a TTL of 0', { ...atomic, operations: [{ type: 'touch', key, expiry: { type: 'ttl', ttlMs: 0 } }] }, 'bad-request'],
-  ['a lock of another group', { ...lock, key: keyIn(released, 2) }, 'wrong-group'],
+  ['a lock of another group', { ...lock, key: keyIn(current, 2) }, 'wrong-group'],
   ['a claim whose lease has another home', { ...lock, lease: leaseAt(2) }, 'bad-request'],
   ['a lease whose home does not exist', { ...grant, lease: leaseAt(5) }, 'bad-request'],
   ['a link away from home', { ...link, lease: leaseAt(2) }, 'bad-request'],
   ['a link to the home itself', { ...link, part: { group: 1, grantedAt: 1 } }, 'bad-request'],
   ['a link to a group that does not exist', { ...link, part: { group: 5, grantedAt: 1 } }, 'bad-request'],
   ["a writer's fence beyond any honest revision", { ...fence, force: false }, 'forbidden'],
-  ['a wrapped write of another group', once({ type: 'delete', key: keyIn(released, 2) }), 'wrong-group'],
+  ['a wrapped write of another group', once({ type: 'delete', key: keyIn(current, 2) }), 'wrong-group'],
   [
     'a wrapped restore marker',
     once({ type: 'cas-version', key: NO_KEY, expectedVersion: 0, next: NO_KEY }),

@@ -8,7 +8,6 @@
  */
 import type { Address, CancelTimer, Clock, ClusterChange, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import type { ResolvedChange } from '../../layout/apply-change.ts';
 import { applyChange } from '../../layout/apply-change.ts';
 import type { Spare } from '../../layout/roster.ts';
@@ -99,7 +98,7 @@ export class ChangeRequests {
     const { local, caller, address: member } = this.#host;
     const layout = local.groups?.layout;
     // These changes are refused, or do nothing, whatever the servers would answer.
-    if (layout === undefined || !supports(layout, 'changes') || addresses.length === 0) return done([], []);
+    if (layout === undefined || addresses.length === 0) return done([], []);
     const results: (Spare | ReplyBody)[] = [];
     let missing = addresses.length;
     addresses.forEach((address, place) => {

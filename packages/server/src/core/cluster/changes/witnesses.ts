@@ -7,7 +7,6 @@
  * causes one.
  */
 import type { Clock, NodeId, Timings } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import type { Member } from '../membership/member.ts';
 import type { ControlMessage, Silence } from '../../messages/peer-protocol.ts';
 
@@ -45,16 +44,7 @@ export class Witnesses {
     const groups = this.#groups;
     const nowMs = this.#clock.monotonicMs();
     const witnesses = groups.layout.nodes.map(({ id }) => id).filter((id) => id !== groups.self && groups.answers(id));
-    if (!supports(groups.layout, 'witnesses')) {
-      // Fall back on heartbeats, which name only the sender's group peers, and only while the sender is fit to lead.
-      for (const witness of witnesses) {
-        const reached = suspects.filter((node) => groups.heartbeats.answerOf(witness)?.reaches.includes(node));
-        this.onReply(
-          witness,
-          reached.map((node) => ({ node, ms: 0 })),
-        );
-      }
-    } else if (nowMs - this.#askedMs >= this.#intervalMs) {
+    if (nowMs - this.#askedMs >= this.#intervalMs) {
       this.#askedMs = nowMs;
       for (const witness of witnesses) this.#send(witness, { type: 'silence-request', nodes: suspects });
     }

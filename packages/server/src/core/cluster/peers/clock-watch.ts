@@ -4,12 +4,11 @@
  * A peer reads its clock at some moment between the request and the reply, so a probe bounds the offset from both
  * sides. The reported offset is the value within those bounds that is nearest to zero.
  *
- * State: the last probe and offset of each peer. Invariants: a slow link or a pause can only understate an offset;
- * nothing is sent before cluster version 4.
+ * State: the last probe and offset of each peer. Invariant: a slow link or a pause can only understate an offset.
  */
-import type { Clock, Layout, Logger, NodeId } from '@kvorum/common';
+import type { Clock, Logger, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
-import { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset, supports } from '@kvorum/common/internal';
+import { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from '@kvorum/common/internal';
 import type { Instant } from '../../support/instant.ts';
 import { elapsedMsAtMost, instantOf } from '../../support/instant.ts';
 import type { PeerMessage, PeerMessageOf } from '../../messages/peer-protocol.ts';
@@ -22,7 +21,6 @@ const RESOLUTION_MS = 1;
 
 interface ClockWatchHost {
   send(to: NodeId, message: PeerMessage): void;
-  layout(): Layout;
 }
 
 export class ClockWatch {
@@ -55,7 +53,6 @@ export class ClockWatch {
   onHeartbeat(peer: NodeId): void {
     const lastMs = this.#probes.get(peer)?.monotonicMs ?? -Infinity;
     if (this.#clock.monotonicMs() - lastMs < PROBE_INTERVAL_MS) return;
-    if (!supports(this.#host.layout(), 'clockProbes')) return;
     const sent = instantOf(this.#clock);
     this.#probes.set(peer, sent);
     this.#host.send(peer, { type: 'clock-request', probe: toWireMs(sent.wallMs) });

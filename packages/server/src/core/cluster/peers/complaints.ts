@@ -9,8 +9,7 @@
  *
  * State: the result of the last round. The peers' records hold their complaints.
  */
-import type { Clock, Layout, NodeId } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import type { Clock, NodeId } from '@kvorum/common';
 import type { PeerMessage } from '../../messages/peer-protocol.ts';
 import type { Heartbeats } from './heartbeats.ts';
 
@@ -20,7 +19,6 @@ const COMPLAINT_LIFETIME_MS = 5000;
 interface ComplaintsHost {
   readonly heartbeats: Pick<Heartbeats, 'healthOf'>;
   groupPeers(): readonly NodeId[];
-  layout(): Layout;
   send(to: NodeId, message: PeerMessage): void;
 }
 
@@ -43,7 +41,6 @@ export class Complaints {
   }
 
   onHeartbeatRound(): void {
-    if (!supports(this.#host.layout(), 'complaints')) return;
     const peers = this.#host.groupPeers();
     const nowMs = this.#clock.monotonicMs();
     let complaints = 0;

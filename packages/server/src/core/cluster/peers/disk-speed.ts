@@ -14,9 +14,8 @@
  * State: the recent figures, and the result. Invariant: nodes with fast disks send nothing, and nodes with equal disks
  * soon stop their empty commits.
  */
-import type { Clock, Layout, Logger, NodeId } from '@kvorum/common';
+import type { Clock, Logger, NodeId } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
-import { supports } from '@kvorum/common/internal';
 import type { PeerMessage, PeerMessageOf } from '../../messages/peer-protocol.ts';
 import type { Heartbeats } from './heartbeats.ts';
 import type { ReadStalls } from './read-stalls.ts';
@@ -34,7 +33,6 @@ interface DiskSpeedHost {
   readonly loop: { readonly hungCommitMs: number | undefined; probeDisk(): void };
   readonly readStalls: ReadStalls;
   groupPeers(): readonly NodeId[];
-  layout(): Layout;
   send(to: NodeId, message: PeerMessage): void;
 }
 
@@ -80,7 +78,6 @@ export class DiskSpeed {
 
   /** Rule 5. */
   onStalledRead(durationMs: number): void {
-    if (!supports(this.#host.layout(), 'syncTimes')) return;
     const wasSlow = this.isSlow;
     this.#host.readStalls.onSlowRead(durationMs);
     if (!wasSlow) this.#warn(`a read has taken ${Math.round(durationMs)} ms`);
@@ -93,7 +90,6 @@ export class DiskSpeed {
     const latestMs = this.#syncTimes.endSecond(nowMs);
     const wasSlow = this.isSlow;
     if (!wasSlow && latestMs <= SLOW_MS) return;
-    if (!supports(this.#host.layout(), 'syncTimes')) return;
     const limitMs = Math.max(SLOW_MS, SLOW_RATIO * (this.#peerSyncMs() ?? Infinity));
     this.#compareWith(limitMs);
     this.#host.readStalls.onSecond();

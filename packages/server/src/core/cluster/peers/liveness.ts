@@ -8,7 +8,6 @@
  * transfers leadership to it or relies on it for a replacement.
  */
 import type { GroupId, Layout, NodeId, Settings } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import type { Reconciliation } from '../../layout/reconcile.ts';
 import type { PeerMessage } from '../../messages/peer-protocol.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
@@ -152,11 +151,9 @@ export class PeerLiveness {
 
   /** Keeps all nodes in a grace period. The node calls it repeatedly while it works on a large request. */
   announceLargeRequest(): void {
-    const layout = this.#host.layout();
-    if (!supports(layout, 'largeTransactions')) return;
     const isAnnouncementDue = this.#host.heartbeats.grace.onOwnWork();
     if (!isAnnouncementDue) return;
-    for (const { id } of layout.nodes) {
+    for (const { id } of this.#host.layout().nodes) {
       if (id !== this.#options.self) this.#host.send(id, { type: 'large-request' });
     }
   }

@@ -14,7 +14,7 @@
  */
 import type { GroupId, GroupReply, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
-import { dataGroups, supports } from '@kvorum/common/internal';
+import { dataGroups } from '@kvorum/common/internal';
 import type { Refused } from '../../messages/replies.ts';
 import { refusal } from '../../messages/replies.ts';
 import type { PinnedCommit, PinReply } from '../../messages/pin-protocol.ts';
@@ -51,8 +51,7 @@ export class Barrier {
   start(): void {
     const layout = this.#host.layout();
     const groups = dataGroups(layout);
-    if (supports(layout, 'resumableSnapshots'))
-      for (const { id } of layout.nodes) this.#host.send(id, { step: 'announce' });
+    for (const { id } of layout.nodes) this.#host.send(id, { step: 'announce' });
     for (const group of groups) {
       const reply = (answer: GroupReply): void => {
         if (this.#phase !== 'locating') return;

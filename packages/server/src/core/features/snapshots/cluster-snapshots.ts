@@ -11,14 +11,13 @@
  * client has gone, is idle, or has read for too long.
  */
 import type { CancelTimer, Metrics, NodeId, RequestBody } from '@kvorum/common';
-import { clusterVersionOf, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
-import { hasPhrase, Holdings, supports } from '@kvorum/common/internal';
+import { METADATA_PROTOCOL, nodeName } from '@kvorum/common';
+import { hasPhrase, Holdings } from '@kvorum/common/internal';
 import type { Waiter } from '../../replication/group-replica.ts';
 import type { Refused } from '../../messages/replies.ts';
 import { refusal } from '../../messages/replies.ts';
 import type { ClientLink, Responder } from '../../requests/client-endpoint.ts';
 import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
-import { CLUSTER_SNAPSHOT, gate } from '../../requests/feature-gate.ts';
 import { Barrier } from './barrier.ts';
 import type { PinMessage } from '../../messages/pin-protocol.ts';
 import { Pins } from './pins.ts';
@@ -78,8 +77,6 @@ export class ClusterSnapshots {
       const message = `a snapshot of the cluster needs ${METADATA_PROTOCOL}, but group ${other.id} runs ${other.protocol}`;
       return responder.reply(refusal('unsupported', message));
     }
-    const refused = gate(CLUSTER_SNAPSHOT, clusterVersionOf(layout));
-    if (refused !== undefined) return responder.reply(refused);
     // Any number of snapshots can share the pins of one barrier, but each is a stream like a watch.
     const { watchesPerNodeMax } = this.#host.settings.limits;
     const streams = this.#open.size + this.#waiting.length + (this.#running?.clients.length ?? 0);
@@ -90,7 +87,7 @@ export class ClusterSnapshots {
     )
       return responder.reply(refusal('busy', `this node has ${streams} open snapshots; close some, or retry later`));
     // A token with prefixes cannot take a backup, and must not hold up other tenants for longer.
-    const mayPauseLong = resumable?.mayPauseLong === true && !hasPrefixes && supports(layout, 'resumableSnapshots');
+    const mayPauseLong = resumable?.mayPauseLong === true && !hasPrefixes;
     this.#waiting.push({ responder, link, isResumable: resumable !== undefined, mayPauseLong });
     this.#startBarrier();
   }

@@ -63,7 +63,7 @@ export class WritePause {
 
   /** Begins a pause, or joins the present one. Returns false during a rest. */
   enter(pin: number, replicas: readonly GroupReplica[], isLong: boolean): boolean {
-    // Below cluster version 6 nothing is announced, so this prepares for the retry.
+    // The announcement may have been lost, so this prepares for the retry.
     this.expect();
     if (this.#isResting) return false;
     const { clock } = this.#host;

@@ -49,7 +49,7 @@ import type {
   TransactionOutcome,
   Verdict,
 } from '@kvorum/common/internal';
-import { extended, NARROW, reasonOf, supports } from '@kvorum/common/internal';
+import { extended, NARROW, reasonOf } from '@kvorum/common/internal';
 import { mark } from '../../support/marks.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import { nodeRequest, soleOutcome } from '../../messages/sole-command.ts';
@@ -214,7 +214,7 @@ export class Coordination {
     const { group, checks, operations } = share;
     const { after } = this.#transaction.request;
     // A prepare that names a reservation waits for none.
-    const hasIntents = this.#votes.size > 0 && supports(this.#dependencies.host.layout(), 'reservations');
+    const hasIntents = this.#votes.size > 0;
     const reservation = hasIntents ? this.#reservation() : this.#transaction.request.reservation;
     const { key } = this.#transaction.command;
     const home = this.#home.group;
@@ -257,7 +257,7 @@ export class Coordination {
     // Home's intent has only kept its place. It is dropped right before `decide`, which evaluates the share again.
     this.#drop(own.group);
     const timeMs = Math.max(0, ...votes.map((vote) => vote.timeMs ?? 0)) || undefined;
-    const namesKeys = this.#transaction.idempotency !== undefined && supports(host.layout(), 'erasure');
+    const namesKeys = this.#transaction.idempotency !== undefined;
     const command: DecideCommand = {
       type: 'decide',
       key: this.#transaction.command.key,
@@ -306,7 +306,7 @@ export class Coordination {
     } else if (!isConflict || this.#attempts === ATTEMPTS_MAX)
       this.#refuse(refusal(isConflict ? 'busy' : problem.code, problem.message));
     else if (this.#attempts > 1 && this.#transaction.command.yields) this.#yield();
-    else if (this.#attempts > 1 && supports(this.#dependencies.host.layout(), 'reservations')) this.#awaitGaps();
+    else if (this.#attempts > 1) this.#awaitGaps();
     else this.attempt();
   }
 

@@ -27,9 +27,9 @@
  * committed them, and never will.
  */
 import type { CommandResult, ExecuteRequest, GroupId, GroupReply, Problem, Served, Version } from '@kvorum/common';
-import { encodeCommands, groupOfKey, NO_KEY } from '@kvorum/common';
+import { encodeCommands, groupOfKey, NO_KEY, TRANSACTION_PARTITIONS_MAX } from '@kvorum/common';
 import type { EndPartsCommand, GroupUse, IntentId, PartCommand } from '@kvorum/common/internal';
-import { isSlackCheck, showSize, widthLimitsOf } from '@kvorum/common/internal';
+import { isSlackCheck, showSize, TRANSACTION_PARTS_MAX } from '@kvorum/common/internal';
 import { mark } from '../../support/marks.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import { nodeRequest, soleCommand, soleOutcome } from '../../messages/sole-command.ts';
@@ -174,10 +174,11 @@ export class LargeCoordination {
     const bytesMax = this.#dependencies.host.partBytesMax();
     if (bytes > bytesMax) return `${showSize(bytesMax)} in the nodes' memory; split it, or raise --memory`;
     if (this.#rounds > ROUNDS_MAX) return `${ROUNDS_MAX} heartbeat rounds; split it`;
-    const { partsMax, partitionsMax } = widthLimitsOf(this.#dependencies.host.layout());
-    if (this.#intents.length === partsMax) return `${partsMax} parts; split it`;
+    if (this.#intents.length === TRANSACTION_PARTS_MAX) return `${TRANSACTION_PARTS_MAX} parts; split it`;
     const { size } = new Set(this.#intents.map((intent) => intent.group)).add(group);
-    return size > partitionsMax ? `${partitionsMax} partitions; give its keys a tag` : undefined;
+    return size > TRANSACTION_PARTITIONS_MAX
+      ? `${TRANSACTION_PARTITIONS_MAX} partitions; give its keys a tag`
+      : undefined;
   }
 
   #commit(request: ExecuteRequest): void {

@@ -1,13 +1,12 @@
 /**
- * Validates a watch request against the layout, the protocol and the cluster version. Stateless.
+ * Validates a watch request against the layout and the protocol. Stateless.
  */
 import type { GroupReply, Layout, Limits, WatchRequest, WatchTarget } from '@kvorum/common';
-import { clusterVersionOf, groupOfKey, METADATA_GROUP, NO_KEY } from '@kvorum/common';
+import { groupOfKey, METADATA_GROUP, NO_KEY } from '@kvorum/common';
 import { keyValueProblem } from '@kvorum/common/internal';
 import type { ProtocolTable } from '../../replication/replication-protocol.ts';
 import { protocolOf } from '../../replication/replication-protocol.ts';
 import { refusal, wrongGroup } from '../../messages/replies.ts';
-import { gate, WATCH } from '../../requests/feature-gate.ts';
 
 /** Returns the refusal of an invalid request, or undefined for a valid one. */
 export function checkWatch(
@@ -22,8 +21,6 @@ export function checkWatch(
     const remedy = 'use a protocol with a log and the built-in state machine';
     return refusal('unsupported', `the cluster runs ${protocol} and does not support watches; ${remedy}`);
   }
-  const gated = gate(WATCH, clusterVersionOf(layout));
-  if (gated !== undefined) return gated;
   const problem = keysOf(target)
     .map((key) => keyValueProblem(key, 0, limits))
     .find(Boolean);

@@ -16,8 +16,8 @@
  * 7. Until then, a plaintext peer cannot forward reads or changes of the table. But it takes part in consensus, so it
  *    can read the hashes from the log and forge entries.
  *
- * Invariants: an open node sends and stores nothing for it, unless the node finds that its cluster is enforced, and
- * then it stops; at cluster version 1 no node sends or proposes anything.
+ * Invariant: an open node sends and stores nothing for it, unless the node finds that its cluster is enforced, and
+ * then it stops.
  */
 import type {
   AccessRequest,
@@ -33,7 +33,6 @@ import type {
   Version,
 } from '@kvorum/common';
 import { InvalidSettings, METADATA_GROUP } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import { readIdentity } from '../../cluster/membership/identity.ts';
 import type { ThisNode } from '../../cluster/membership/member.ts';
 import type { NodePorts, SecurityOptions } from '../node-options.ts';
@@ -274,7 +273,7 @@ export class AccessControl {
 
   #refresh(): void {
     const { knownLayout: layout, groups } = this.#host.local;
-    if (this.#isRefreshing || layout === undefined || !supports(layout, 'tokens')) return;
+    if (this.#isRefreshing || layout === undefined) return;
     this.#isRefreshing = true;
     const done = (): void => {
       this.#isRefreshing = false;

@@ -6,7 +6,7 @@
  * cluster that it came from.
  */
 import type { Clock, Timings } from '@kvorum/common';
-import { fingerprintOf, supports } from '@kvorum/common/internal';
+import { fingerprintOf } from '@kvorum/common/internal';
 import { isReplacement } from '../../cluster/membership/formation.ts';
 import type { ThisNode } from '../../cluster/membership/member.ts';
 import type { NodePorts } from '../node-options.ts';
@@ -76,7 +76,7 @@ export class TableCopy {
     if (this.table.version > 0) return true;
     // A node that joined later must assume that the cluster has a table, and has revoked its initial admin token.
     const { knownLayout: layout, identity } = this.#local;
-    if (layout === undefined || !supports(layout, 'tokens')) return false;
+    if (layout === undefined) return false;
     if (identity.node === 0 || isReplacement(layout, identity.node)) return true;
     // A founder accepts the initial admin token while it waits for its first table, but not forever.
     this.#missingSinceMs ??= this.#clock.monotonicMs();

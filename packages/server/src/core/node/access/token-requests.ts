@@ -5,12 +5,11 @@
  * that its request reads or edits, so a revoked admin cannot use a lagging node to make itself a new token.
  */
 import type { AccessRequest, Clock, Credential, NodeId, ReplyBody, Settings } from '@kvorum/common';
-import { clusterVersionOf, isTokenHash, nodeName, tokenProblem } from '@kvorum/common';
+import { isTokenHash, nodeName, tokenProblem } from '@kvorum/common';
 import type { TokenMerge } from '@kvorum/common/internal';
 import type { Member, ThisNode } from '../../cluster/membership/member.ts';
 import type { Refused } from '../../messages/replies.ts';
 import { refusal } from '../../messages/replies.ts';
-import { gate, TOKEN_BACKUP, TOKENS } from '../../requests/feature-gate.ts';
 import { mergeTokens } from './merge-tokens.ts';
 import type { TableCopy } from './table-copy.ts';
 import type { TableStore } from './table-store.ts';
@@ -51,9 +50,6 @@ export class TokenRequests {
     const { local, store, copy } = this.#host;
     const member = local.groups;
     if (member?.isNamed !== true) return reply(NOT_A_MEMBER);
-    const feature = request.type === 'backup' || request.type === 'restore' ? TOKEN_BACKUP : TOKENS;
-    const gated = gate(feature, clusterVersionOf(member.layout));
-    if (gated !== undefined) return reply(gated);
     if (request.type === 'fetch') return reply(this.#fetch(request));
     if (request.type === 'restore') return this.#restore(member, request, sender, authorize, reply);
     store.update(

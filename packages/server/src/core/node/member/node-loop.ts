@@ -67,8 +67,6 @@ export interface LoopPorts {
   readonly storage: ReplicatedLogStorage;
   readonly replica: (group: GroupId) => GroupReplica | undefined;
   readonly peerCommits: PeerCommits;
-  /** Whether the cluster's version lets followers ask for decisions. */
-  readonly hasDecisionRequests: () => boolean;
   /** Whether the layout asks for a single leader. */
   readonly hasSingleLeader: () => boolean;
   /** Called at the end of a turn, to send the replies that it produced. */
@@ -91,7 +89,7 @@ export class NodeLoop {
   onSynced: ((ms: number, rounds: number) => void) | undefined;
   readonly #ports: LoopPorts;
   readonly #wakeUps: WakeUps;
-  readonly #decisionRequests: DecisionRequests;
+  readonly #decisionRequests = new DecisionRequests();
   readonly #batchedFollower: BatchedFollower;
   #awake = new Set<GroupId>();
   #outbox = new Map<NodeId, Frame>();
@@ -111,7 +109,6 @@ export class NodeLoop {
   constructor(ports: LoopPorts) {
     this.#ports = ports;
     this.#wakeUps = new WakeUps(ports.clock, (group) => this.wake(group));
-    this.#decisionRequests = new DecisionRequests(ports.hasDecisionRequests);
     this.#batchedFollower = new BatchedFollower(ports.clock, () => this.#hurryAll('batch'));
   }
 

@@ -109,7 +109,6 @@ export class ReplicaFactory {
       mayApply: () => !applyHold.holds(group) && memoryGuard.mayApply(group),
       hostedGroups: () => replicas.size,
       keyHolds: this.#keyHolds,
-      limitsExpiry: () => supports(this.#host.layout(), 'expiryLimits'),
       overdueGroups: () => [...replicas.values()].filter(({ logState }) => logState?.hasOverdue === true).length,
     };
   }
@@ -117,35 +116,26 @@ export class ReplicaFactory {
   #headerOf(
     { group, logState, term: { number } }: GroupReplica,
     { creditMs, lostMs }: Pick<EntryHeader, 'creditMs' | 'lostMs'>,
-  ): EntryHeader | undefined {
+  ): EntryHeader {
     const layout = this.#host.layout();
-    const shares = historySharesOf(layout);
-    if (shares === 0) return undefined;
-    const wallMs = Math.max(0, Math.floor(this.#ports.clock.wallMs()));
-    const spareBytes = this.#host.diskGuard.spareForHistory(group);
-    const clusterVersion = supports(layout, 'overdueAbsent') ? clusterVersionOf(layout) : undefined;
-    const limits = clusterVersion === undefined ? undefined : this.#host.budgets.limitsOf(group);
-    const { keptReplyBytesMax, sessionBytesMax } = limits ?? {};
-    const deferred = clusterVersion === undefined ? undefined : logState?.coordination?.history.trimmer.uncounted;
-    const ignoresTags = layout.routing === 'key' ? supports(layout, 'retainedPages') : undefined;
-    const term = supports(layout, 'downtimeCredits') ? number : undefined;
+    const { keptReplyBytesMax, sessionBytesMax } = this.#host.budgets.limitsOf(group) ?? {};
     return {
-      wallMs,
-      shares,
-      spareBytes,
-      clusterVersion,
-      term,
+      wallMs: Math.max(0, Math.floor(this.#ports.clock.wallMs())),
+      shares: historySharesOf(layout),
+      spareBytes: this.#host.diskGuard.spareForHistory(group),
+      clusterVersion: clusterVersionOf(layout),
+      term: supports(layout, 'downtimeCredits') ? number : undefined,
       creditMs,
       lostMs,
       keptReplyBytesMax,
-      deferred,
+      deferred: logState?.coordination?.history.trimmer.uncounted,
       sessionBytesMax,
-      ignoresTags,
+      ignoresTags: layout.routing === 'key' ? true : undefined,
     };
   }
 }
 
-/** The number of groups that share the history's budget; 0 if the cluster keeps no history. */
+/** The number of groups that share the history's budget. */
 function historySharesOf(layout: Layout): number {
-  return supports(layout, 'history') ? layout.groups.length - 1 : 0;
+  return layout.groups.length - 1;
 }

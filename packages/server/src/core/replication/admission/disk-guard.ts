@@ -18,9 +18,9 @@
  *
  * State: the peers' last reports, and the bytes of the growing writes that were admitted and that have completed.
  */
-import type { GroupId, GroupReply, GroupRequest, Layout, NodeId } from '@kvorum/common';
+import type { GroupId, GroupReply, GroupRequest, NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
-import { DISK_REFUSAL, supports } from '@kvorum/common/internal';
+import { DISK_REFUSAL } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../../messages/peer-protocol.ts';
 import { refusal } from '../../messages/replies.ts';
 import type { GuardedReplica } from './guarded-replica.ts';
@@ -47,7 +47,6 @@ export interface DiskGuardHost {
   readonly stateStorage: Pick<AppliedStateStorage, 'prefetch'>;
   readonly replicas: ReadonlyMap<GroupId, GuardedReplica>;
   readonly flusher: { readonly unwrittenBytes: number; flushAll(done: () => void): void; trimLogs(): void };
-  layout(): Layout;
   /** Whether a write is waiting for disk space. */
   isDiskFull(): boolean;
   /** Whether this node is the sole member of the group, and its WAL waits for disk space. */
@@ -193,7 +192,6 @@ export class DiskGuard {
     if (wasLimited || !this.#isAmple || this.#reports.size > 0) this.#limitEntries(spareBytes);
     if (this.#isAmple) return;
     if ((spareBytes === 0 && !isLow) || this.#isCrowded(0)) this.#flush();
-    if (!supports(this.#host.layout(), 'diskReports')) return;
     const peers = new Set([...this.#host.replicas.values()].flatMap(({ members }) => members));
     peers.delete(this.#host.self);
     const isBacklogged = this.#isBacklogged(this.#host.self) || this.#isCrowded(0);
@@ -222,7 +220,6 @@ export class DiskGuard {
   /** Rules 6 and 7. Every member may lead groups, so each takes only its share of the space for tombstones. */
   #limitEntries(spareBytes: number): void {
     this.#spareForHistory.clear();
-    const canLimit = supports(this.#host.layout(), 'diskReports');
     for (const { group, members, logState } of this.#host.replicas.values()) {
       if (logState === undefined || group === METADATA_GROUP) continue;
       let peerBytes = Infinity;
@@ -231,7 +228,7 @@ export class DiskGuard {
       const ownBytes = this.#host.isDiskFull() ? 0 : this.#flushableBytes() / 2 / members.length;
       const bytes = Math.min(ENTRY_TOMBSTONE_BYTES, ownBytes, Math.max(LOW_PEER_TOMBSTONE_BYTES, peerBytes));
       const leastBytes = Math.min(spareBytes, peerBytes);
-      logState.expiryPacer.bytesMax = canLimit && leastBytes < LIMITED_BELOW_BYTES ? Math.floor(bytes) : undefined;
+      logState.expiryPacer.bytesMax = leastBytes < LIMITED_BELOW_BYTES ? Math.floor(bytes) : undefined;
       if (leastBytes < AMPLE_BYTES) this.#spareForHistory.set(group, Math.max(0, leastBytes - LIMITED_BELOW_BYTES));
     }
   }
@@ -249,14 +246,11 @@ export class DiskGuard {
   }
 
   /** Rules 2 and 3: the members whose disks stop growing writes; empty if none does. */
-  #blockingMembers(replica: GuardedReplica): NodeId[] {
-    const { members } = replica;
-    // Without their reports, only their ability to lead shows that the others have space. It also lapses while they
-    // catch up.
-    const canGoOn =
-      this.isLow && !supports(this.#host.layout(), 'diskReports')
-        ? this.shouldHandOver(replica)
-        : isMajority(members, (node) => this.#host.missedForMs(node) < BRIEF_SUSPICION_MS && !this.#isLow(node));
+  #blockingMembers({ members }: GuardedReplica): NodeId[] {
+    const canGoOn = isMajority(
+      members,
+      (node) => this.#host.missedForMs(node) < BRIEF_SUSPICION_MS && !this.#isLow(node),
+    );
     return canGoOn ? [] : members.filter((node) => this.#isLow(node));
   }
 
@@ -279,7 +273,7 @@ export class DiskGuard {
   }
 
   /**
-   * Clients of every release know `too-large`. They do not retry it, and they split a batch, so that its deletes
+   * Clients do not retry `too-large`, and they split a batch, so that its deletes
    * succeed.
    */
   #refusalFor(low: readonly NodeId[], group: GroupId): GroupReply {

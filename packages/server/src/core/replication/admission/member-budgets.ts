@@ -2,8 +2,7 @@
  * Fits a group's leases and sessions to the smallest memory budget among its hosts, because a follower must hold
  * whatever its leader accepts.
  *
- * 1. A node divides its memory for them into equal _shares_, one per replica. From cluster version 5 it reports them to
- *    its groups' hosts.
+ * 1. A node divides its memory for them into equal _shares_, one per replica. It reports them to its groups' hosts.
  * 2. A share counts as exceeded once the mean of this node's replicas exceeds it, so a busy group can use what the
  *    others leave.
  * 3. A host's shares also hold while it is down, because it must catch up. Its report of full memory does not.
@@ -15,7 +14,7 @@
  */
 import type { GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
-import { PARTS_HOME, supports } from '@kvorum/common/internal';
+import { PARTS_HOME } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../../messages/peer-protocol.ts';
 import type { GuardedReplica } from './guarded-replica.ts';
 
@@ -91,8 +90,7 @@ export class MemberBudgets {
     this.#hasNewReport = false;
     const replicas = [...this.#host.replicas.values()].filter(({ group }) => group !== METADATA_GROUP);
     if (replicas.length === 0) return;
-    const isSupported = supports(this.#host.layout(), 'memoryReports');
-    const own = this.#report(replicas, isSupported);
+    const own = this.#report(replicas);
     const meanOf = (figure: 'sessionBytes' | 'leaseBytes'): number =>
       replicas.reduce((sum, { logState }) => sum + (logState?.[figure] ?? 0), 0) / replicas.length;
     const [sessionBytes, leaseBytes] = [meanOf('sessionBytes'), meanOf('leaseBytes')];
@@ -109,7 +107,7 @@ export class MemberBudgets {
         if (isExceeded || (report.isFull && this.#host.isAlive(node))) fullHost = node;
       }
       const keptReplyBytesMax = shareBytes < this.#host.settings.limits.sessionReplyBytesMax ? shareBytes : undefined;
-      const sessionBytesMax = isSupported && sessionBytes > shareBytes ? shareBytes : undefined;
+      const sessionBytesMax = sessionBytes > shareBytes ? shareBytes : undefined;
       this.#limits[replica.group] = { keptReplyBytesMax, sessionBytesMax, fullHost };
       if (sessionBytesMax !== undefined) proposeEviction(replica, sessionBytesMax);
     }
@@ -121,7 +119,7 @@ export class MemberBudgets {
   }
 
   /** Rule 1. */
-  #report(replicas: readonly GuardedReplica[], isSupported: boolean): Report {
+  #report(replicas: readonly GuardedReplica[]): Report {
     const { self, settings } = this.#host;
     const { isFull = false, leaseBytesMax = Infinity } = this.#memory ?? {};
     const sessionBytes = Math.floor(settings.limits.keptReplyBytesPerNodeMax / replicas.length);
@@ -134,7 +132,7 @@ export class MemberBudgets {
     };
     const isDue = this.#isReportDue();
     this.#reports.set(self, report);
-    if (!isDue || !isSupported || this.#memory === undefined) return report;
+    if (!isDue || this.#memory === undefined) return report;
     const partsHome = this.#host.layout().groups[PARTS_HOME]?.members ?? [];
     for (const node of new Set([...partsHome, ...replicas.flatMap(({ hosts }) => hosts)]))
       if (node !== self) this.#host.send(node, report);

@@ -65,7 +65,7 @@ export class ExpiryPacer {
 
   /** The time in which an overdue group earns a full entry. */
   intervalMs(): number {
-    return this.#seat.limitsExpiry() ? this.#fullShare() * this.#periodMs() * this.#overdueGroups() : 0;
+    return this.#fullShare() * this.#periodMs() * this.#overdueGroups();
   }
 
   /** The limits of an entry that is about to be appended, after `earlier` other entries of the same step. */
@@ -78,7 +78,7 @@ export class ExpiryPacer {
 
   #keysMax({ elapsedMs }: Elapsed, commands: readonly LoggedCommand[]): number | undefined {
     const dueInMs = this.#state.machine.dueInMs?.(this.#state.applied) ?? Infinity;
-    if (dueInMs === Infinity || !this.#seat.limitsExpiry()) return undefined;
+    if (dueInMs === Infinity) return undefined;
     const isOverdue = dueInMs <= 0;
     const share = isOverdue ? this.#earnedIn(elapsedMs) : this.#fullShare();
     let limit = Math.ceil(this.#seat.settings.limits.expiriesPerTurnMax * share);

@@ -41,8 +41,6 @@ export interface ReceiverHost extends SenderHost {
   /** The peer's latest reported incarnation. */
   incarnationOf(node: NodeId): number;
   isAlive(node: NodeId): boolean;
-  /** Whether senders accept a size in a request. Otherwise each part is one chunk. */
-  canSizeParts?(): boolean;
   /** Called once the fetched state has replaced the group's stored state. */
   onInstalled(group: GroupId): void;
 }
@@ -235,8 +233,7 @@ export class SnapshotReceiver {
     const { transfer } = fetch;
     const end = transfer.part === 0 ? 1 : this.#windowStart(transfer) + SNAPSHOT_WINDOW;
     const { bytes } = transfer.sizer;
-    const size =
-      this.#host.canSizeParts?.() === true && bytes > this.#settings.limits.snapshotChunkBytes ? { bytes } : {};
+    const size = bytes > this.#settings.limits.snapshotChunkBytes ? { bytes } : {};
     for (let part = transfer.asked; part < end; part += 1) {
       if (transfer.waiting.has(part)) continue;
       if (!transfer.requests.has(part)) transfer.requests.set(part, { atMs: this.#ports.clock.monotonicMs(), bytes });

@@ -3,8 +3,8 @@
  * send one, part by part as the receiver requests them (snapshot-source.ts). All members keep their logs from the
  * transfer's position on, because any of them may be the leader when it ends.
  *
- * That position stays fixed before cluster version 3, after a change of members, and once the changes outrun the
- * transfer. The logs then grow in memory, and one beyond `retainedForSnapshotBytesMax` is trimmed regardless.
+ * That position stays fixed after a change of members, and once the changes outrun the transfer. The logs then
+ * grow in memory, and one beyond `retainedForSnapshotBytesMax` is trimmed regardless.
  *
  * State: by receiver and group, the transfer in flight and the position from which the log is kept. Invariants: only a
  * part with changes raises the position of a transfer; the changes that all transfers have queued stay within
@@ -109,10 +109,7 @@ export class SnapshotSender {
     this.#sendWanted(sending);
   }
 
-  /**
-   * A flush is on disk, and the group's replica has not been told yet. The group's transfers follow it, which needs
-   * cluster version 3.
-   */
+  /** A flush is on disk, and the group's replica has not been told yet. The group's transfers follow it. */
   onFlushed({ group, records }: StateMutation): void {
     const all = [...this.#sending.values()];
     for (const sending of all) {

@@ -1,15 +1,13 @@
 import { ListLogger, ManualClock } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import { layoutOf } from '@kvorum/test-support/core/values';
 import type { PeerMessage } from '../../../../src/core/index.ts';
 import { ClockWatch } from '../../../../src/core/cluster/peers/clock-watch.ts';
 
-function setUp(clusterVersion = 4) {
+function setUp() {
   const clock = new ManualClock();
   const logger = new ListLogger();
   const sent: PeerMessage[] = [];
-  const layout = () => ({ ...layoutOf(1, [1, 2]), clusterVersion });
-  const watch = new ClockWatch(clock, logger, { send: (_to, message) => sent.push(message), layout });
+  const watch = new ClockWatch(clock, logger, { send: (_to, message) => sent.push(message) });
   /** The peer's clock is ahead by `offsetMs`. */
   const measure = (offsetMs: number, requestDelayMs = 0, replyDelayMs = 0): number | undefined => {
     clock.advance(10_000);
@@ -52,14 +50,11 @@ it('ignores the reply to an earlier probe, and forgets the offset of a silent pe
   expect(watch.offsetMsOf(2)).toBeUndefined();
 });
 
-it.each([
-  [3, 0],
-  [4, 2],
-])('at cluster version %i, sends %i probes in 20 s', (clusterVersion, probes) => {
-  const { clock, sent, watch } = setUp(clusterVersion);
+it('sends two probes in 20 s', () => {
+  const { clock, sent, watch } = setUp();
   for (let round = 0; round < 200; round += 1) {
     watch.onHeartbeat(2);
     clock.advance(100);
   }
-  expect(sent).toHaveLength(probes);
+  expect(sent).toHaveLength(2);
 });

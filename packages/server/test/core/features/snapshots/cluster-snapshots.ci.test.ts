@@ -579,13 +579,6 @@ describe('opening a snapshot fails', () => {
     expect([error?.code, hasNoInstant(error)]).toEqual(['unsupported', true]);
   });
 
-  it('with unsupported-version before the cluster is finalized', () => {
-    const rig = new SnapshotRig();
-    for (const port of [1, 2, 3]) Object.assign(rig.cluster.server(port).node.layout ?? {}, { clusterVersion: 2 });
-    const error = errorOf(rig.open());
-    expect([error?.code, hasNoInstant(error)]).toEqual(['unsupported-version', true]);
-  });
-
   it('with conflict if the pause requests do not arrive in time', () => {
     const rig = filled();
     rig.hold = (message) => isStep(message, 'pause');

@@ -280,12 +280,10 @@ describe('the coordinator', () => {
 });
 
 it.each([
-  [4, once, [b(B), b(C)]],
-  [3, once, undefined],
-  [4, (command: Command) => command, undefined],
-])("lists the other shares' keys only for an idempotency key, from cluster version 4 (%#)", (version, wrap, keys) => {
+  [once, [b(B), b(C)]],
+  [(command: Command) => command, undefined],
+])("lists the other shares' keys only for an idempotency key (%#)", (wrap, keys) => {
   const groups = new LoneGroups();
-  groups.layout.clusterVersion = version;
   expect(groups.write(wrap(increment(A, B, C))).state).toBe('committed');
   expect(groups.last('decide 1').command).toMatchObject({ otherKeys: keys });
 });

@@ -79,7 +79,7 @@ export class LoneGroups {
 
   /** `hostedGroups` share the node's memory. */
   constructor(hostedGroups = PARTITIONS, partitions = PARTITIONS) {
-    this.layout = { ...layoutOf(partitions, [1]), clusterVersion: 4 };
+    this.layout = { ...layoutOf(partitions, [1]), clusterVersion: 8 };
     const groups = Array.from({ length: partitions }, (_, place) => place + 1);
     const wake = (group: GroupId): void => void this.#awake.add(group);
     const host = { wake, wakeToWrite: wake, onEvent: () => undefined };

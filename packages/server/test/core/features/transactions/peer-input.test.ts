@@ -17,21 +17,17 @@ import { commit, decide, distributed, forget, gist, intentOf, prepare, resolve }
 const entryOf = (command: Command) => encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [execute([command])] });
 const intent = { group: 2, revision: 1 };
 
-function forward(command: Command, group = 1, clusterVersion = 3): string {
-  const layout = { ...layoutOf(3), clusterVersion };
+function forward(command: Command, group = 1): string {
+  const layout = layoutOf(3);
   const host = { layout: () => layout, protocols, settings: defaultSettings, clock: new ManualClock() };
   const refused = new RequestValidator(host as unknown as RouterHost).checkForwarded(nodeRequest(group, command));
   return refused?.type === 'refused' ? refused.code : 'accepted';
 }
 
 it.each([prepare([step.put('k', 'v')]), commit(1), resolve(intent), forget(intent)])(
-  'a peer may forward $type to a data group, from cluster version 3 on',
+  'a peer may forward $type to a data group',
   (command) => {
-    expect([forward(command), forward(command, 0), forward(command, 1, 2)]).toEqual([
-      'accepted',
-      'bad-request',
-      'unavailable',
-    ]);
+    expect([forward(command), forward(command, 0)]).toEqual(['accepted', 'bad-request']);
   },
 );
 

@@ -1,5 +1,4 @@
 /** Transactions in more than 64 partitions: rule 7 in the header of coordination.ts. */
-import { definitionOf } from '@kvorum/common/internal';
 import { expect, it } from 'vitest';
 import { step } from '@kvorum/test-support/core/rig';
 import { abort, distributed, prepare, tagsOf } from './commands.ts';
@@ -9,17 +8,6 @@ const PARTITIONS = 70;
 const KEYS = tagsOf(PARTITIONS);
 const increment = (keys: string[]) => distributed(keys.map((key) => step.add(key, 1n)));
 const newGroups = () => new LoneGroups(PARTITIONS, PARTITIONS);
-
-it('a wide transaction is refused before cluster version 6', () => {
-  const { layout } = newGroups();
-  const problemAt = (clusterVersion: number) =>
-    definitionOf('distributed').targetProblem(increment(KEYS), { layout: { ...layout, clusterVersion } });
-  expect(problemAt(5)).toEqual({
-    code: 'too-large',
-    message: 'there are 70 partitions in the transaction, the limit is 64',
-  });
-  expect(problemAt(6)).toBeUndefined();
-});
 
 it('a wide transaction that meets a lock waits there, and holds only the earlier groups', () => {
   const groups = newGroups();

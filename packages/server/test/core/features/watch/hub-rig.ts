@@ -59,7 +59,7 @@ export class HubRig {
     const { clock, metrics } = this;
     const settings = settingsWith({ limits });
     const schedule = (): void => this.#schedule();
-    this.layout = { ...layoutOf(partitions), clusterVersion: 2 };
+    this.layout = layoutOf(partitions);
     const hub = new WatchHub({
       self: 1,
       clock,

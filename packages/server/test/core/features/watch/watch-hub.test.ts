@@ -273,13 +273,4 @@ describe('a watch request', () => {
     rig.clock.settle();
     expect(client.replies).toMatchObject([{ type: 'refused', code }]);
   });
-
-  it('is refused until the cluster is finalized', () => {
-    const rig = new HubRig();
-    rig.layout = { ...layoutOf(1), clusterVersion: undefined };
-    const stream = rig.connect().watch(prefix(''), { 1: 0 });
-    rig.clock.settle();
-    expect(stream.refusal?.code).toBe('unsupported-version');
-    expect(stream.refusal?.message).toContain('kvorum cluster finalize');
-  });
 });

@@ -28,7 +28,6 @@ import {
 } from '@kvorum/test-support/core/secured-cluster';
 import { add, b, put } from '@kvorum/test-support/core/values';
 import { without } from '../../../../src/core/layout/moves.ts';
-import { recordsOfMember } from '../../../../src/core/index.ts';
 
 const PORTS = [1, 2, 3];
 const admin = token('admin');
@@ -211,24 +210,6 @@ describe('the initial admin token', () => {
     expect(outcome(cluster, 3, admin, localRead)).toBe('value');
     cluster.run(2000);
     expect([localRead, status].map((body) => outcome(cluster, 3, admin, body))).toEqual(['unauthenticated', 'status']);
-  });
-
-  it('is the only token at cluster version 1, where nothing new is stored', () => {
-    const cluster = new MemoryCluster(withTls('transitional'));
-    const layout = without(MemoryCluster.form(1, OPEN).layout, 'clusterVersion');
-    const { nodeRecords } = cluster.server(1);
-    for (const node of layout.nodes) nodeRecords.write(recordsOfMember(layout, node), () => undefined);
-    nodeRecords.commits.finishAll();
-    cluster.start(1);
-    cluster.run(STALENESS_MS + 1000);
-    const caller = new Caller(cluster, 1, admin);
-    expect(caller.outcome(list)).toBe('unsupported-version');
-    expect(nodeRecords.read('access')).toBeUndefined();
-    // The log has no principal, so the session has no owner.
-    const write = execute(caller.openSession(), [put('a', '1')]);
-    expect(new Caller(cluster, 1, ANONYMOUS).ask(write)).toMatchObject({ results: [{ type: 'written' }] });
-    cluster.until(() => caller.outcome({ type: 'finalize' }) === 'layout');
-    expect(names(cluster, 1)).toEqual(['admin']);
   });
 });
 

@@ -68,7 +68,6 @@ class Rig {
       storage: this.logStorage,
       replica: (group) => this.groups.replicas.get(group),
       peerCommits: this.peerCommits,
-      hasDecisionRequests: () => true,
       hasSingleLeader: () => false,
       endTurn: () => this.groups.endTurn(),
       measures,

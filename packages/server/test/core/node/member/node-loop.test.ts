@@ -26,7 +26,6 @@ class Rig {
   readonly storage = new MemoryLogStorage();
   readonly groups = new Map<GroupId, { replica: GroupReplica; script: ScriptedReplica }>();
   flushes = 0;
-  hasDecisionRequests = false;
   readonly metrics = new MetricsRegistry();
   readonly loop = new NodeLoop({
     clock: this.clock,
@@ -34,7 +33,6 @@ class Rig {
     storage: this.storage,
     replica: (group) => this.groups.get(group)?.replica,
     peerCommits: new PeerCommits(new MemoryNodeRecords(), countingRandom(), murmurDigest),
-    hasDecisionRequests: () => this.hasDecisionRequests,
     hasSingleLeader: () => false,
     endTurn: () => (this.flushes += 1),
     measures: new NodeMeasures(this.metrics, defaultLimits),
@@ -353,7 +351,9 @@ it('steps a group that only has something to write once the commit in flight has
 
 describe('a decide message', () => {
   /** Group 2 has decided, while a commit of group 1 is in flight unless `isCommitting` is false. */
-  function decided(isCommitting = true, rig = new Rig()) {
+  function decided(isCommitting = true, askingPeers = [2, 3]) {
+    const rig = new Rig();
+    for (const peer of askingPeers) rig.loop.onDecisionRequest(peer);
     const replica = rig.groups.get(2)?.replica as GroupReplica;
     const write = replica.writeMessage.bind(replica);
     replica.writeMessage = (writer, message) => write(writer, message) || text(message as Uint8Array) === 'decide';
@@ -386,11 +386,9 @@ describe('a decide message', () => {
     expect(rig.sent).toEqual(['2: 2.decide', '3: 2.decide']);
   });
 
-  describe('in a cluster with decision requests', () => {
-    const newRig = () => Object.assign(new Rig(), { hasDecisionRequests: true });
-
+  describe('for peers that have not asked for it', () => {
     it('outlasts a commit, and leaves with the next message or the heartbeat round', () => {
-      const rig = decided(true, newRig());
+      const rig = decided(true, []);
       rig.finishCommit();
       expect(rig.sent).toEqual(['2: 2.decide 1.accepted']);
       rig.loop.onHeartbeatRound();
@@ -399,7 +397,7 @@ describe('a decide message', () => {
     });
 
     it('leaves when its peer asks, and so do later ones until the request lapses', () => {
-      const rig = decided(false, newRig());
+      const rig = decided(false, []);
       rig.loop.onDecisionRequest(3);
       rig.clock.settle();
       expect(rig.sent).toEqual(['3: 2.decide']);

@@ -3,7 +3,7 @@ import type { Command, ExecuteRequest, GroupReply, GroupRequest } from '@kvorum/
 import { defaultSettings, encodeCommands, MetricsRegistry, NO_EXPIRY } from '@kvorum/common';
 import { MemoryStateStorage } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import { b, layoutOf } from '@kvorum/test-support/core/values';
+import { b } from '@kvorum/test-support/core/values';
 import { admitRequest } from '../../../../src/core/replication/admission/admit-request.ts';
 import type { GroupReplica, Waiter } from '../../../../src/core/replication/group-replica.ts';
 import { tickInMs } from '../../../../src/core/replication/ticks/ticker.ts';
@@ -32,7 +32,7 @@ function execute(command: Command, session = 1): ExecuteRequest {
   };
 }
 
-function rig(low: readonly number[], down: readonly number[] = [], clusterVersion = 3, behind: readonly number[] = []) {
+function rig(low: readonly number[], down: readonly number[] = [], behind: readonly number[] = []) {
   const space = { totalBytes: 1e6, freeBytes: 1e5, reserveBytes: 1e5, isLow: low.includes(1), isBacklogged: false };
   const proposed: Waiter[] = [];
   const reports: unknown[] = [];
@@ -58,7 +58,6 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
     stateStorage,
     replicas,
     flusher,
-    layout: () => ({ ...layoutOf(3), clusterVersion }),
     isDiskFull: () => false,
     leadsReadOnly: () => false,
     isAlive: (node) => !down.includes(node),
@@ -107,7 +106,7 @@ it.each([
 );
 
 it('answers a put with busy while the majority that has space is still catching up', () => {
-  expect(rig([1], [], 3, [2]).outcome(put)).toBe('busy');
+  expect(rig([1], [], [2]).outcome(put)).toBe('busy');
 });
 
 it.each([1, 2])('answers a put with busy while n%i is low and the third member is briefly suspected', (low) => {
@@ -165,8 +164,8 @@ it("limits the history to the fullest member's spare space above 64 MiB, unless 
 });
 
 it('limits the tombstones of entries only at cluster version 3, and only while a member is short of space', () => {
-  const limitWith = (low: readonly number[], freeBytes: number, clusterVersion = 3): number | undefined => {
-    const { guard, space, expiryPacer } = rig(low, [], clusterVersion);
+  const limitWith = (low: readonly number[], freeBytes: number): number | undefined => {
+    const { guard, space, expiryPacer } = rig(low);
     space.freeBytes = freeBytes;
     guard.onHeartbeatRound();
     return expiryPacer.bytesMax;
@@ -174,7 +173,6 @@ it('limits the tombstones of entries only at cluster version 3, and only while a
   expect(limitWith([1], 96_000)).toBe(4000);
   expect(limitWith([2], 2 ** 31)).toBe(64 * 1024);
   expect(limitWith([], 2 ** 29)).toBeUndefined();
-  expect(limitWith([1], 96_000, 2)).toBeUndefined();
 });
 
 it('counts an expiry that is not applied yet against the space for tombstones', () => {
@@ -206,10 +204,10 @@ it.each([
   expect(replies).toMatchObject([{ code }]);
 });
 
-it('reports disk space to peers at cluster version 3 but not 2, and expires their old reports', () => {
-  const [old, current] = [rig([2, 3], [], 2), rig([2, 3])];
-  for (let round = 0; round < 11; round += 1) for (const { guard } of [old, current]) guard.onHeartbeatRound();
-  expect([old.reports.length, current.reports.length, current.outcome(put)]).toEqual([0, 22, 'proposed']);
+it('reports disk space to peers, and expires their old reports', () => {
+  const { guard, reports, outcome } = rig([2, 3]);
+  for (let round = 0; round < 11; round += 1) guard.onHeartbeatRound();
+  expect([reports.length, outcome(put)]).toEqual([22, 'proposed']);
 });
 
 it.each<[Command, boolean]>([

@@ -60,33 +60,30 @@ it("refuses lease growth beyond a follower's memory, but accepts puts, renewals 
   expect([put('k', 'v'), renew(1), revoke(1), grant(4)].filter(refusalOf)).toEqual([]);
 });
 
-it.each([4, 5])(
-  'gives each group a share of a small budget for kept replies, and for sessions from version 5 (version %d)',
-  (clusterVersion) => {
-    const limits = { ...defaultLimits };
-    const replicas = new Map(
-      Array.from({ length: 13 }, (_, group) => [group, { group, hosts: [1, 2], logState: { sessionBytes: 512 } }]),
-    );
-    const host = {
-      self: 1,
-      settings: { limits },
-      replicas,
-      quietRounds: { isQuiet: false },
-      layout: () => ({ clusterVersion, groups: [] }),
-      send: vi.fn(),
-    };
-    const budgets = new MemberBudgets(host as never, { isFull: false, leaseBytesMax: MIB });
-    budgets.onHeartbeatRound();
-    expect(budgets.limitsOf(1)).toEqual({});
-    limits.keptReplyBytesPerNodeMax = 1205;
-    budgets.onHeartbeatRound();
-    expect(budgets.limitsOf(1)).toEqual({
-      keptReplyBytesMax: 100,
-      sessionBytesMax: clusterVersion === 5 ? 100 : undefined,
-    });
-    expect(host.send).toHaveBeenCalledTimes(clusterVersion === 5 ? 1 : 0);
-  },
-);
+it('gives each group a share of a small budget for kept replies and for sessions', () => {
+  const limits = { ...defaultLimits };
+  const replicas = new Map(
+    Array.from({ length: 13 }, (_, group) => [group, { group, hosts: [1, 2], logState: { sessionBytes: 512 } }]),
+  );
+  const host = {
+    self: 1,
+    settings: { limits },
+    replicas,
+    quietRounds: { isQuiet: false },
+    layout: () => ({ groups: [] }),
+    send: vi.fn(),
+  };
+  const budgets = new MemberBudgets(host as never, { isFull: false, leaseBytesMax: MIB });
+  budgets.onHeartbeatRound();
+  expect(budgets.limitsOf(1)).toEqual({});
+  limits.keptReplyBytesPerNodeMax = 1205;
+  budgets.onHeartbeatRound();
+  expect(budgets.limitsOf(1)).toEqual({
+    keptReplyBytesMax: 100,
+    sessionBytesMax: 100,
+  });
+  expect(host.send).toHaveBeenCalledTimes(1);
+});
 
 it('marks a host as full by the estimated lease size only if it is down or has a smaller budget', () => {
   const replicas = new Map([[1, { group: 1, hosts: [1, 2], logState: { leaseBytes: 2 * MIB } }]]);
@@ -97,7 +94,7 @@ it('marks a host as full by the estimated lease size only if it is down or has a
     settings: settingsWith({}),
     replicas,
     quietRounds: { isQuiet: false },
-    layout: () => ({ clusterVersion: 5, groups: [], nodes: [{ id: 1 }, { id: 2 }] }),
+    layout: () => ({ groups: [], nodes: [{ id: 1 }, { id: 2 }] }),
     send: vi.fn(),
   };
   const budgets = new MemberBudgets(host as never, { isFull: false, leaseBytesMax: MIB });

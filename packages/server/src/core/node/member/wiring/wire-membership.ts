@@ -38,7 +38,7 @@ export function wireMembership({ ports, options, loop, upcalls }: Wiring) {
     onUnhosted: options.onLearnt,
   });
 
-  const clocks = new ClockWatch(clock, logger, { send, layout });
+  const clocks = new ClockWatch(clock, logger, { send });
   const heartbeatHost = {
     send,
     onHeartbeatRound: upcalls.onHeartbeatRound,
@@ -50,11 +50,11 @@ export function wireMembership({ ports, options, loop, upcalls }: Wiring) {
   };
   const heartbeats = new Heartbeats(clock, logger, [], heartbeatHost, options.settings.timings);
   const readStalls = new ReadStalls(ports.stateStorage);
-  const diskSpeed = new DiskSpeed(clock, logger, { heartbeats, loop, readStalls, groupPeers, layout, send });
+  const diskSpeed = new DiskSpeed(clock, logger, { heartbeats, loop, readStalls, groupPeers, send });
   loop.onSynced = (ms, rounds) => diskSpeed.onSynced(ms, rounds);
   const isDiskSlow = (): boolean => diskSpeed.isSlow;
   const liveness = new PeerLiveness(options, { heartbeats, replicas, layout, send, isDiskSlow });
-  const complaints = new Complaints(clock, { heartbeats, groupPeers, layout, send });
+  const complaints = new Complaints(clock, { heartbeats, groupPeers, send });
 
   const layouts = new LayoutManager(ports, options, {
     replicas,

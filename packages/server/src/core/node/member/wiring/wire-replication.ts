@@ -1,6 +1,5 @@
 /** Layer 2 of a member's parts: those that copy, flush and pace its replicas, and those that judge its fitness. */
 import type { GroupId } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import { ApplyHold } from '../../../cluster/membership/apply-hold.ts';
 import { RebuildGuard } from '../../../cluster/membership/rebuild-guard.ts';
 import { judgePeer } from '../../../cluster/peers/peer-health.ts';
@@ -31,7 +30,6 @@ export function wireReplication({ ports, options, loop }: Wiring, shared: Shared
     ...shared,
     scrub: ports.scrub,
     othersOf: (group: GroupId) => replicas.get(group)?.hosts.filter((node) => node !== self) ?? [],
-    canSizeParts: () => supports(layout(), 'sizedParts'),
     onInstalled: (group: GroupId) => replicas.get(group)?.input({ type: 'snapshot-installed' }),
   };
   const firstTransfer = options.incarnation * TRANSFERS_PER_INCARNATION;
@@ -42,9 +40,7 @@ export function wireReplication({ ports, options, loop }: Wiring, shared: Shared
     self,
     replicas,
     retainFrom: (group) => sender.retainFrom(group),
-    onWritten: (mutation) => {
-      if (supports(layout(), 'transfersFollowFlushes')) sender.onFlushed(mutation);
-    },
+    onWritten: (mutation) => sender.onFlushed(mutation),
   };
   const flusher = new Flusher(clock, ports.stateStorage, flusherHost, settings, checkpointDuration);
   const workBudget = new WorkBudget(clock, settings.limits, (group) => loop.wake(group));
