@@ -108,3 +108,13 @@ test('the password of a Redis URL is not kept', () => {
   new HistoryFile(path).add('import rediss://user:p@ss@host:1');
   expect(new HistoryFile(path).lines).toEqual(['import rediss://user:***@host:1']);
 });
+
+test.each(['', '\ufeff'])('a history file in UTF-16 is neither read nor changed, mark %j', (mark) => {
+  const file = newPath();
+  const saved = Buffer.from(`${mark}get a\n`, 'utf16le');
+  writeFileSync(file, saved);
+  const history = new HistoryFile(file);
+  history.add('get b');
+  expect(history.trouble).toContain('is UTF-16');
+  expect([history.lines, readFileSync(file)]).toEqual([['get b'], saved]);
+});

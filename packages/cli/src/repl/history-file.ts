@@ -62,6 +62,8 @@ export class HistoryFile {
         return;
       }
       const content = readFileSync(path, 'utf8');
+      // New lines are appended as UTF-8, so even UTF-16 with a byte order mark is unusable.
+      if (/^\s*.*\0/.test(content)) throw new Error(`${path} is UTF-16, UTF-32 or binary data; save it as UTF-8`);
       chmodSync(path, OWNER_ONLY);
       const lines = content.split(/\r?\n/).filter((line) => line !== '');
       this.#lines = lines.slice(-HISTORY_LINES_MAX);
