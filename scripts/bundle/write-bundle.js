@@ -4,7 +4,7 @@ import { rolldown } from 'rolldown';
 
 export const fromRoot = (relative) => fileURLToPath(new URL(`../../${relative}`, import.meta.url));
 
-/** Rolldown follows only the global `require`. It bundles what a module requires, and still runs it at the first call. */
+/** Rolldown follows only the global `require`. It bundles a required module, and runs it at the first call. */
 const FOLLOW_REQUIRE = {
   name: 'follow-require',
   transform: {

@@ -89,7 +89,7 @@ async function readCaDirectory(directory: string): Promise<string> {
   return pems.join('\n');
 }
 
-/** A directory of CAs often also has dangling links, binary certificates, and private keys that only their owner may read. */
+/** A directory of CAs may also have dangling links, binary certificates, and keys that only their owner may read. */
 function unlessUnusable(error: NodeJS.ErrnoException): string {
   if (['ENOENT', 'EACCES', 'EISDIR'].includes(error.code ?? '') || error instanceof UnsupportedEncoding) return '';
   throw error;
