@@ -14,7 +14,7 @@ import { nameOf, targetOf } from './key-selection.ts';
 import type { ChangeListener, Subscription } from './subscription.ts';
 
 /** A watcher's handle on a subscription that may be shared. */
-export type Seat = Pick<Subscription, 'pause' | 'resume' | 'markStale' | 'requestProgress' | 'close'>;
+export type SubscriptionHandle = Pick<Subscription, 'pause' | 'resume' | 'markStale' | 'requestProgress' | 'close'>;
 
 type Subscribe = (target: WatchTarget, starts: readonly WatchStart[], listener: ChangeListener) => Subscription;
 
@@ -48,7 +48,7 @@ export class SharedSubscriptions {
     this.#subscribe = subscribe;
   }
 
-  join(keys: KeySelection, starts: readonly WatchStart[], listener: ChangeListener): Seat {
+  join(keys: KeySelection, starts: readonly WatchStart[], listener: ChangeListener): SubscriptionHandle {
     const name = nameOf(keys);
     const topic = this.#topics.get(name) ?? { name, target: targetOf(keys), cohorts: new Set() };
     this.#topics.set(name, topic);

@@ -25,7 +25,7 @@ import { HeldChanges } from './held-changes.ts';
 import { Journal } from './journal.ts';
 import type { KeySelection } from './key-selection.ts';
 import { groupsOf, rangeOf } from './key-selection.ts';
-import type { Seat } from './shared-subscriptions.ts';
+import type { SubscriptionHandle } from './shared-subscriptions.ts';
 import { StateLoader } from './state-loader.ts';
 import type { ChangeListener } from './subscription.ts';
 import type { WatchItem, WatchStatus } from './watch-buffer.ts';
@@ -47,7 +47,7 @@ export interface WatcherListener {
 }
 
 export interface WatcherOwner {
-  subscribe(keys: KeySelection, starts: readonly WatchStart[], listener: ChangeListener): Seat;
+  subscribe(keys: KeySelection, starts: readonly WatchStart[], listener: ChangeListener): SubscriptionHandle;
   /** @internal */
   readonly heldBudget: HeldBudget;
   readonly read: WatchHost['read'];
@@ -74,7 +74,7 @@ export class Watcher {
   readonly #loading = new Set<GroupId>();
   /** The groups whose position is within a revision. */
   readonly #skipping = new Set<GroupId>();
-  #subscription: Seat | undefined;
+  #subscription: SubscriptionHandle | undefined;
   #journal: Journal;
   /** Where a reset starts: no position in any of the watched groups. */
   #blank = unstarted('', [], true);
