@@ -15,7 +15,7 @@ import { withLock } from './lock-file.ts';
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
-/** The releases whose clients and clusters are supported. */
+/** The releases whose data opens without a migration. Only the last one's clients and running nodes are supported. */
 const COMMITS = {
   '0.1': 'b16603c',
   '0.2': 'bef07cfe',

@@ -1,6 +1,6 @@
 /**
- * A BullMQ queue with a worker at each node, and a load of the library, through upgrades from the last releases and a
- * change to a single leader. From 0.5 on the cluster also has quotas, and from 0.6 on a consumer group.
+ * A BullMQ queue with a worker at each node, and a load of the library, through an upgrade from the last release and a
+ * change to a single leader. The cluster also has quotas and a consumer group.
  */
 import type { Client } from '@kvorum/client';
 import { Queue, Worker } from 'bullmq';
@@ -33,83 +33,76 @@ async function setQuotas(client: Client) {
   };
 }
 
-it.each(['0.4', '0.5', '0.6', '0.7'] as const)(
-  'an upgrade from %s keeps a queue running, and loses no job, entry or quota',
-  async (name) => {
-    const bench = testBench();
-    const last = await Release.of(name);
-    const { cluster, ports, start } = await planRedisCluster(bench, 3);
-    ports.forEach((port, place) => cluster.start(place, { program: last.server, flags: ['--redis-port', `${port}`] }));
-    await cluster.healthy();
-    const load = new Load(bench, [loadClient(await cluster.connect({}, last))], { keyOf: sharedKeys(25), pauseMs: 20 });
-    const client = await cluster.connect({}, last);
-    const expectQuotas = name === '0.4' ? undefined : await setQuotas(client);
-    const group = name === '0.6' || name === '0.7' ? await startGroupLoad(bench, ports) : undefined;
+it('an upgrade from 0.7 keeps a queue running, and loses no job, entry or quota', async () => {
+  const bench = testBench();
+  const last = await Release.of('0.7');
+  const { cluster, ports, start } = await planRedisCluster(bench, 3);
+  ports.forEach((port, place) => cluster.start(place, { program: last.server, flags: ['--redis-port', `${port}`] }));
+  await cluster.healthy();
+  const load = new Load(bench, [loadClient(await cluster.connect({}, last))], { keyOf: sharedKeys(25), pauseMs: 20 });
+  const client = await cluster.connect({}, last);
+  const expectQuotas = await setQuotas(client);
+  const group = await startGroupLoad(bench, ports);
 
-    const [added, ran] = [new Set(), new Set()];
-    const at = (port) => ({ connection: { host: HOST, port } });
-    // A restart breaks connections, and can cost a worker the locks of its jobs.
-    const recovery = { lockDuration: 10_000, stalledInterval: 5000, maxStalledCount: 10 };
-    const queue = new Queue('mail', at(ports[0])).on('error', () => undefined);
-    const workers = ports.map((port) =>
-      new Worker('mail', async ({ id }) => void ran.add(id), { ...at(port), ...recovery, concurrency: 10 }).on(
-        'error',
-        () => undefined,
-      ),
-    );
-    bench.atEnd(() => Promise.all([queue.close(), ...workers.map((worker) => worker.close(true))]));
-    const backlog = Array.from({ length: BACKLOG }, () => ({ name: 'later', data: {}, opts: { delay: 3_600_000 } }));
-    for (const { id } of await queue.addBulk(backlog)) added.add(id);
+  const [added, ran] = [new Set(), new Set()];
+  const at = (port) => ({ connection: { host: HOST, port } });
+  // A restart breaks connections, and can cost a worker the locks of its jobs.
+  const recovery = { lockDuration: 10_000, stalledInterval: 5000, maxStalledCount: 10 };
+  const queue = new Queue('mail', at(ports[0])).on('error', () => undefined);
+  const workers = ports.map((port) =>
+    new Worker('mail', async ({ id }) => void ran.add(id), { ...at(port), ...recovery, concurrency: 10 }).on(
+      'error',
+      () => undefined,
+    ),
+  );
+  bench.atEnd(() => Promise.all([queue.close(), ...workers.map((worker) => worker.close(true))]));
+  const backlog = Array.from({ length: BACKLOG }, () => ({ name: 'later', data: {}, opts: { delay: 3_600_000 } }));
+  for (const { id } of await queue.addBulk(backlog)) added.add(id);
 
-    /** Adds jobs and entries during a step, and until the workers and consumers have taken more of them after it. */
-    const during = async (step) => {
-      let isDone = false;
-      const produce = async () => {
-        while (!isDone) {
-          await eventually(() => added.size - ran.size).toBeLessThan(BACKLOG + 2 * JOBS_PER_STEP);
-          await queue.add('now', {}, { jobId: `job-${added.size}` }).then(
-            ({ id }) => added.add(id),
-            ({ message }) => expect(message).toMatch(OUTAGE),
-          );
-        }
-      };
-      const append = async () => {
-        while (!isDone && group !== undefined) await group.add();
-      };
-      const run = async () => {
-        await step();
-        await eventually(() => ran.size).toBeGreaterThan(ran.size + JOBS_PER_STEP);
-        await group?.progress();
-        await expectQuotas?.();
-      };
-      await Promise.all([produce(), append(), run().finally(() => (isDone = true))]);
+  /** Adds jobs and entries during a step, and until the workers and consumers have taken more of them after it. */
+  const during = async (step) => {
+    let isDone = false;
+    const produce = async () => {
+      while (!isDone) {
+        await eventually(() => added.size - ran.size).toBeLessThan(BACKLOG + 2 * JOBS_PER_STEP);
+        await queue.add('now', {}, { jobId: `job-${added.size}` }).then(
+          ({ id }) => added.add(id),
+          ({ message }) => expect(message).toMatch(OUTAGE),
+        );
+      }
     };
-    await during(() => load.progress(100));
-    for (const place of [1, 0, 2]) {
-      await during(async () => {
-        await cluster.server(place).end('SIGTERM');
-        start(place);
-        await cluster.healthy();
-      });
-    }
-    await during(() => outputOf(cluster.node(0).kvorum('cluster', 'finalize')));
+    const append = async () => {
+      while (!isDone) await group.add();
+    };
+    const run = async () => {
+      await step();
+      await eventually(() => ran.size).toBeGreaterThan(ran.size + JOBS_PER_STEP);
+      await group.progress();
+      await expectQuotas();
+    };
+    await Promise.all([produce(), append(), run().finally(() => (isDone = true))]);
+  };
+  await during(() => load.progress(100));
+  for (const place of [1, 0, 2]) {
     await during(async () => {
-      await outputOf(cluster.node(0).kvorum('cluster', 'set', 'leaders', 'single', '--yes'));
-      await eventually(async () => (await cluster.server(0).status()).groups.every(({ leading }) => leading)).toBe(
-        true,
-      );
+      await cluster.server(place).end('SIGTERM');
+      start(place);
+      await cluster.healthy();
     });
-    await load.check(cluster.client());
-    await group?.check();
+  }
+  await during(() => outputOf(cluster.node(0).kvorum('cluster', 'finalize')));
+  await during(async () => {
+    await outputOf(cluster.node(0).kvorum('cluster', 'set', 'leaders', 'single', '--yes'));
+    await eventually(async () => (await cluster.server(0).status()).groups.every(({ leading }) => leading)).toBe(true);
+  });
+  await load.check(cluster.client());
+  await group.check();
 
-    await queue.promoteJobs();
-    await eventually(() => queue.getJobCounts()).toMatchObject({ completed: added.size, failed: 0, active: 0 });
-    expect(ran).toEqual(added);
-    if (expectQuotas !== undefined) {
-      const uncountedKeys = async () =>
-        (await client.count({ prefix: QUEUE_PREFIX })) - (await client.cluster.quotas())[0].keys;
-      await eventually(uncountedKeys).toBe(0);
-    }
-    expect((await cluster.statuses()).map(({ badFrames }) => badFrames)).toEqual([0, 0, 0]);
-  },
-);
+  await queue.promoteJobs();
+  await eventually(() => queue.getJobCounts()).toMatchObject({ completed: added.size, failed: 0, active: 0 });
+  expect(ran).toEqual(added);
+  const uncountedKeys = async () =>
+    (await client.count({ prefix: QUEUE_PREFIX })) - (await client.cluster.quotas())[0].keys;
+  await eventually(uncountedKeys).toBe(0);
+  expect((await cluster.statuses()).map(({ badFrames }) => badFrames)).toEqual([0, 0, 0]);
+});

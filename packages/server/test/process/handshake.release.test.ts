@@ -68,13 +68,13 @@ describe('the peer handshake', () => {
       'of another version',
       () => ({ ...peerHandshake(clusterId, 2), protocol: `kvorum.peer.${peer + 1}` }),
       426,
-      new RegExp(`speaks peer protocol ${peer}, you offered ${peer + 1}`),
+      /runs release 0.8, which is too old for a node of release 0.9; upgrade this server/,
     ],
     [
       'that is older than the cluster version',
       () => ({ ...peerHandshake(clusterId, 2), protocol: 'kvorum.peer.9' }),
       426,
-      /you offered 9; upgrade your node/,
+      /runs release 0.8, .* no node of release 0.1; upgrade your node to 0.8/,
     ],
     [
       'of another cluster',

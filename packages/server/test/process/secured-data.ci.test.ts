@@ -1,9 +1,8 @@
 /**
  * Real servers open the stored fixture of a secured cluster, with certificates of a new CA. See fixtures/README.md.
  */
-import { createReadStream, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { buffer } from 'node:stream/consumers';
-import { expect, it, vi } from 'vitest';
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
 import type { Contents } from '@kvorum/test-support/fixture';
 import { hex, unpack } from '@kvorum/test-support/fixture';
 import { testBench } from '@kvorum/test-support/servers/bench';
@@ -40,11 +39,5 @@ it('a stored secured cluster reopens with its tokens, TLS enforcement, sessions 
   for await (const { key, version, value } of client.scan()) found[hex(key)] = { version, value: hex(value) };
   expect(found).toEqual(expected);
   expect((await cluster.server(0).status()).groups.map(({ sessions }) => sessions)).toEqual([0, 1, 1, 1]);
-
-  // The cluster is not finalized, so the previous release must be able to read its backups.
-  const onTokens = vi.fn();
-  expect((await buffer(client.backup({ onTokens }))).includes('kvorum backup\x03')).toBe(false);
-  expect(onTokens.mock.calls).toMatchObject([[{ status: 'omitted', reason: 'not-finalized' }]]);
-  const withTokens = new URL('../../../../fixtures/backup-3.kvorum', import.meta.url);
-  await expect(client.restore(() => createReadStream(withTokens))).rejects.toThrow(/cluster finalize.*--no-tokens/);
+  expect(client.layout?.clusterVersion).toBe(7);
 });

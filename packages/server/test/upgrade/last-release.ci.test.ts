@@ -1,4 +1,4 @@
-/** The upgrade that most users make. The release tier has those from the earlier releases. */
+/** The rolling upgrade from the last release. */
 import { beforeAll, it } from 'vitest';
 import { Release } from '@kvorum/test-support/servers/release';
 import { expectUpgradeFrom } from './procedure.ts';
@@ -9,5 +9,4 @@ beforeAll(async () => {
   last = await Release.of('0.7');
 });
 
-it('upgrades from the last release under load, with one rollback', () =>
-  expectUpgradeFrom(last, { hasSingleLeader: true }));
+it('upgrades from the last release under load, with one rollback', () => expectUpgradeFrom(last));

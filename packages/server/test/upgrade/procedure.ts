@@ -1,4 +1,6 @@
 /** The steps of docs/operations/upgrades.md, and the load and the calls that must work through them. */
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import type { Client } from '@kvorum/client';
@@ -20,6 +22,9 @@ export const admin = (cluster: Cluster, ...args: string[]) => cluster.node(0).kv
 export const status = async (cluster: Cluster, release = current): Promise<unknown> =>
   JSON.parse((await release.kvorum('cluster', 'status', '--json', '-s', seed(cluster))).output);
 
+export const formats = (cluster: Cluster) =>
+  cluster.nodes.map(({ directory }) => Number(readFileSync(path.join(directory, 'FORMAT'), 'utf8')));
+
 export function start(cluster: Cluster, place: number, release: Release, ...flags: string[]) {
   return cluster.start(place, { program: release.server, flags });
 }
@@ -38,7 +43,7 @@ export async function restart(cluster: Cluster, place: number, release: Release)
 }
 
 /** Puts the cluster under load from one client of each of the releases. */
-export async function startLoad(cluster: Cluster, releases: readonly Release[]) {
+async function startLoad(cluster: Cluster, releases: readonly Release[]) {
   const clients = await Promise.all(releases.map((release) => cluster.connect({}, release)));
   const load = new Load(cluster.bench, clients.map(loadClient), { keyOf: sharedKeys(25), pauseMs: THINK_MS });
   await load.progress(OPERATIONS_PER_STEP);
@@ -55,7 +60,7 @@ export async function startLoad(cluster: Cluster, releases: readonly Release[]) 
 }
 
 /** Starts a watch, a lease and a lock. The returned function checks that they are intact. */
-export async function coordinate(client: Client) {
+async function coordinate(client: Client) {
   const watch = client.watch({ key: 'watched' });
   const lease = await client.lease({ ttlMs: 30_000 });
   await client.put('leased', 'v', { lease });
@@ -93,7 +98,7 @@ export async function expectEveryCall(cluster: Cluster, ofClient: Release, ofSer
 }
 
 /** The whole procedure under load, with one rollback. The old clients go on while the cluster gets a single leader. */
-export async function expectUpgradeFrom(old: Release, { hasSingleLeader = false } = {}) {
+export async function expectUpgradeFrom(old: Release) {
   const cluster = await form(old, old, old);
   await expectEveryCall(cluster, current, old);
   const expectCoordination = await coordinate(await cluster.connect({}, old));
@@ -102,12 +107,14 @@ export async function expectUpgradeFrom(old: Release, { hasSingleLeader = false 
   await step(1, current);
   await step(0, old);
   await step(2, current);
+  const early = await current.kvorum('cluster', 'finalize', '--json', '-s', seed(cluster));
+  expect(JSON.parse(early.output)).toMatchObject({ error: { code: 'unsupported-version', outcome: 'not-applied' } });
   await step(0, current);
   expect(await status(cluster, old)).toMatchObject({ upgrade: 'ready' });
-  const setLeaders = () => admin(cluster, 'set', 'leaders', 'single', 'n2', '--yes');
-  if (!hasSingleLeader) expect((await setLeaders()).output).toMatch(/needs cluster version 7.*kvorum cluster finalize/);
+  expect(formats(cluster)).toEqual([10, 10, 10]);
   expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 8\n' });
-  expect(await setLeaders()).toMatchObject({ status: 0 });
+  expect(formats(cluster)).toEqual([11, 11, 11]);
+  expect(await admin(cluster, 'set', 'leaders', 'single', 'n2', '--yes')).toMatchObject({ status: 0 });
   expect(await status(cluster, old)).toMatchObject({ upgrade: 'none' });
   await check();
   await expectCoordination();

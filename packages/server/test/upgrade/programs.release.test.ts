@@ -1,4 +1,4 @@
-/** The programs of 0.3 on that release, and its backup job on this one. */
+/** The programs of 0.3 on that release, and backups that cross releases. */
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { fixturePath } from '@kvorum/test-support/fixture';
@@ -17,10 +17,10 @@ async function serve(release: Release) {
   return { cluster, redis: await RespClient.open(port), at: ['client', '-s', cluster.node(0).endpoint] };
 }
 
-/** Backs up a large list, a database and a small key with the client of 0.3, and restores them with this release. */
-async function backUpAndRestore(servers: Release) {
+/** Backs up a large list, a database and a small key from 0.4 with the client of 0.3, and restores them here. */
+async function backUpAndRestore() {
   const old = await Release.of('0.3');
-  const [source, target] = [await serve(servers), await serve(Release.current)];
+  const [source, target] = [await serve(await Release.of('0.4')), await serve(Release.current)];
   const items = Array.from({ length: 1500 }, (_, at) => `${at}`.padEnd(1000));
   await source.redis.pipeline([
     ['rpush', 'orders', ...items],
@@ -43,25 +43,17 @@ async function backUpAndRestore(servers: Release) {
   return { verified, restored, replies: replies.map((reply) => reply.trim()) };
 }
 
-it('a backup that the 0.3 client takes from current servers restores all Redis data', async () => {
-  const whole = { verified: { status: 0 }, restored: { status: 0 }, replies: [':1500', ':1', '+OK', ':1'] };
-  expect(await backUpAndRestore(Release.current)).toMatchObject(whole);
-});
-
 it('verify and restore name the collection that a 0.3 client omitted from a backup of 0.4', async () => {
   const named = { status: 3, output: expect.stringContaining('large Redis collection "orders"') };
   const incomplete = { verified: named, restored: named, replies: [':0', ':1', '+OK', ':0'] };
-  expect(await backUpAndRestore(await Release.of('0.4'))).toMatchObject(incomplete);
+  expect(await backUpAndRestore()).toMatchObject(incomplete);
 });
 
-it.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6', '0.7'] as const)(
-  'a client of %s restores a backup with settings',
-  async (name) => {
-    const { cluster, at } = await serve(Release.current);
-    expect(await outputOf((await Release.of(name)).kvorum(...at, 'restore', fixturePath('settings.backup')))).toContain(
-      '2 keys',
-    );
-    const keys = await Readable.from((await cluster.connect()).keys()).toArray();
-    expect(keys).toMatchObject([{ keyText: 'public' }, { keyText: 'secrets/a' }]);
-  },
-);
+it('a client of 0.7 restores a backup with settings', async () => {
+  const { cluster, at } = await serve(Release.current);
+  expect(await outputOf((await Release.of('0.7')).kvorum(...at, 'restore', fixturePath('settings.backup')))).toContain(
+    '2 keys',
+  );
+  const keys = await Readable.from((await cluster.connect()).keys()).toArray();
+  expect(keys).toMatchObject([{ keyText: 'public' }, { keyText: 'secrets/a' }]);
+});

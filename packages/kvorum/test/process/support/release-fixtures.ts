@@ -58,7 +58,7 @@ export async function importExport(commit: string): Promise<Opened> {
   return opened;
 }
 
-export async function expectSmallKeys({ client }: Opened): Promise<void> {
+export async function expectSmallKeys({ client }: Pick<Opened, 'client'>): Promise<void> {
   const keys = Array.from({ length: 3000 }, (_, i) =>
     i % 3 === 2 ? Uint8Array.of(255, 0, i >> 8, i & 255) : [`k${i}`, `{u${i % 7}}/${i}`][i % 3],
   );
