@@ -4,6 +4,7 @@
  */
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { releaseOf } from '@kvorum/common/internal';
 import { UnknownFormat } from '../../core/index.ts';
 import { FIRST_RELEASED_FORMAT, NEWEST_VERSION, PREVIOUS_VERSION } from '../../core/layout/cluster-version.ts';
 import { checkParts, DATA_PARTS, mountAdvice, namesIn } from './data-parts.ts';
@@ -26,9 +27,9 @@ export class UnknownDirectoryFormat extends UnknownFormat {
     super(`the data directory ${directory}`, found, DATA_FORMAT);
     const [cause, remedy] =
       found > DATA_FORMAT
-        ? ['A newer version has used it', 'or a later one']
+        ? [`A newer version has used it, release ${releaseOf(NEWEST_VERSION.number + 1)} or later`, 'or a later one']
         : ['That format was never released and has no migration', 'and copy the keys into a new cluster'];
-    this.message += ` and back to ${FIRST_RELEASED_FORMAT}. ${cause}: start the version of Kvorum that wrote it, ${remedy}`;
+    this.message += ` and back to ${FIRST_RELEASED_FORMAT} (this is release ${releaseOf(NEWEST_VERSION.number)}). ${cause}: start the version of Kvorum that wrote it, ${remedy}`;
     if (holdsLmdbFiles(directory))
       this.message += `. If ${NAME} was written by hand, remove it: ${migrationAdvice(directory)}`;
   }

@@ -4,6 +4,8 @@
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { releaseOf } from '@kvorum/common/internal';
+import { NEWEST_VERSION } from '../../core/layout/cluster-version.ts';
 
 const LMDB_FILES = ['log/data.mdb', 'state/data.mdb', 'log/lock.mdb', 'state/lock.mdb'];
 
@@ -13,7 +15,7 @@ export function holdsLmdbFiles(directory: string): boolean {
 
 export function migrationAdvice(directory: string): string {
   const advice =
-    `the data directory ${directory} holds LMDB data of release 0.0, which must be migrated; nothing was changed. ` +
+    `the data directory ${directory} holds LMDB data of release 0.0, which must be migrated for release ${releaseOf(NEWEST_VERSION.number)}; nothing was changed. ` +
     `Stop every node and run: kvorum migrate ${shellQuote(directory)} OTHER_NODE_DIRS... --out kvorum.backup ` +
     '(then start a new cluster on empty directories and run: kvorum client restore kvorum.backup)';
   if (!existsSync(path.join(directory, 'records'))) return advice;

@@ -18,8 +18,7 @@
  * These rules bound the use without a clock. Take the latest survey under which any leader admitted growth. It found
  * the use within the limit plus half of the slack. Every other write was admitted under a survey that began no later,
  * so each group has since added at most one allowance and one request. The allowances of all groups are the other half
- * of the slack. A leader of release 0.6 has twice the allowance, so the bound is higher by half of the slack during
- * that upgrade.
+ * of the slack.
  *
  * State: the last survey, the last figure of each group, the growth that was admitted since, and the use of rule 7.
  */
