@@ -1,6 +1,5 @@
 /** Short TTLs, and TTLs that a client reads and writes back. */
 import { transactionPartsOf } from '@kvorum/client/internal';
-import { KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
@@ -149,17 +148,4 @@ it('a collection keeps its TTL when it moves into pages and back, and expires wi
       ['ttl', 'paged'],
     ]),
   ).toEqual([':1\r\n', ':-1\r\n']);
-});
-
-it('retries with a TTL of 100 ms if the cluster version refuses a shorter one', async () => {
-  using redis = await gateway.open();
-  const parts = transactionPartsOf(cluster.client);
-  const commit = vi
-    .spyOn(Object.getPrototypeOf(parts) as typeof parts, 'commit')
-    .mockRejectedValueOnce(new KvorumError('unsupported-version', 'a TTL under 100 ms needs cluster version 4'));
-  expect(await redis.call('set', 'early', 1, 'px', 5)).toBe('+OK\r\n');
-  expect(commit.mock.calls.map(([, [operation]]) => operation)).toMatchObject([
-    { expiry: { ttlMs: 5 } },
-    { expiry: { ttlMs: 100 } },
-  ]);
 });

@@ -1,5 +1,5 @@
 /** How the names of Redis become keys of the cluster, and the keys of the gateway's own data. Stateless. */
-import { EVENT_NONCE_BYTES, hiddenKinds, NAMED_PREFIX_BYTES, supports } from '@kvorum/common/internal';
+import { EVENT_NONCE_BYTES, hiddenKinds } from '@kvorum/common/internal';
 import { KEY_BYTES_MAX, NAME_BYTES_MAX } from '../limits.ts';
 import { fail } from '../resp/reply.ts';
 
@@ -22,22 +22,12 @@ export const ALL_MESSAGES = hiddenKinds.event.slice(0, HIDDEN.length + 1);
 /** It has the tag of the other messages, but lies outside the prefix that gateways up to 0.5 watch. */
 export const SHARD_MESSAGES = `${ALL_MESSAGES}s{e}`;
 
-export interface ClusterVersioned {
-  readonly clusterVersion?: number | undefined;
-}
-
 export function databasePrefix(database: number): string {
   return database === 0 ? '' : hiddenKinds.named + database.toString(DATABASES);
 }
 
 export function isValidName(database: number, name: string): boolean {
   return name.length > 0 && name.length <= KEY_BYTES_MAX && (database > 0 || !name.startsWith(HIDDEN));
-}
-
-/** Whether a stored key must wait for the finalize, because gateways of release 0.5 refuse its name. */
-export function awaitsLongNames(key: string, cluster: ClusterVersioned | undefined): boolean {
-  const isLong = key.length > NAMED_PREFIX_BYTES + NAME_BYTES_MAX && key.startsWith(hiddenKinds.named);
-  return isLong && !supports(cluster, 'longNames');
 }
 
 export function keyOf(database: number, name: string): string {

@@ -130,7 +130,7 @@ async function replyWith(cursors: Cursors, { id, ends, stored }: Run, { names, e
 async function readPages(scan: Scan, after: string | undefined, pagesMax: number): Promise<KeptPage[]> {
   const { session, prefix, glob, type, count, hold } = scan;
   const limit = count * pagesMax;
-  const listed = listedPrefix(session.database, glob, session.shared.services.cluster.shape);
+  const listed = listedPrefix(session.database, glob);
   const options = { prefix: listed, limit, cursor: after && toBytes(prefix + after) };
   const pages: KeptPage[] = [];
   const names: string[] = [];

@@ -73,10 +73,9 @@ export class Executor {
 
   /**
    * Whether the request must not be a native call. A native write would make the running transaction on its key start
-   * again. Only a draft checks the cluster version.
+   * again.
    */
-  #mustQueue({ writes, keys, database }: Request): boolean {
-    if (database > 0 && !this.host.store.services.cluster.hasHiddenKeys) return true;
+  #mustQueue({ writes, keys }: Request): boolean {
     return writes && keys.length === 1 && this.#queues.isTaken(keys[0] as string);
   }
 

@@ -10,7 +10,6 @@ import { deltas } from '../../commands/strings.ts';
 import type { Change } from '../../data/draft-host.ts';
 import { checkKeyCount } from '../../data/draft-host.ts';
 import { WRONG_TYPE } from '../../data/draft.ts';
-import { awaitsLongNames } from '../../data/names.ts';
 import { decodeLink, decodeValue, encodeValue } from '../../data/value.ts';
 import { needsChunks } from '../../data/writes.ts';
 import { BATCH_KEYS_MAX, REQUEST_BYTES_MAX } from '../../limits.ts';
@@ -47,8 +46,6 @@ export function callNatively(host: Host, request: Request): Promise<Reply | unde
   if (words === undefined || (request.watched ?? request.watching) !== undefined || request.keys.length === 0)
     return undefined;
   if (words[0] === 'set' && (words.length > 3 || needsChunks(words[2] as string))) return undefined;
-  if (request.database > 0 && request.keys.some((key) => awaitsLongNames(key, store.services.cluster.layout)))
-    return undefined;
   const call = nativeCalls.get(words[0] as string);
   if (call === undefined) return undefined;
   if (request.writes) {

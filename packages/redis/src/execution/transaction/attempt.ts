@@ -18,7 +18,7 @@ import { hasPhrase } from '@kvorum/common/internal';
 import type { Step } from '../../commands/request.ts';
 import { hasScript, isRequest, neededBy } from '../../commands/request.ts';
 import type { Change, Reads } from '../../data/draft-host.ts';
-import { awaitsLongNames, isPageOrMessage } from '../../data/names.ts';
+import { isPageOrMessage } from '../../data/names.ts';
 import { BATCH_KEYS_MAX } from '../../limits.ts';
 import type { Refused } from '../failures.ts';
 import { asRefusal, isForbidden, isNotApplied, isOverQuota, isTooLarge } from '../failures.ts';
@@ -150,12 +150,9 @@ function readerFor({ host, hold, claims }: Transaction, { steps, isFirst, isCont
 async function readNamedKeys({ host: { store, runners }, claims, plan, reader }: Attempt): Promise<void> {
   // After a conflict, a large script may need few of the keys that it has used.
   const usedBefore = runners.limits.isLarge ? [] : plan.conflict?.used;
-  const knownLayout = store.services.cluster.layout;
   const needs = new Set<string>();
   await forEachInSlices(neededBy(plan.steps, usedBefore), (need) => {
-    // A key whose long name the cluster does not support yet is not read. A refused read would fail the whole batch,
-    // whereas the draft fails only the command that uses the key.
-    if (!awaitsLongNames(need, knownLayout)) needs.add(need);
+    needs.add(need);
   });
   const guesses = [...claims.lock.lastPages, ...store.keySeries.takeGuesses(plan.steps)];
   await reader.load([...needs], guesses);

@@ -12,7 +12,7 @@
  */
 import { formOf } from '@kvorum/client/internal';
 import type { Committed } from '@kvorum/common';
-import { checkInvariant, supports } from '@kvorum/common/internal';
+import { checkInvariant } from '@kvorum/common/internal';
 import type { Step } from '../../commands/request.ts';
 import { idOfChunk } from '../../data/chunks.ts';
 import type { Change, Shape, StagedNames } from '../../data/draft-host.ts';
@@ -60,7 +60,7 @@ export class Committer {
     checkInvariant(areChecked, 'a commit checks every key that was used');
     let changed: string[] | undefined;
     try {
-      changed = await this.#commitUndivided(steps, done, checked, reader, layout);
+      changed = await this.#commitUndivided(steps, done, checked, reader);
       changed ??= await store.commitLarge(checked, values, changes);
     } catch (cause) {
       if (!isNotApplied(cause)) this.#onWritten(changes);
@@ -89,12 +89,11 @@ export class Committer {
     done: Done,
     checked: readonly string[],
     reader: Reader,
-    layout: Shape,
   ): Promise<string[] | undefined> {
     const { store, runners, residents } = this.#host;
     const { changes } = done;
     const { values, expectedAbsent } = reader;
-    const mayDivide = runners.limits.isLarge && supports(layout, 'largeTransactions');
+    const mayDivide = runners.limits.isLarge;
     const isStaged = needsStaging(changes);
     if (this.#needsParts || (mayDivide && isMultiPart(checked, isStaged ? withoutChunks(changes) : changes)))
       return undefined;

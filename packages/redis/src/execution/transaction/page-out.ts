@@ -4,7 +4,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { TRANSACTION_READ_BYTES_MAX } from '@kvorum/common';
-import { EXTENDED_TRANSACTION_BYTES_MAX, supports } from '@kvorum/common/internal';
+import { EXTENDED_TRANSACTION_BYTES_MAX } from '@kvorum/common/internal';
 import type { Step } from '../../commands/request.ts';
 import { isRequest } from '../../commands/request.ts';
 import type { Change, Reads } from '../../data/draft-host.ts';
@@ -35,7 +35,6 @@ export async function pageOut(
   let pagedSteps: Step[] | undefined;
   try {
     const layout = await store.services.cluster.ready();
-    if (!supports(layout, 'hiddenKeys')) return undefined;
     // New pages need no read.
     const host = { reads, layout, resultBytesMax: RESULT_BYTES_MAX, fetch: () => undefined };
     for (const { key, value, version } of collectionsToMove(reads, changes, store.budget.bytesMax)) {

@@ -6,15 +6,14 @@ import type { Client } from '@kvorum/client';
 import type { KeyStep, RecordRead, Reservation, TransactionParts } from '@kvorum/client/internal';
 import { forEachInSlices, Gate, transactionPartsOf } from '@kvorum/client/internal';
 import type { Committed, Expiry, TransactionOperation, Version } from '@kvorum/common';
-import { KEEP_EXPIRY, KEY_TTL_MS_MIN, KvorumError, NO_EXPIRY } from '@kvorum/common';
+import { KEEP_EXPIRY, KvorumError, NO_EXPIRY } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { checkInvariant } from '@kvorum/common/internal';
 import { LRUCache } from 'lru-cache';
 import type { Change, Reads, Ttl } from '../../data/draft-host.ts';
 import { Glob, matches, TOO_SLOW } from '../../data/glob.ts';
 import { encodeItems } from '../../data/items.ts';
-import type { ClusterVersioned } from '../../data/names.ts';
-import { awaitsLongNames, databasePrefix, isHiddenKey } from '../../data/names.ts';
+import { databasePrefix, isHiddenKey } from '../../data/names.ts';
 import { ARGUMENT_BYTES, KEY_BYTES_MAX, LISTING_BYTES } from '../../limits.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
@@ -121,7 +120,7 @@ export class Store {
     const names: string[] = [];
     let bytes = 0;
     hold(LISTING_BYTES);
-    const prefix = listedPrefix(database, glob, this.services.cluster.shape);
+    const prefix = listedPrefix(database, glob);
     for await (const { key } of this.client.keys({ prefix })) {
       const name = fromBytes(key).slice(databasePrefix(database).length);
       const isMatch = matches(glob, name);
@@ -146,27 +145,17 @@ export class Store {
     mayYield = false,
   ): Promise<string[]> {
     const checks = versions.map(([key, version]) => ({ type: 'version', key: toBytes(key), version }) as const);
-    try {
-      const verdict = await this.parts.commit(
-        checks,
-        changes.map(operationOf),
-        reservation,
-        mayYield && versions.length > 0,
-      );
-      if (verdict.type === 'committed') {
-        onCommitted?.(verdict);
-        return [];
-      }
-      // The caller takes a commit without changed keys as applied.
-      checkInvariant(versions.length > 0, 'a commit without checks has no conflict');
-      const hasYielded = verdict.failed.length === 0;
-      if (hasYielded) return versions.map(([key]) => key);
-      return verdict.failed.map(({ index }) => versions[index]?.[0] as string);
-    } catch (cause) {
-      if (!changes.some(hasShortTtl) || !mayRefuseShortTtl(cause)) throw cause;
-      const lengthened = changes.map((change) => (hasShortTtl(change) ? { ...change, ttl: KEY_TTL_MS_MIN } : change));
-      return this.commit(versions, lengthened, reservation, onCommitted);
+    const operations = changes.map(operationOf);
+    const verdict = await this.parts.commit(checks, operations, reservation, mayYield && versions.length > 0);
+    if (verdict.type === 'committed') {
+      onCommitted?.(verdict);
+      return [];
     }
+    // The caller takes a commit without changed keys as applied.
+    checkInvariant(versions.length > 0, 'a commit without checks has no conflict');
+    const hasYielded = verdict.failed.length === 0;
+    if (hasYielded) return versions.map(([key]) => key);
+    return verdict.failed.map(({ index }) => versions[index]?.[0] as string);
   }
 
   /** Like `commit`, in the multi-part form. It may return only some of the keys that have changed. */
@@ -213,23 +202,9 @@ export class Store {
  * Returns the prefix to list for a pattern. A token that is limited to prefixes may use the patterns that begin with
  * one. No name of database 0 is hidden.
  */
-export function listedPrefix(database: number, { prefix }: Glob, cluster: ClusterVersioned | undefined): Buffer {
+export function listedPrefix(database: number, { prefix }: Glob): Buffer {
   if (database === 0 && isHiddenKey(prefix)) return toBytes(prefix.slice(0, 1));
-  const start = databasePrefix(database) + prefix.slice(0, KEY_BYTES_MAX);
-  return toBytes(awaitsLongNames(start, cluster) ? start.slice(0, KEY_BYTES_MAX) : start);
-}
-
-function hasShortTtl(change: Change): boolean {
-  return 'ttl' in change && typeof change.ttl === 'number' && change.ttl < KEY_TTL_MS_MIN;
-}
-
-/**
- * Whether the error may be the refusal of a short TTL. Short TTLs need cluster version 4. A node of release 0.3 rejects
- * them as invalid.
- */
-function mayRefuseShortTtl(cause: unknown): boolean {
-  if (!(cause instanceof KvorumError) || cause.outcome !== 'not-applied') return false;
-  return cause.code === 'unsupported-version' || cause.code === 'bad-request';
+  return toBytes(databasePrefix(database) + prefix.slice(0, KEY_BYTES_MAX));
 }
 
 export function operationOf(change: Change): TransactionOperation {

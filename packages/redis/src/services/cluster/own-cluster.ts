@@ -9,7 +9,7 @@ import { askThrough, StatusCollector } from '@kvorum/client/internal';
 import type { Address, GroupId, Layout, NodeId, NodeLayout, Version } from '@kvorum/common';
 import { clusterVersionOf, KvorumError } from '@kvorum/common';
 import type { HistoryLimits, KeyScope, NodeStatus, QuotaStatus, Unchecked } from '@kvorum/common/internal';
-import { dataGroups, filledShareOf, QUOTA_WARNING_SHARE, supports } from '@kvorum/common/internal';
+import { dataGroups, filledShareOf, QUOTA_WARNING_SHARE } from '@kvorum/common/internal';
 import type { Shape } from '../../data/draft-host.ts';
 import { UNANNOUNCED_STEPS_MAX } from '../../limits.ts';
 
@@ -119,11 +119,6 @@ export class OwnCluster {
   /** Undefined without a replica that is caught up. */
   localHistoryLimitsOf(group: GroupId): HistoryLimits | undefined {
     return this.localRevisionOf(group, 'all') === undefined ? undefined : this.#node.historyLimitsOf?.(group);
-  }
-
-  /** Whether the gateway may store data of its own. */
-  get hasHiddenKeys(): boolean {
-    return supports(this.shape, 'hiddenKeys');
   }
 
   announceLargeRequest(): void {
