@@ -185,6 +185,7 @@ export type { LargeCommit } from './watch/watch-protocol.ts';
 export { floorReasons, isCaughtUp, LARGE_COMMITS_MAX } from './watch/watch-protocol.ts';
 export type { SystemError } from './errors/system-error.ts';
 export { nameSystemError } from './errors/system-error.ts';
+export { pluralize } from './text/pluralize.ts';
 export { readSize, showSize } from './text/size.ts';
 export type { GroupUse, QuotaUseAnswer, QuotaUseQuery } from './key-value/quota-use.ts';
 export type { UsageAnswer, UsageQuery, UsageRow, Use } from './key-value/usage.ts';

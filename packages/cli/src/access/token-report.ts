@@ -2,7 +2,7 @@
  * What `backup`, `restore` and `token revoke` say about the tokens that they have handled.
  */
 import type { SkippedToken, TokenReport } from '@kvorum/client';
-import { counted } from '../text/counted.ts';
+import { pluralize } from '@kvorum/common/internal';
 
 /** The name under which a cluster holds the token whose hash is in the host folders. */
 export const FIRST_ADMIN = 'admin';
@@ -21,7 +21,7 @@ const SKIPPED: Readonly<Record<SkippedToken['reason'], string>> = {
 /** Continues the line that counts the keys. */
 export function tokenCounts(report: TokenReport | undefined): string {
   if (report === undefined || report.status === 'omitted') return '';
-  return `, ${counted(report.tokens, 'token')}, ${counted(report.revocations, 'revocation')}`;
+  return `, ${pluralize(report.tokens, 'token')}, ${pluralize(report.revocations, 'revocation')}`;
 }
 
 export function tokenNotices(report: TokenReport | undefined): string[] {

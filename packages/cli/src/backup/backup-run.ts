@@ -3,10 +3,10 @@ import type { BackupKind, TokenReport } from '@kvorum/client';
 import type { Summary, SummaryOptions } from '@kvorum/client/internal';
 import { keyCounts, ON_SUMMARY, recordBackup } from '@kvorum/client/internal';
 import type { KvorumError } from '@kvorum/common';
+import { pluralize } from '@kvorum/common/internal';
 import { tokenCounts, tokenNotices } from '../access/token-report.ts';
 import type { CommandContext } from '../command.ts';
 import type { Report } from '../output/report.ts';
-import { counted } from '../text/counted.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import { encrypted } from './age/streams.ts';
 import { outcomeOf } from './outcome.ts';
@@ -53,7 +53,7 @@ export class BackupRun {
       snapshot,
       onProgress: (keys) => {
         this.#keys = keys;
-        onProgress(`backup: ${counted(keys, 'key')}`);
+        onProgress(`backup: ${pluralize(keys, 'key')}`);
       },
       onTokens: (report) => {
         this.#tokens = report;
@@ -87,9 +87,9 @@ export class BackupRun {
     const userKeys = this.#summary?.userKeys ?? this.#keys;
     const warning =
       [this.#warning, this.#summary?.warning].filter((each) => each !== undefined).join('; ') || undefined;
-    const contents = `${counted(userKeys, 'key')}${tokenCounts(this.#tokens)}, ${this.#bytes} bytes`;
+    const contents = `${pluralize(userKeys, 'key')}${tokenCounts(this.#tokens)}, ${this.#bytes} bytes`;
     const place = file === '-' ? 'on standard output' : `in ${file}`;
-    const pruning = pruned ? `; pruned ${counted(pruned, 'backup')}` : '';
+    const pruning = pruned ? `; pruned ${pluralize(pruned, 'backup')}` : '';
     // The JSON of a snapshot on standard output must stay alone on standard error, where programs parse it.
     const isJsonOnly = this.#context.isJson && this.#kind === 'snapshot';
     const json = {

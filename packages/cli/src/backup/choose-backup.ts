@@ -1,6 +1,6 @@
 /** Chooses the backup of a place that `restore` or `verify` reads, and the cluster whose backups a command takes. */
+import { pluralize } from '@kvorum/common/internal';
 import type { CommandContext } from '../command.ts';
-import { counted } from '../text/counted.ts';
 import { UsageError } from '../text/words.ts';
 import type { StoredBackup } from './names.ts';
 import type { Place } from './place.ts';
@@ -73,5 +73,5 @@ async function whyNotBefore(
 
 function spanOf(backups: readonly StoredBackup[]): string {
   const times = backups.map(({ timeMs }) => new Date(timeMs).toJSON());
-  return `${counted(backups.length, 'backup')}, from ${times.at(-1)} to ${times[0]}`;
+  return `${pluralize(backups.length, 'backup')}, from ${times.at(-1)} to ${times[0]}`;
 }

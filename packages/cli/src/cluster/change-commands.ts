@@ -5,11 +5,11 @@
  */
 import type { ChangeOptions, ChangePlan, ChangeProgress, ChangeRequest, Client } from '@kvorum/client';
 import { nodeName } from '@kvorum/common';
+import { pluralize } from '@kvorum/common/internal';
 import type { Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
 import { withSpinner } from '../output/spinner.ts';
 import { isCapable } from '../text/style.ts';
-import { counted } from '../text/counted.ts';
 import { leadersWords, planLines, progressLine, recoveryLines } from './change-text.ts';
 import { confirmChange, confirmRecovery } from './confirm.ts';
 import type { ClusterCommandContext } from './run-command.ts';
@@ -77,7 +77,7 @@ export async function runRecover(context: ClusterCommandContext, flags: ChangeFl
   const before = Math.max(...plan.groups.map(({ from }) => from.length));
   const now = Math.min(...(client.layout?.groups ?? []).map(({ members }) => members.length));
   const advice = `; the replication factor is now ${now}, so add nodes and run "kvorum cluster set replication ${before}"`;
-  const recovered = `recovered ${counted(plan.groups.length, 'group')}${now < before ? advice : ''}`;
+  const recovered = `recovered ${pluralize(plan.groups.length, 'group')}${now < before ? advice : ''}`;
   return { json, lines: [ok(context.output, recovered)], hasWritten: true };
 }
 

@@ -12,7 +12,7 @@ import type {
 } from '@kvorum/client';
 import type { NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
-import { counted } from '../text/counted.ts';
+import { pluralize } from '@kvorum/common/internal';
 import { alignColumns } from '../text/table.ts';
 
 /** A longer list of moves is cut off; --json has all of them. */
@@ -44,7 +44,7 @@ function headline(request: ChangeRequest, moves: readonly GroupMove[]): string {
   if (request.type === 'cancel') return 'stop the change in progress, and keep the moves that are complete';
   if (request.type === 'leaders') return `set the leaders to ${leadersWords(request)}`;
   const copies = moves.reduce((sum, { from, to }) => sum + without(to, from).length, 0);
-  return `${counted(moves.length, 'move')}, ${counted(copies, 'replica')} to copy`;
+  return `${pluralize(moves.length, 'move')}, ${pluralize(copies, 'replica')} to copy`;
 }
 
 export function leadersWords(request: Extract<ChangeRequest, { type: 'leaders' }>): string {
@@ -56,7 +56,7 @@ function warnings(nodes: readonly NodePlan[], moves: readonly GroupMove[]): stri
   const found: string[] = [];
   if (down.length > 0) {
     found.push(
-      `this plan keeps ${counted(down.length, 'member')} that ${down.length === 1 ? 'is' : 'are'} down. After a permanent loss, run ` +
+      `this plan keeps ${pluralize(down.length, 'member')} that ${down.length === 1 ? 'is' : 'are'} down. After a permanent loss, run ` +
         `"kvorum cluster drain ${names(down)}" first, or as soon as enough nodes have been added.`,
     );
   }
@@ -80,7 +80,7 @@ export function recoveryLines({ clusterId, lost, groups, spares = [], majorityHo
     return [String(group), names(from), names(to), group === METADATA_GROUP ? 'recent changes of the layout' : ofKeys];
   });
   return [
-    `Plan: recover ${counted(groups.length, 'group')} of cluster ${clusterId} without a quorum`,
+    `Plan: recover ${pluralize(groups.length, 'group')} of cluster ${clusterId} without a quorum`,
     '',
     ...lost.map(({ id, address }) => `${nodeName(id)} at ${address} does not answer, and is removed permanently.`),
     ...spares.map((address) => `The spare at ${address} becomes a member.`),
@@ -103,9 +103,9 @@ export function progressLine({ moves, blockedBy }: ChangeProgress, total: number
   if (total === 0) return blockedBy === undefined ? 'no replica has to move' : `blocked: ${blockedBy}`;
   const copying = moves.filter(({ state }) => state === 'copying');
   const bytes = copying.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0);
-  const parts = [`${total - moves.length} of ${counted(total, 'move')} done`];
+  const parts = [`${total - moves.length} of ${pluralize(total, 'move')} done`];
   if (blockedBy !== undefined) parts.push(`blocked: ${blockedBy}`);
-  else if (copying.length > 0) parts.push(`copying ${counted(copying.length, 'group')}${received(bytes)}`);
+  else if (copying.length > 0) parts.push(`copying ${pluralize(copying.length, 'group')}${received(bytes)}`);
   return parts.join(', ');
 }
 

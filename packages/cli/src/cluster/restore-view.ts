@@ -3,7 +3,7 @@
  */
 import type { RestoreStatus } from '@kvorum/client';
 import type { GroupView } from '@kvorum/client/internal';
-import { counted } from '../text/counted.ts';
+import { pluralize } from '@kvorum/common/internal';
 
 /** Sums up the groups; undefined if none has a marker. */
 export function viewRestore(groups: readonly GroupView[]): RestoreStatus | undefined {
@@ -20,7 +20,7 @@ export function restoreRows({ restored, keys, resumable, clusterId, madeMs, dige
     ? 'if it was interrupted, run "restore" again with the same backup'
     : 'too many keys have been deleted since to complete it';
   return [
-    ['restore', `unfinished, ${restored} of ${counted(keys, 'key')} written; ${nextStep}`],
+    ['restore', `unfinished, ${restored} of ${pluralize(keys, 'key')} written; ${nextStep}`],
     ['backup', `of cluster ${clusterId}, taken ${new Date(madeMs).toJSON()}, SHA-256 ${digest}`],
   ];
 }

@@ -3,11 +3,10 @@
  */
 import type { NodeScrub } from '@kvorum/client/internal';
 import { scrubNodesOf } from '@kvorum/client/internal';
-import { showSize } from '@kvorum/common/internal';
+import { pluralize, showSize } from '@kvorum/common/internal';
 import type { Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
 import { exitStatus } from '../process/exit-status.ts';
-import { counted } from '../text/counted.ts';
 import { titled } from '../text/table.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import type { ClusterCommandContext } from './run-command.ts';
@@ -32,7 +31,7 @@ export async function runScrub(
   if (damaged.length > 0) return failure('files are damaged on', damaged, exitStatus.mismatch);
   const unchecked = nodes.filter(({ state }) => state !== 'clean' && state !== 'started');
   if (unchecked.length > 0) return failure('the files were not checked on', unchecked, exitStatus.unreachable);
-  const count = counted(nodes.length, 'node');
+  const count = pluralize(nodes.length, 'node');
   const summary = wait ? `no damage on ${count}` : `started on ${count}; "kvorum cluster status" reports any damage`;
   return { json, lines: [...table, ok(output, summary)] };
 }

@@ -8,12 +8,11 @@ import { surveyCluster } from '@kvorum/client/internal';
 import type { GroupId, NodeLayout } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import type { Vitals } from '@kvorum/common/internal';
-import { fieldsOf, showSize } from '@kvorum/common/internal';
+import { fieldsOf, pluralize, showSize } from '@kvorum/common/internal';
 import { layoutOf } from '../command.ts';
 import type { Report } from '../output/report.ts';
 import type { Paint } from '../text/style.ts';
 import { titled } from '../text/table.ts';
-import { counted } from '../text/counted.ts';
 import { progressTable } from './change-text.ts';
 import { leadersText } from './leaders-text.ts';
 import { quotaLines } from './quota-commands.ts';
@@ -109,7 +108,7 @@ function placementRows({ replication, leaders, members, change, recovered }: Pla
     ['replicas', `${replication} per group`],
     ['leaders', leadersText(leaders)],
     ...memoryRows(members),
-    ['change', inProgress ? paint('yellow', `in progress, ${counted(moves.length, 'move')} left`) : 'none'],
+    ['change', inProgress ? paint('yellow', `in progress, ${pluralize(moves.length, 'move')} left`) : 'none'],
   ];
   if (blockedBy !== undefined) rows.push(['blocked', paint('red', blockedBy)]);
   if (failure !== undefined) rows.push(['failure', paint('yellow', failure)]);

@@ -5,6 +5,7 @@ import type { NodeStatus } from '@kvorum/client';
 import type { ClusterView, Finding, TransactionView } from '@kvorum/client/internal';
 import { awaitsRaise, surveyServers, viewStartup } from '@kvorum/client/internal';
 import { formatAddress, METADATA_GROUP } from '@kvorum/common';
+import { pluralize } from '@kvorum/common/internal';
 import { countLed, groupTroubles } from './group-troubles.ts';
 import type { Caller } from '../command.ts';
 import type { Report } from '../output/report.ts';
@@ -14,7 +15,6 @@ import type { Paint } from '../text/style.ts';
 import { alignColumns } from '../text/table.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import { versionRows, viewVersions } from './version-view.ts';
-import { counted } from '../text/counted.ts';
 
 export const LOW_DISK = 'low on disk space';
 
@@ -115,13 +115,13 @@ export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly
 function transactionRows({ attempts, intents, commitRecords, oldestIntent }: TransactionView): string[][] {
   const { decided, conflict, aborted, unknown } = attempts;
   if (decided + conflict + aborted + unknown + intents + commitRecords === 0) return [];
-  const outcomes = `${decided} decided, ${counted(conflict, 'conflict')}, ${aborted} aborted, ${unknown} unknown`;
+  const outcomes = `${decided} decided, ${pluralize(conflict, 'conflict')}, ${aborted} aborted, ${unknown} unknown`;
   const oldest =
     oldestIntent === null
       ? ''
       : `; the oldest is ${oldestIntent.ageMs} ms old, in group ${oldestIntent.group}, with home group ${oldestIntent.home}`;
   return [
     ['txns', `across partitions: ${outcomes}`],
-    ['intents', `${intents} open, ${counted(commitRecords, 'commit record')}${oldest}`],
+    ['intents', `${intents} open, ${pluralize(commitRecords, 'commit record')}${oldest}`],
   ];
 }

@@ -1,4 +1,5 @@
 /** The command `prune`. */
+import { pluralize } from '@kvorum/common/internal';
 import { sections } from '../arguments/command-spec.ts';
 import type { Given } from '../arguments/command-arguments.ts';
 import { parseDuration } from '../arguments/duration.ts';
@@ -15,7 +16,6 @@ import { fileNameOf } from '../input/file-name.ts';
 import type { Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
 import { exitStatus } from '../process/exit-status.ts';
-import { counted } from '../text/counted.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
@@ -80,8 +80,8 @@ async function pruneByAge(command: PruneCommand, context: CommandContext): Promi
   else await series.prune(doomed, { ...context, onDelete }, onSkip).catch(onSkip);
 
   const spared = old.length - doomed.length;
-  const outcome = `${dryRun ? 'would prune' : 'pruned'} ${files.length} of ${counted(backups.length, 'backup')}`;
-  const reason = `kept ${counted(spared, 'old backup')}, because a backup stays until ${GOOD_BACKUPS_MIN} good ones follow it`;
+  const outcome = `${dryRun ? 'would prune' : 'pruned'} ${files.length} of ${pluralize(backups.length, 'backup')}`;
+  const reason = `kept ${pluralize(spared, 'old backup')}, because a backup stays until ${GOOD_BACKUPS_MIN} good ones follow it`;
   return {
     json: { command: 'prune', destination, dryRun, pruned: files.length, spared, files },
     lines: [

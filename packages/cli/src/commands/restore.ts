@@ -5,8 +5,8 @@ import type { Summary } from '@kvorum/client/internal';
 import { keyCounts, ON_SUMMARY } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { SavedTextDecoder, UnsupportedEncoding } from '@kvorum/client/text/internal';
+import { pluralize } from '@kvorum/common/internal';
 import { tokenCounts, tokenNotices } from '../access/token-report.ts';
-import { counted } from '../text/counted.ts';
 import type { Given } from '../arguments/command-arguments.ts';
 import { sections } from '../arguments/command-spec.ts';
 import type { CommandContext } from '../command.ts';
@@ -96,7 +96,7 @@ async function restoreBackup(command: RestoreCommand, context: CommandContext): 
   let { file } = command;
   const { client, timeoutMs, signal } = context;
   const name = file === '-' ? 'standard input' : file;
-  const onProgress = (restored: number): void => context.onProgress(`restore: ${counted(restored, 'key')}`);
+  const onProgress = (restored: number): void => context.onProgress(`restore: ${pluralize(restored, 'key')}`);
   let report: TokenReport | undefined;
   const onTokens = (each: TokenReport): void => {
     report = each;
@@ -130,7 +130,7 @@ async function restoreBackup(command: RestoreCommand, context: CommandContext): 
     const { keys = 0, userKeys = 0, expired, missing, omissions = [], settings: restored, reset = [] } = summary ?? {};
     const parts = omissions.map(({ part }) => part);
     const origin = kind ? `, from ${KINDS[kind]}` : '';
-    const omitted = expired ? `; ${counted(expired, 'key')} had expired` : '';
+    const omitted = expired ? `; ${pluralize(expired, 'key')} had expired` : '';
     const settingsNotices = restored?.length ? [`restored the settings: ${restored.join(', ')}`] : [];
     const hasWarnedOfTokens = report?.status === 'omitted' && parts.includes('tokens');
     if (reset.length > 0)
@@ -152,7 +152,7 @@ async function restoreBackup(command: RestoreCommand, context: CommandContext): 
           reset: reset.length > 0 ? reset : undefined,
           omitted: parts.length > 0 ? parts : undefined,
         },
-        `${counted(userKeys, 'key')}${tokenCounts(report)}${origin}${omitted}`,
+        `${pluralize(userKeys, 'key')}${tokenCounts(report)}${origin}${omitted}`,
         { missing, other: parts.length > 0 ? `the restore is incomplete (${parts.join(', ')})` : undefined },
       ),
     };

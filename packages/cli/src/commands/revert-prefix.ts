@@ -6,9 +6,8 @@
 import type { RevertedKey, RevertPrefixResult, RevertProgress } from '@kvorum/client';
 import { hideTokens } from '@kvorum/client';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
-import { readPhrase } from '@kvorum/common/internal';
+import { pluralize, readPhrase } from '@kvorum/common/internal';
 import { DRY_RUN } from '../cluster/change-commands.ts';
-import { counted } from '../text/counted.ts';
 import { confirmChange } from '../cluster/confirm.ts';
 import type { Given } from '../arguments/command-arguments.ts';
 import { atMostOne } from '../arguments/command-arguments.ts';
@@ -113,7 +112,7 @@ export async function revertPrefix(args: PrefixRevert, context: CommandContext):
 
   const result = total === 0 ? preview : await apply(preview.plan);
   const { restored, deleted, skipped, withoutTtl, excluded, skippedPartitions = [] } = result;
-  const outcome = `${counted(restored, 'key')} restored${withoutTtl ? ` (${withoutTtl} without TTL)` : ''}, ${deleted} deleted`;
+  const outcome = `${pluralize(restored, 'key')} restored${withoutTtl ? ` (${withoutTtl} without TTL)` : ''}, ${deleted} deleted`;
   const isComplete = skipped === 0 && excluded.length === 0 && skippedPartitions.length === 0;
   return {
     json: summaryJson(prefix, result, false),
@@ -127,7 +126,7 @@ export async function revertPrefix(args: PrefixRevert, context: CommandContext):
     const onProgress = ({ restored, deleted }: RevertProgress): void => {
       if (preview.isAtomic || restored + deleted === 0 || performance.now() - shownMs < PROGRESS_MS) return;
       shownMs = performance.now();
-      output.notice(`${restored + deleted} of ${counted(total, 'key')} reverted`);
+      output.notice(`${restored + deleted} of ${pluralize(total, 'key')} reverted`);
     };
     return client.revertPrefix(prefix, { ...call, plan: fixed, onProgress, onKey: (key) => show(key, false) });
   }
@@ -183,7 +182,7 @@ function planLines(preview: RevertPrefixResult, listsAll: boolean): string[] {
           `The keys of partition${skippedPartitions.length > 1 ? 's' : ''} ${skippedPartitions.join(', ')} stay as they are: the history is too short. "restore BACKUP --prefix PREFIX" takes the deleted ones from a backup made before that moment; --overwrite also replaces changed keys, in all partitions.`,
         ]),
     ...ttlLines(preview),
-    `Revert to ${to.toISOString()}: restore ${counted(restored, 'key')}, delete ${deleted} and skip ${skipped}${how}.`,
+    `Revert to ${to.toISOString()}: restore ${pluralize(restored, 'key')}, delete ${deleted} and skip ${skipped}${how}.`,
   ];
 }
 
@@ -191,10 +190,10 @@ function ttlLines({ withoutDeadline = 0, withoutTtl = 0 }: RevertPrefixResult): 
   const lines = [];
   const kept = withoutDeadline - withoutTtl;
   if (kept > 0)
-    lines.push(`${counted(kept, 'key')} would keep the present TTL: the history lacks the earlier deadline.`);
+    lines.push(`${pluralize(kept, 'key')} would keep the present TTL: the history lacks the earlier deadline.`);
   if (withoutTtl > 0) {
     const remedy = '--restore-ttl restores a TTL that was written with its value, but none that touch has set';
-    lines.push(`${counted(withoutTtl, 'key')} had a TTL, and would come back without one; ${remedy}.`);
+    lines.push(`${pluralize(withoutTtl, 'key')} had a TTL, and would come back without one; ${remedy}.`);
   }
   return lines;
 }

@@ -2,7 +2,7 @@
 import type { Difference } from '@kvorum/client';
 import { checkBackup, keyCounts, warningOf } from '@kvorum/client/internal';
 import { nodeName } from '@kvorum/common';
-import { counted } from '../text/counted.ts';
+import { pluralize } from '@kvorum/common/internal';
 import { sections } from '../arguments/command-spec.ts';
 import type { CommandContext } from '../command.ts';
 import { defineCommand } from '../command.ts';
@@ -59,7 +59,7 @@ async function verifyFile(source: Source, context: CommandContext): Promise<Repo
     ...outcomeOf(
       context,
       { command: 'verify', file, ...keyCounts(keys, userKeys), kind, clusterId, madeMs },
-      `${counted(userKeys, 'key')} in ${KINDS[kind]} of cluster ${clusterId}, taken ${taken}`,
+      `${pluralize(userKeys, 'key')} in ${KINDS[kind]} of cluster ${clusterId}, taken ${taken}`,
       { missing, other: isDuringRestore && 'the backup is incomplete' },
     ),
   };
@@ -72,10 +72,10 @@ async function verifyReplicas({
   signal,
   onProgress: tell,
 }: CommandContext): Promise<Report> {
-  const onProgress = (keys: number): void => tell(`verify: ${counted(keys, 'key')}`);
+  const onProgress = (keys: number): void => tell(`verify: ${pluralize(keys, 'key')}`);
   const { keys, differing, differences } = await client.verify({ timeoutMs, signal, onProgress });
   const json = { command: 'verify', keys, differing, differences: differences.map(differenceToJson) };
-  const all = counted(keys, 'key');
+  const all = pluralize(keys, 'key');
   if (differing === 0)
     return { json, lines: [ok(output, `${all} ${keys === 1 ? 'is' : 'are'} the same on all members`)] };
   const summary = output.paintData('red', `${differing} of ${all} ${keys === 1 ? 'differs' : 'differ'}`);

@@ -2,7 +2,7 @@
  * The commands that write keys: `put`, `cas`, `delete` and `add`.
  */
 import type { Atomic, Expectation } from '@kvorum/client';
-import { counted } from '../text/counted.ts';
+import { pluralize } from '@kvorum/common/internal';
 import type { Flags, Given } from '../arguments/command-arguments.ts';
 import { checkCount, numberFlag } from '../arguments/command-arguments.ts';
 import type { ArgumentSpec } from '../arguments/command-spec.ts';
@@ -274,12 +274,12 @@ function parseDeletePrefix(given: Given) {
 }
 
 async function deletePrefix({ prefix, all }: DeletePrefix, context: CommandContext): Promise<Report> {
-  const onProgress = (deleted: number): void => context.onProgress(`delete: ${counted(deleted, 'key')}`);
+  const onProgress = (deleted: number): void => context.onProgress(`delete: ${pluralize(deleted, 'key')}`);
   const { deleted } = await context.client.deletePrefix(prefix, { ...(await connect(context)), all, onProgress });
   const hint = deleted === 0 ? patternHint('delete', prefix, '--prefix') : undefined;
   return {
     json: { command: 'delete', ...bytesToJson('prefix', prefix), deleted },
-    lines: [`OK ${counted(deleted, 'key')} deleted`],
+    lines: [`OK ${pluralize(deleted, 'key')} deleted`],
     hasWritten: deleted > 0,
     notices: hint === undefined ? [] : [hint],
   };

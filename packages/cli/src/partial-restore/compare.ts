@@ -11,9 +11,8 @@
 import type { ScanResult, TtlResult } from '@kvorum/client';
 import { ageOf, hasExpired, storedValueOf } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
-import { keyOfId, linkOf } from '@kvorum/common/internal';
+import { keyOfId, linkOf, pluralize } from '@kvorum/common/internal';
 import { fromBytes, parseItems, SavedCollection, toBytes } from '@kvorum/redis/internal';
-import { counted } from '../text/counted.ts';
 import { finishAll } from '../transfer/bounded-writer.ts';
 import { quote } from '../transfer/entry.ts';
 import type { Job } from './job.ts';
@@ -42,7 +41,7 @@ export async function* compare(job: Job): AsyncGenerator<Decision[], void, undef
   for await (const pairs of inBatches(pairsOf(job))) {
     yield await finishAll(pairs.map(decide));
     compared += pairs.length;
-    await job.progress.step(() => `compared ${counted(compared, 'key')}`);
+    await job.progress.step(() => `compared ${pluralize(compared, 'key')}`);
   }
 }
 
@@ -93,7 +92,7 @@ async function decideSaved(job: Job, key: string, saved: SavedValue, live: LiveE
   let pages = 0;
   const onPage = (): Promise<void> => {
     pages += 1;
-    return progress.step(() => `read ${counted(pages, 'page')} of ${quote(nameOf(key))}`);
+    return progress.step(() => `read ${pluralize(pages, 'page')} of ${quote(nameOf(key))}`);
   };
   const linked = saved.isLink && SavedCollection.unchecked(fromBytes(part.read(saved)), part.readPage);
   const collection = linked?.key === key ? linked : undefined;

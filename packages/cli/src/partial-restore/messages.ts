@@ -6,9 +6,9 @@
  * end with an object that has the fields of `Counts`.
  */
 import { warningOf } from '@kvorum/client/internal';
+import { pluralize } from '@kvorum/common/internal';
 import { KINDS } from '../backup/outcome.ts';
 import type { Message } from '../output/report.ts';
-import { counted } from '../text/counted.ts';
 import { bytesToJson, showBytes } from '../text/show-bytes.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import { coverageGap } from './coverage.ts';
@@ -87,14 +87,16 @@ export function summaryJson({ options, backup }: Job, file: string, counts: Coun
 export function planLines({ options, backup }: Job, counts: Counts): string[] {
   const { created, overwritten, deleted, skipped, unchanged, differing, extra, expired } = counts;
   const origin = `${KINDS[backup.kind]} taken ${new Date(backup.madeMs).toJSON()}`;
-  const writes = `create ${counted(created, 'key')}, overwrite ${overwritten}, delete ${deleted} and skip ${skipped}`;
+  const writes = `create ${pluralize(created, 'key')}, overwrite ${overwritten}, delete ${deleted} and skip ${skipped}`;
   return [
     `Restore ${describePart(options)} from ${origin}: ${writes}; ${unchanged} unchanged.`,
     ...(expired > 0
-      ? [`Omit ${counted(expired, 'key')} whose TTL has run out since the backup; --restart-ttls revives such keys.`]
+      ? [`Omit ${pluralize(expired, 'key')} whose TTL has run out since the backup; --restart-ttls revives such keys.`]
       : []),
-    ...(differing > 0 ? [`Keep ${counted(differing, 'key')} with another value; --overwrite replaces such keys.`] : []),
-    ...(extra > 0 ? [`Keep ${counted(extra, 'key')} that the backup lacks; --delete removes such keys.`] : []),
+    ...(differing > 0
+      ? [`Keep ${pluralize(differing, 'key')} with another value; --overwrite replaces such keys.`]
+      : []),
+    ...(extra > 0 ? [`Keep ${pluralize(extra, 'key')} that the backup lacks; --delete removes such keys.`] : []),
   ];
 }
 
@@ -110,7 +112,7 @@ export function warningsOf(job: Job): string[] {
   }
   for (const [database, keys] of [...part.keysByDatabase].sort(([a], [b]) => a - b)) {
     if (database === options.database) continue;
-    const other = `${counted(keys, 'key')} of ${describePart({ ...options, database })}`;
+    const other = `${pluralize(keys, 'key')} of ${describePart({ ...options, database })}`;
     warnings.push(`the backup also has ${other}, which only a run with --database ${database} restores`);
   }
   return warnings;

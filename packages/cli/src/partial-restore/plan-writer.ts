@@ -8,7 +8,7 @@ import { setTimeout } from 'node:timers/promises';
 import { ageOf, hasExpired, ttlAfter } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { fromBytes, SavedCollection, toBytes } from '@kvorum/redis/internal';
-import { counted } from '../text/counted.ts';
+import { pluralize } from '@kvorum/common/internal';
 import { BoundedWriter } from '../transfer/bounded-writer.ts';
 import { quote } from '../transfer/entry.ts';
 import type { Job } from './job.ts';
@@ -46,7 +46,7 @@ export class PlanWriter {
       for await (const write of plan.writes()) {
         await this.#writer.waitForRoom();
         if (this.#refused.length > 0) await this.#settle();
-        await this.#job.progress.step(() => `wrote ${this.#done} of ${counted(total, 'key')}`);
+        await this.#job.progress.step(() => `wrote ${this.#done} of ${pluralize(total, 'key')}`);
         this.#start(write);
       }
       await this.#settle();
@@ -114,7 +114,7 @@ export class PlanWriter {
     if (value !== undefined && pagedBytes !== undefined) {
       const collection = SavedCollection.unchecked(fromBytes(value), part.readPage) as SavedCollection;
       const onProgress = (pages: number): void =>
-        progress.show(() => `wrote ${counted(pages, 'page')} of ${quote(nameOf(key))}`);
+        progress.show(() => `wrote ${pluralize(pages, 'page')} of ${quote(nameOf(key))}`);
       return (await collection.stage(target, { version, head, ttlMs: ttlNow, onProgress })) === 'written';
     }
     const name = toBytes(key);

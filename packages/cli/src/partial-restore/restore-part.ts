@@ -4,6 +4,7 @@
  */
 import { KvorumError } from '@kvorum/common';
 import { shapeOf, toBytes } from '@kvorum/redis/internal';
+import { pluralize } from '@kvorum/common/internal';
 import { explainFileError } from '../backup/file-error.ts';
 import type { Source } from '../backup/source.ts';
 import { withBackup } from '../backup/source.ts';
@@ -15,7 +16,6 @@ import type { Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
 import { exitStatus } from '../process/exit-status.ts';
 import { asPartialWrite } from '../process/partial-write.ts';
-import { counted } from '../text/counted.ts';
 import { isTerminal } from '../text/style.ts';
 import { UsageError } from '../text/words.ts';
 import { quote } from '../transfer/entry.ts';
@@ -53,7 +53,7 @@ export async function restorePart(source: Source, options: PartOptions, context:
     await output.flushed();
 
     const done = await apply(job, plan, planned, context);
-    const outcome = `${counted(done.created, 'key')} created, ${done.overwritten} overwritten, ${done.deleted} deleted`;
+    const outcome = `${pluralize(done.created, 'key')} created, ${done.overwritten} overwritten, ${done.deleted} deleted`;
     const isComplete = done.skipped === 0 && job.backup.isDuringRestore !== true;
     return {
       json: summaryJson(job, file, done, false),
@@ -135,7 +135,7 @@ async function apply(job: Job, plan: Plan, planned: Counts, context: CommandCont
     const cause = mayHaveWritten ? asPartialWrite(failure, 'cannot read the temporary copy of the backup') : failure;
     if (!(cause instanceof KvorumError)) throw cause;
     const state = mayHaveWritten
-      ? `${done.writes} of ${counted(planned.writes, 'change')} are confirmed`
+      ? `${done.writes} of ${pluralize(planned.writes, 'change')} are confirmed`
       : 'nothing was changed';
     const when = cause.reason === 'quota' ? ' when the quota has room' : '';
     const remedy = `to complete the restore, run it again with the same backup${when}`;

@@ -9,11 +9,10 @@
 import type { BackupEntry, BackupFacts } from '@kvorum/client/internal';
 import { openBackup, savedEntriesOf } from '@kvorum/client/internal';
 import { fnv1a } from '@kvorum/common';
-import { isHidden, linkOf, nameStartOf } from '@kvorum/common/internal';
+import { isHidden, linkOf, nameStartOf, pluralize } from '@kvorum/common/internal';
 import type { Entry, ReadSaved } from '@kvorum/redis/internal';
 import { databasePrefix, fromBytes, toBytes } from '@kvorum/redis/internal';
 import { ScratchFile } from '../scratch/scratch-file.ts';
-import { counted } from '../text/counted.ts';
 import { FileSorter } from '../scratch/file-sorter.ts';
 import { FileIndex } from '../scratch/file-index.ts';
 import type { PartOptions } from './options.ts';
@@ -58,16 +57,16 @@ export class SavedPart {
     const onEntries = (entries: readonly BackupEntry[]): void => {
       this.#noteLinks(entries);
       checked += entries.length;
-      progress.show(() => `checked ${counted(checked, 'key')} of the backup`);
+      progress.show(() => `checked ${pluralize(checked, 'key')} of the backup`);
     };
     const backup = await openBackup(read, signal, { onEntries, skipsMissing: true });
     let searched = 0;
     for await (const entries of savedEntriesOf(backup)) {
       await this.#copy(entries);
       searched += entries.length;
-      progress.show(() => `searched ${searched} of the backup's ${counted(backup.keys, 'key')}`);
+      progress.show(() => `searched ${searched} of the backup's ${pluralize(backup.keys, 'key')}`);
     }
-    await this.#pages.seal((pages) => progress.step(() => `indexed ${counted(pages, 'page')}`));
+    await this.#pages.seal((pages) => progress.step(() => `indexed ${pluralize(pages, 'page')}`));
     return backup;
   }
 

@@ -8,8 +8,7 @@ import type { RangeOptions, ScanResult } from '@kvorum/client';
 import type { WholeResult } from '@kvorum/client/internal';
 import { asStored, hasNoInstant, scanWholeOf } from '@kvorum/client/internal';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
-import { inTermsOfFlags, isOfKind, linkOf } from '@kvorum/common/internal';
-import { counted } from '../text/counted.ts';
+import { inTermsOfFlags, isOfKind, linkOf, pluralize } from '@kvorum/common/internal';
 import type { CommandContext } from '../command.ts';
 import { isWritten, layoutOf } from '../command.ts';
 import type { ExportCommand } from './options.ts';
@@ -131,9 +130,9 @@ async function printKeys(prefix: Uint8Array | undefined, snapshot: boolean, cont
   } finally {
     output.writeData(withheld);
   }
-  if (leased > 0) output.notice(`left out ${counted(leased, 'key')} with a lease`);
+  if (leased > 0) output.notice(`left out ${pluralize(leased, 'key')} with a lease`);
   const hint = exported === 0 ? patternHint('export', prefix) : undefined;
-  return { notices: isJson ? [] : [hint ?? `OK ${counted(exported, 'key')} exported`] };
+  return { notices: isJson ? [] : [hint ?? `OK ${pluralize(exported, 'key')} exported`] };
 }
 
 /** The key that equals the namespace is outside of it, because its relative key would be empty. */

@@ -2,7 +2,7 @@
  * The command `import`: checks the whole input, then writes it.
  */
 import { KvorumError } from '@kvorum/common';
-import { counted } from '../text/counted.ts';
+import { pluralize } from '@kvorum/common/internal';
 import type { CommandContext } from '../command.ts';
 import { layoutOf } from '../command.ts';
 import type { ImportCommand } from './options.ts';
@@ -38,7 +38,7 @@ export async function importKeys(command: ImportCommand, context: CommandContext
     const percent = Math.floor((100 * tally.done) / spool.count);
     if (percent === shownPercent && tally.done % PROGRESS_KEYS !== 0) return;
     shownPercent = percent;
-    context.onProgress(`import: ${tally.done} of ${counted(spool.count, 'key')} (${percent}%)`);
+    context.onProgress(`import: ${tally.done} of ${pluralize(spool.count, 'key')} (${percent}%)`);
   };
   let isWriting = false;
   try {
@@ -68,7 +68,7 @@ export async function importKeys(command: ImportCommand, context: CommandContext
 async function check(command: ImportCommand, spool: EntrySpool, context: CommandContext): Promise<Parsed> {
   const flush = (): Promise<void> => {
     context.signal.throwIfAborted();
-    context.onProgress(`import: checked ${counted(spool.count, 'key')}`);
+    context.onProgress(`import: checked ${pluralize(spool.count, 'key')}`);
     return spool.flush();
   };
   let undated = 0;
@@ -80,7 +80,7 @@ async function check(command: ImportCommand, spool: EntrySpool, context: Command
   await refuseDuplicates(command, spool, context.signal);
   // Only JSON Lines can be an export of format 1, whose TTLs were running when it was written.
   if (undated === 0 || command.restartTtls || parsed.format !== 'jsonl') return parsed;
-  const warning = `the file has no deadline for ${counted(undated, 'key')} with a TTL, which therefore counts from now`;
+  const warning = `the file has no deadline for ${pluralize(undated, 'key')} with a TTL, which therefore counts from now`;
   return { ...parsed, warnings: [...parsed.warnings, warning] };
 }
 
@@ -113,7 +113,7 @@ export function explainPartial(error: unknown, { done, written }: Tally, total: 
   if (!(error instanceof KvorumError)) return error;
   const { code } = error;
   const outcome = written > 0 || code === 'cancelled' ? 'unknown' : error.outcome;
-  const progress = `${done} of ${counted(total, 'key')} were processed: run the import again to complete it`;
+  const progress = `${done} of ${pluralize(total, 'key')} were processed: run the import again to complete it`;
   return new KvorumError(code, `${error.detail}; ${outcome === 'unknown' ? progress : 'nothing was written'}`, {
     cause: error,
     outcome,
@@ -138,7 +138,7 @@ export function report(
   const skipped = kept + tally.missing.length + tally.omitted + leased;
   const isExact = kept + leftOut + changed + omissions.length === 0;
   const counts = [
-    `${counted(written, 'key')} ${dryRun ? 'would be imported' : 'imported'}${format ? ` from ${format}` : ''}`,
+    `${pluralize(written, 'key')} ${dryRun ? 'would be imported' : 'imported'}${format ? ` from ${format}` : ''}`,
     ...(replaced > 0 ? [`${replaced} of them overwritten`] : []),
     ...(unchanged > 0 ? [`${unchanged} unchanged`] : []),
     ...(kept > 0 ? [`${skipped - leased} skipped`] : []),
@@ -148,8 +148,8 @@ export function report(
   ];
   const names = `${keptNames.join(', ')}${kept > keptNames.length ? ' and more' : ''}`;
   const conflict = `${kept === 1 ? '1 key exists' : `${kept} keys exist`} with another value: ${names}; --overwrite replaces existing keys`;
-  const ttls = `the TTL in the ${fromRedis ? 'source' : 'file'} was not applied to ${counted(unusedTtls, 'unchanged key')}; --overwrite applies it`;
-  const expiry = `${counted(expired, 'key')} expired after the file was written; --restart-ttls counts TTLs from now`;
+  const ttls = `the TTL in the ${fromRedis ? 'source' : 'file'} was not applied to ${pluralize(unusedTtls, 'unchanged key')}; --overwrite applies it`;
+  const expiry = `${pluralize(expired, 'key')} expired after the file was written; --restart-ttls counts TTLs from now`;
   const notices = [
     ...warnings,
     ...omissions,

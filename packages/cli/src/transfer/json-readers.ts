@@ -2,7 +2,7 @@
  * Finds the records in JSON: in lines, in arrays, in a listing of etcd or Kvorum, or as the members of one object.
  */
 import { FROM_ETCD } from '@kvorum/client/internal';
-import { counted } from '../text/counted.ts';
+import { pluralize } from '@kvorum/common/internal';
 import type { Members, OnRecord, RecordReader } from './entry.ts';
 import { BadInput, ENTRY_TEXT_MAX, quote } from './entry.ts';
 import type { Visitor } from './json-walker.ts';
@@ -93,7 +93,7 @@ export function listingReader(listing: Listing, onRecord: OnRecord): RecordReade
   };
   return readerOf(visitor, () => [
     ...((announced > 0 ? anyHasMore && announced > keys : lastHasMore) ? [listing.incomplete] : []),
-    ...(folders > 0 ? [`left out ${counted(folders, 'folder')}, whose keys the listing does not hold`] : []),
+    ...(folders > 0 ? [`left out ${pluralize(folders, 'folder')}, whose keys the listing does not hold`] : []),
   ]);
 }
 

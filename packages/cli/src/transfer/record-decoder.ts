@@ -6,7 +6,7 @@
  * what was left out.
  * Invariant: each member of a record is used, is a tool's bookkeeping, or is named in a finding.
  */
-import { counted } from '../text/counted.ts';
+import { pluralize } from '@kvorum/common/internal';
 import type { Format } from './options.ts';
 import { Base64Evidence, isEncodedText, isLikelyWord, isPaddedBase64 } from './base64-evidence.ts';
 import type { Fields, Findings, Members, OnEntry } from './entry.ts';
@@ -135,17 +135,17 @@ export class RecordDecoder {
     const warnings = [
       doubt,
       changes > 0 &&
-        `${counted(changes, 'record')} of a watch or the history may have been undone since; for the current keys, ${USE_EXPORT}`,
+        `${pluralize(changes, 'record')} of a watch or the history may have been undone since; for the current keys, ${USE_EXPORT}`,
       tool && `the records have the members of ${TOOL_NAMES[tool]}, but are not base64; they are taken as text`,
       ignored.length > 0 && `ignored the member${ignored.length > 1 ? 's' : ''} ${quoteAll(ignored)}`,
-      absent > 0 && `left out ${counted(absent, 'key')} that did not exist`,
-      nulls > 0 && `null is stored as the text "null", for ${counted(nulls, 'key')}`,
+      absent > 0 && `left out ${pluralize(absent, 'key')} that did not exist`,
+      nulls > 0 && `null is stored as the text "null", for ${pluralize(nulls, 'key')}`,
       etcd > 0 && etcdValues === 0 && 'all values are empty; was the file written with --keys-only?',
     ].filter((warning) => typeof warning === 'string');
     const omissions = [
       leased > 0 &&
-        `left out ${counted(leased, 'key')} with a lease or session, whose holder belongs to the source: ${leasedNames}; --leased-as-permanent imports such keys without it`,
-      flagged > 0 && `the Consul flags of ${counted(flagged, 'key')} are dropped, because keys have no flags here`,
+        `left out ${pluralize(leased, 'key')} with a lease or session, whose holder belongs to the source: ${leasedNames}; --leased-as-permanent imports such keys without it`,
+      flagged > 0 && `the Consul flags of ${pluralize(flagged, 'key')} are dropped, because keys have no flags here`,
     ].filter((omission) => typeof omission === 'string');
     return { warnings, omissions: [...omissions, ...lostLifetimes(ignored)] };
   }

@@ -3,8 +3,8 @@
  * refused.
  */
 import Papa from 'papaparse';
+import { pluralize } from '@kvorum/common/internal';
 import type { InputOptions } from './options.ts';
-import { counted } from '../text/counted.ts';
 import type { Fields, Findings } from './entry.ts';
 import { BadInput, lostLifetimes, optionalFields, quote, quoteAll } from './entry.ts';
 
@@ -155,7 +155,7 @@ function withHeader(head: string, row: Row, lines: readonly Line[], options: Inp
   const warnings = [
     ...(missing && !isChosen ? [`no column is named "${missing}", so the ${missing}s are taken from ${assumed}`] : []),
     ...(isGuessed ? [`line ${line} is taken as the header; give --no-header if it is data`] : []),
-    ...(above > 0 ? [`skipped ${counted(above, 'line')} above the header on line ${line}`] : []),
+    ...(above > 0 ? [`skipped ${pluralize(above, 'line')} above the header on line ${line}`] : []),
     ...(ignored.length > 0 ? [`ignored the column${ignored.length > 1 ? 's' : ''} ${quoteAll(ignored)}`] : []),
   ];
   return {

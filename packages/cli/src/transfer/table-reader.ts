@@ -4,7 +4,7 @@
  * State: the text of the unfinished row, and its line.
  */
 import Papa from 'papaparse';
-import { counted } from '../text/counted.ts';
+import { pluralize } from '@kvorum/common/internal';
 import { countLineEnds } from './decode-text.ts';
 import type { OnRecord, RecordReader } from './entry.ts';
 import { BadInput, ENTRY_TEXT_MAX, quote, quoteAll } from './entry.ts';
@@ -101,7 +101,7 @@ export function tableReader(layout: TableLayout, head: string, onRecord: OnRecor
     text = text.slice(cursor);
     cursor = 0;
     if (text.length > ENTRY_TEXT_MAX)
-      throw new BadInput(line, `the row has more than ${counted(ENTRY_TEXT_MAX, 'character')}; ${QUOTING}`);
+      throw new BadInput(line, `the row has more than ${pluralize(ENTRY_TEXT_MAX, 'character')}; ${QUOTING}`);
   }
 
   return {

@@ -13,7 +13,7 @@ import {
   settingsWith,
   useNativeCrc32,
 } from '@kvorum/common';
-import { reportViolationsTo, showSize, timingsFor } from '@kvorum/common/internal';
+import { pluralize, reportViolationsTo, showSize, timingsFor } from '@kvorum/common/internal';
 import { ClientRegistry } from '../adapters/clients/client-registry.ts';
 import { claimDirectory } from '../adapters/storage/data-directory.ts';
 import { watchDirectory } from '../adapters/storage/directory-watch.ts';
@@ -58,7 +58,6 @@ import { limitsWithin, MEMORY_BYTES_DEFAULT } from '../config/memory-shares.ts';
 import { SCRUB_INTERVAL_MS_DEFAULT } from '../config/values.ts';
 import { checkMayRunOpen } from '../core/node/access/access-control.ts';
 import { seesQuota, withVisibleQuotas } from '../core/node/access/visible-quotas.ts';
-import { pluralize } from '../core/support/pluralize.ts';
 import { CorruptRecord, Node, protocols } from '../core/index.ts';
 import { warnUnlessLinearizable } from '../core/lab/consistency-warning.ts';
 import { embedding } from '../process/embedding.ts';

@@ -8,7 +8,7 @@
 import { KvorumError } from '@kvorum/common';
 import type { Entry } from '@kvorum/redis/internal';
 import { LeftOut, missingCommands, openTarget, toBytes, writeKey } from '@kvorum/redis/internal';
-import { counted } from '../../text/counted.ts';
+import { pluralize } from '@kvorum/common/internal';
 import type { CommandContext } from '../../command.ts';
 import { layoutOf } from '../../command.ts';
 import type { ImportCommand } from '../options.ts';
@@ -51,7 +51,7 @@ export async function importRedis(command: ImportCommand, context: CommandContex
   const show = (detail?: string, key?: Listed): void =>
     context.onProgress(`import: ${stage}${detail ? `; ${detail}` : ''}${key ? ` for ${nameOf(key)}` : ''}`);
   const advance = (done: number, verb = ''): void => {
-    stage = `${verb}${done} of ${counted(Math.max(done, total), 'key')} (${Math.floor((100 * done) / Math.max(done, total, 1))}%)`;
+    stage = `${verb}${done} of ${pluralize(Math.max(done, total), 'key')} (${Math.floor((100 * done) / Math.max(done, total, 1))}%)`;
     show();
   };
 
@@ -159,7 +159,7 @@ export async function importRedis(command: ImportCommand, context: CommandContex
   const omissions = [...servers.omissions, ...new Set(shards.flatMap(({ source }) => [...source.omissions]))];
   for (const [text, { count, names, isOmission }] of findings)
     (isOmission ? omissions : warnings).push(
-      `${counted(count, 'key')} ${text}: ${names.sort().join(', ')}${count > names.length ? ' and more' : ''}`,
+      `${pluralize(count, 'key')} ${text}: ${names.sort().join(', ')}${count > names.length ? ' and more' : ''}`,
     );
   const escapeAll = (texts: readonly string[]): string[] => texts.map((text) => escapeControls(text));
   const parsed = { format: 'redis', warnings: escapeAll(warnings), omissions: escapeAll(omissions) };

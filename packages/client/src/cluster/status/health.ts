@@ -1,7 +1,7 @@
 /** The verdict on a cluster, with one sentence on the worst problem, its cause and its effect. Pure. */
 import type { Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
-import { pluralize } from './pluralize.ts';
+import { pluralize } from '@kvorum/common/internal';
 import { countRefusing } from './disk-warnings.ts';
 import type { GroupView } from './group-views.ts';
 import type { NodeAnswer } from './node-answer.ts';

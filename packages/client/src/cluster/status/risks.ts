@@ -4,12 +4,11 @@
  */
 import type { Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { METADATA_PROTOCOL, nodeName, parseAddress } from '@kvorum/common';
-import { nodeNames, Topology } from '@kvorum/common/internal';
+import { nodeNames, pluralize, Topology } from '@kvorum/common/internal';
 import type { GroupView } from './group-views.ts';
 import type { NodeAnswer } from './node-answer.ts';
 import { outsidersOf } from './node-answer.ts';
 import { awaitsRaise } from './old-version.ts';
-import { pluralize } from './pluralize.ts';
 
 interface Voting {
   readonly size: number;

@@ -1,6 +1,6 @@
 /** The verdict on a node that has no layout to show, because its cluster is being formed or raised. Pure. */
+import { pluralize } from '@kvorum/common/internal';
 import { awaitsRaise } from './old-version.ts';
-import { pluralize } from './pluralize.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { verdict } from './health.ts';
 import type { NodeStatus } from './node-status.ts';

@@ -7,8 +7,7 @@
 import type { ChangeGoal, ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { EPOCH_MAX, hasLeader, nodeName, NODES_MAX } from '@kvorum/common';
 import type { Quota } from '@kvorum/common/internal';
-import { changedQuotas, intendedMembers, nodeNames } from '@kvorum/common/internal';
-import { pluralize } from '../support/pluralize.ts';
+import { changedQuotas, intendedMembers, nodeNames, pluralize } from '@kvorum/common/internal';
 import type { IsDown, Planner } from './moves.ts';
 import { EVACUATE, hasQuorum, planMove, replan, replicationOf, without } from './moves.ts';
 import { recover } from './recover.ts';

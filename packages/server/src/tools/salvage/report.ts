@@ -1,8 +1,7 @@
 /** What a salvage has saved and what it may lack, as text and as JSON. Stateless. */
 import { isUtf8 } from 'node:buffer';
 import type { GroupId, Version } from '@kvorum/common';
-import { isHidden, nameStartOf, textTable } from '@kvorum/common/internal';
-import { pluralize } from '../../core/support/pluralize.ts';
+import { isHidden, nameStartOf, pluralize, textTable } from '@kvorum/common/internal';
 import type { Unreadable } from './replayed-group.ts';
 import type { DoubtfulWrite, Share } from './transactions.ts';
 

@@ -24,8 +24,7 @@
  */
 import type { GroupId } from '@kvorum/common';
 import type { GroupUse, Quota, QuotaStatus, Use } from '@kvorum/common/internal';
-import { addUse, noUse, QUOTA_REFUSAL, showSize } from '@kvorum/common/internal';
-import { pluralize } from '../../support/pluralize.ts';
+import { addUse, noUse, pluralize, QUOTA_REFUSAL, showSize } from '@kvorum/common/internal';
 import type { Refused } from '../../messages/replies.ts';
 import { refusal } from '../../messages/replies.ts';
 

@@ -8,7 +8,7 @@
  */
 import type { Address, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
 import { formatAddress, isSameAddress, nodeName } from '@kvorum/common';
-import { pluralize } from '../../support/pluralize.ts';
+import { pluralize } from '@kvorum/common/internal';
 import type { CheckIn } from '../../cluster/membership/formation.ts';
 import { moveNode } from '../../cluster/membership/formation.ts';
 import { spareLayoutRecord } from '../../cluster/membership/identity.ts';

@@ -4,7 +4,7 @@
  */
 import type { Address, CheckInState, GroupId, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
-import { needsRaise } from '@kvorum/common/internal';
+import { needsRaise, pluralize } from '@kvorum/common/internal';
 import type { Member } from '../../cluster/membership/member.ts';
 import type { Heartbeats } from '../../cluster/peers/heartbeats.ts';
 import type { HeartbeatReplies } from '../../cluster/peers/liveness.ts';
@@ -14,7 +14,6 @@ import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { Exports } from '../../requests/exports.ts';
 import type { Router } from '../../requests/router.ts';
 import { fitToVolume } from '../../storage/fit-to-volume.ts';
-import { pluralize } from '../../support/pluralize.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import type { MemberParts } from './member-parts.ts';
 import { wireParts } from './member-parts.ts';
