@@ -170,8 +170,8 @@ groups:
           summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} is stalled, or much slower than most others.'
           runbook_url: docs/operations/troubleshooting.md#kvorumdiskslow
 
-      # Writes are refused at the reserve. The second condition ignores a single large drop, such as a received
-      # snapshot, once it is over.
+      # Writes are refused at the reserve, and a missing reserve counts as 0. The second condition ignores a single large drop, such as
+      # a received snapshot, once it is over.
       - alert: KvorumDiskFillingUp
         expr: |
           predict_linear(kvorum_disk_free_bytes[1h], 4 * 3600) < (kvorum_disk_reserve_bytes or 0 * kvorum_disk_free_bytes)

@@ -17,7 +17,7 @@ import { PageStore } from '../history/pages/page-store.ts';
 import type { CallOptions } from '../calls/key-value.ts';
 import type { RestoreOmission } from './omissions.ts';
 import { FIRST_GROUP } from '../cluster/restore-markers.ts';
-import { RestoreNotes } from '../history/restore-notes.ts';
+import type { RestoreNotes } from '../history/restore-notes.ts';
 
 type Setting = keyof HistoryPolicy | 'keyspaceEvents';
 

@@ -56,7 +56,7 @@ export type ErrorCode =
   | 'unauthenticated'
   /** The token's role or key prefixes do not allow the request, or the lease belongs to another token. */
   | 'forbidden'
-  /** The keys and lock names of a transaction do not share a `{tag}`, which they must under a protocol without a log. */
+  /** The keys and lock names of a transaction do not share a `{tag}`, as a protocol without a log requires. */
   | 'cross-partition'
   /** Concurrent writes invalidated every attempt of a transaction or of a snapshot. */
   | 'conflict'
