@@ -43,7 +43,7 @@ export type Change =
   | { readonly type: 'delete'; readonly key: string };
 
 /** The part of the layout that passes to a thread. */
-export interface Shape {
+export interface LayoutSummary {
   readonly routing: Layout['routing'];
   readonly partitions: number;
   readonly clusterVersion: number;
@@ -64,7 +64,7 @@ export interface DraftHost {
   /** The wall-clock time for absolute deadlines, which is the same for all commands of a transaction. */
   readonly nowMs: number;
   readonly clock: ServerClock;
-  readonly layout: Shape;
+  readonly layout: LayoutSummary;
   readonly resultBytesMax: number;
   readonly keysMax: number;
   readonly staged?: StagedNames | undefined;

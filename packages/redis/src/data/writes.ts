@@ -15,7 +15,7 @@ import { VALUE_BYTES_MAX } from '../limits.ts';
 import { toBytes } from '../resp/reply.ts';
 import { CHUNK_NONCE_BYTES, encodeReference } from './chunks.ts';
 import { DraftChunks } from './draft-chunks.ts';
-import type { Change, DraftHost, Shape, Ttl } from './draft-host.ts';
+import type { Change, DraftHost, LayoutSummary, Ttl } from './draft-host.ts';
 import { encodeItems, parseItems } from './items.ts';
 import { LongText } from './long-text.ts';
 import type { ChannelKind } from './names.ts';
@@ -279,11 +279,11 @@ function keepsOrder(collection: Collection): boolean {
 }
 
 /** An unused id whose attachments lie in the partition of the key. */
-export function newIdBeside(key: string, layout: Shape, start = ''): string {
+export function newIdBeside(key: string, layout: LayoutSummary, start = ''): string {
   return attachmentIdBeside(toBytes(key), start + randomText(ATTACHMENT_ID_BYTES), (each) => groupOf(each, layout));
 }
 
-export function groupOf(key: Uint8Array, layout: Shape): number {
+export function groupOf(key: Uint8Array, layout: LayoutSummary): number {
   return groupOfHash(keyHash(layout, key), layout.partitions);
 }
 

@@ -3,14 +3,14 @@ import type { Client } from '@kvorum/client';
 import { asStored, unlessForeign } from '@kvorum/client/internal';
 import type { Layout } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
-import type { Shape } from '../data/draft-host.ts';
+import type { LayoutSummary } from '../data/draft-host.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
 import type { Counterpart } from './digest.ts';
 import { storedDigest } from './stored-digest.ts';
 
 export interface Target {
   readonly client: Client;
-  readonly shape: Shape;
+  readonly shape: LayoutSummary;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
   readonly overwrite: boolean;
@@ -23,7 +23,7 @@ export type Outcome = 'written' | 'replaced' | 'unchanged' | 'kept';
 /** Called for each page that is read. It may pause the reader. */
 export type OnPage = () => Promise<void>;
 
-export function shapeOf(layout: Layout): Shape {
+export function shapeOf(layout: Layout): LayoutSummary {
   return { routing: layout.routing, partitions: layout.groups.length - 1, clusterVersion: clusterVersionOf(layout) };
 }
 

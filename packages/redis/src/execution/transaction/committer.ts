@@ -15,7 +15,7 @@ import type { Committed } from '@kvorum/common';
 import { checkInvariant } from '@kvorum/common/internal';
 import type { Step } from '../../commands/request.ts';
 import { idOfChunk } from '../../data/chunks.ts';
-import type { Change, Shape, StagedNames } from '../../data/draft-host.ts';
+import type { Change, LayoutSummary, StagedNames } from '../../data/draft-host.ts';
 import type { Refused } from '../failures.ts';
 import { asRefusal, isNotApplied, isTooLarge } from '../failures.ts';
 import type { Done } from '../run-batch.ts';
@@ -49,7 +49,7 @@ export class Committer {
   }
 
   /** Commits the changes of a run of the steps, if the keys that it has used are still as the reader has them. */
-  async commit(steps: readonly Step[], done: Done, reader: Reader, layout: Shape): Promise<Verdict> {
+  async commit(steps: readonly Step[], done: Done, reader: Reader, layout: LayoutSummary): Promise<Verdict> {
     const { store, residents, metrics } = this.#host;
     const { used, changes } = done;
     const { values } = reader;

@@ -1,6 +1,6 @@
 /** The checks with which a commit asks for the slack of a full quota. Stateless. */
 import { SLACK_ID_START } from '@kvorum/common/internal';
-import type { Shape } from '../../data/draft-host.ts';
+import type { LayoutSummary } from '../../data/draft-host.ts';
 import { headKeyOf } from '../../data/pages.ts';
 import { groupOf, newIdBeside } from '../../data/writes.ts';
 import { toBytes } from '../../resp/reply.ts';
@@ -10,7 +10,7 @@ import type { Done } from '../run-batch.ts';
  * Returns the keys that the commit must expect to be absent. Each of its partitions gets one, because each leader
  * judges its own share.
  */
-export function slackKeysOf({ mayUseSlack, used, changes }: Done, layout: Shape): string[] {
+export function slackKeysOf({ mayUseSlack, used, changes }: Done, layout: LayoutSummary): string[] {
   if (!mayUseSlack) return [];
   const keys = used.concat(changes.map(({ key }) => key));
   const keyByGroup = new Map(keys.map((key) => [groupOf(toBytes(key), layout), key]));

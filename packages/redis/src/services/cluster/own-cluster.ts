@@ -10,7 +10,7 @@ import type { Address, GroupId, Layout, NodeId, NodeLayout, Version } from '@kvo
 import { clusterVersionOf, KvorumError } from '@kvorum/common';
 import type { HistoryLimits, KeyScope, NodeStatus, QuotaStatus, Unchecked } from '@kvorum/common/internal';
 import { dataGroups, filledShareOf, QUOTA_WARNING_SHARE } from '@kvorum/common/internal';
-import type { Shape } from '../../data/draft-host.ts';
+import type { LayoutSummary } from '../../data/draft-host.ts';
 import { UNANNOUNCED_STEPS_MAX } from '../../limits.ts';
 
 /** The Redis port of a member. */
@@ -85,7 +85,7 @@ export class OwnCluster {
     return this.#node.directory?.();
   }
 
-  get shape(): Shape | undefined {
+  get shape(): LayoutSummary | undefined {
     const layout = this.#node.layout();
     return layout && shapeOf(layout);
   }
@@ -143,7 +143,7 @@ export class OwnCluster {
     return this.#node.quotas?.().some((quota) => filledShareOf(quota) >= QUOTA_WARNING_SHARE) === true;
   }
 
-  async ready(): Promise<Shape> {
+  async ready(): Promise<LayoutSummary> {
     return this.shape ?? shapeOf(await this.client.ready());
   }
 
@@ -154,9 +154,9 @@ export class OwnCluster {
 }
 
 /** Every transaction asks for the shape, and its quorum takes a pass over all partitions. */
-const shapes = new WeakMap<Layout, Shape>();
+const shapes = new WeakMap<Layout, LayoutSummary>();
 
-function shapeOf(layout: Layout): Shape {
+function shapeOf(layout: Layout): LayoutSummary {
   const known = shapes.get(layout);
   if (known !== undefined) return known;
   // A move takes effect before the layout shows its end.
