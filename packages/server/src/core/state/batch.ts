@@ -19,7 +19,7 @@
  */
 import type { Arena, CommandBlock, Version } from '@kvorum/common';
 import { decodeAll, OtherFormat, readCommandBlock, Reader, writeCommandBlock, Writer } from '@kvorum/common';
-import { AUTHOR_BYTES_MAX, supports } from '@kvorum/common/internal';
+import { AUTHOR_BYTES_MAX, hasRule } from '@kvorum/common/internal';
 import { readPrefixes, writePrefixes } from './token-prefixes-codec.ts';
 
 /**
@@ -160,7 +160,7 @@ export function readEntryHeader(reader: Reader): EntryHeader {
 function readFullEntryHeader(reader: Reader, outageMs: number): EntryHeader {
   const { wallMs, shares, spareBytes } = readEntryHeader(reader);
   const clusterVersion = reader.remaining === 0 ? undefined : reader.uint();
-  const hasCredit = supports({ clusterVersion }, 'downtimeCredits');
+  const hasCredit = hasRule({ clusterVersion }, 'downtimeCredits');
   const term = (hasCredit && reader.uint()) || undefined;
   const creditMs = (hasCredit && reader.uint(outageMs)) || undefined;
   const lostMs = (hasCredit && reader.uint()) || undefined;
@@ -251,7 +251,7 @@ function writeOptionalFields(writer: Writer, header: EntryHeader): void {
   const { clusterVersion, keptReplyBytesMax, isBusy, deferred, ignoresTags } = header;
   const sessionBytes = header.sessionBytesMax ?? (ignoresTags === true ? NO_SESSION_LIMIT : undefined);
   if (clusterVersion !== undefined) writer.uint(clusterVersion);
-  if (supports(header, 'downtimeCredits'))
+  if (hasRule(header, 'downtimeCredits'))
     writer
       .uint(header.term ?? 0)
       .uint(header.creditMs ?? 0)

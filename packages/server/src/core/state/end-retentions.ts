@@ -10,11 +10,11 @@ import {
   ATTACHMENT_ID_BYTES,
   attachmentIdOf,
   decodeRetention,
+  hasRule,
   hiddenKinds,
   keyOfId,
   linkOf,
   RETENTION_RECORDS,
-  supports,
 } from '@kvorum/common/internal';
 import { isInRange } from '../storage/key-order.ts';
 import type { EntryHeader } from './batch.ts';
@@ -70,7 +70,7 @@ export function planPurgeStep(
   // Discarded pages may belong to the purged keys, so the purge waits until they are removed.
   if (start === undefined || header === undefined || discards.isSweeping) return { freed, workBytes, next: start };
   // A new leader may not know of the finalize yet. Its header then lacks the routing, which locates the owners.
-  if (!supports(header, 'retainedPages')) return { freed, workBytes, next: start };
+  if (!hasRule(header, 'retainedPages')) return { freed, workBytes, next: start };
   const mustStopAt = (key: Uint8Array) => workBytes >= STEP_WORK_BYTES || intents.isLocked(keyLock(key));
   for (const record of recordsFrom(keys, start, [OWNER_RECORDS, RETENTION_RECORDS])) {
     const isOwnerRecord = isInRange(OWNER_RECORDS, record.key);

@@ -26,7 +26,7 @@ import type {
 } from '@kvorum/common';
 import { CommandCursor, isBasicType } from '@kvorum/common';
 import type { KeyScope, PrepareCommand } from '@kvorum/common/internal';
-import { definitionOf, supports } from '@kvorum/common/internal';
+import { definitionOf, hasRule } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
 import type { PinnedState, StateRecord } from '../storage/storage-ports.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
@@ -306,7 +306,7 @@ export class KeyValueMachine implements StateMachine {
   apply(cursor: CommandCursor, version: Version, context: ApplyContext): Execution {
     if (
       this.copiedBytes > ENTRY_WORK_BYTES_MAX &&
-      supports(context.header, 'boundedEntries') &&
+      hasRule(context.header, 'boundedEntries') &&
       !hasPriority(cursor.type)
     )
       return { type: 'not-executed', ...tooMuchWork };

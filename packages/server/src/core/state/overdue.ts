@@ -8,7 +8,7 @@
  *
  * Stored form (side record 14): the log time and the lease time of that entry.
  */
-import { supports } from '@kvorum/common/internal';
+import { hasRule } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
 import type { IntentTable } from './intents/intent-table.ts';
 import { keyLock, leaseLock, LockSet } from './intents/lock-set.ts';
@@ -63,7 +63,7 @@ export class OverdueTable implements Table {
 
   /** Adopts the time of an entry, before its commands. */
   begin({ header, logMs, leaseMs }: ApplyContext): void {
-    if (this.isInForce || supports(header, 'overdueAbsent')) this.#time.set({ logMs, leaseMs });
+    if (this.isInForce || hasRule(header, 'overdueAbsent')) this.#time.set({ logMs, leaseMs });
   }
 
   /** A view of what is overdue, valid until the state changes; undefined if the caller need not look at deadlines. */

@@ -18,7 +18,7 @@
  */
 import type { GroupId, KeyRange, Version } from '@kvorum/common';
 import { copyBytes, FRAME_BYTES_MAX } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import { hasRule } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
 import type { DiscardTable } from './discard-table.ts';
 import { applyStep, OWNER_RECORDS, planPurgeStep, STEP_MS } from './end-retentions.ts';
@@ -139,7 +139,7 @@ export class PurgeTable implements Table {
     const { history, results } = this.#swept;
     const purge = purgeOf(range ?? { start: new Uint8Array(), end: undefined }, revision, results.end);
     const purges = range === undefined ? [purge] : [...this.open, purge];
-    const retention = supports(header, 'retainedPages') ? OWNER_RECORDS.start : this.#record.value.retention;
+    const retention = hasRule(header, 'retainedPages') ? OWNER_RECORDS.start : this.#record.value.retention;
     history.closeSegment();
     this.#set({
       purges,

@@ -33,7 +33,7 @@ import {
 import { writeNewFile } from '@kvorum/client/new-file';
 import type { GroupId } from '@kvorum/common';
 import { groupOfKey, METADATA_GROUP } from '@kvorum/common';
-import { dataGroups, DEFAULT_HISTORY_POLICY, KEYSPACE_EVENTS_KEY, nodeNames, supports } from '@kvorum/common/internal';
+import { dataGroups, DEFAULT_HISTORY_POLICY, hasRule, KEYSPACE_EVENTS_KEY, nodeNames } from '@kvorum/common/internal';
 import { DATA_PARTS } from '../../adapters/storage/data-parts.ts';
 import { checkCollections } from './collections.ts';
 import { Damage } from './damage.ts';
@@ -168,7 +168,7 @@ async function writeBackup(
     yield encodeBackupBlock({ type: 'group', group: SALVAGED });
     if (hasUnfinishedRestore) yield encodeBackupBlock({ type: 'group', group: DURING_RESTORE });
     // Without this section, `verify` and `restore` name the links that have no pages, and restore none of them.
-    if (collections.torn.length === 0 && supports(layout, 'hiddenKeys'))
+    if (collections.torn.length === 0 && hasRule(layout, 'hiddenKeys'))
       yield encodeBackupBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });
     yield* settings.map(encodeBackupBlock);
     const end = { type: 'end', groups: groups.size, keys: total, tokens, quotas } as const;

@@ -4,7 +4,7 @@
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import { METADATA_PROTOCOL, PARTITIONS_MAX } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import { hasRule } from '@kvorum/common/internal';
 import type { ProtocolTable } from '../../replication/replication-protocol.ts';
 import { readSealed, seal } from '../../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../../storage/storage-ports.ts';
@@ -52,7 +52,7 @@ export function afterLoss(identity: Identity, layout: Layout, heard: number): { 
   // incarnations.
   const losses = 1 + Math.floor(heard / COMMITS_MAX);
   // Where replicas can move, the node may have voted in groups that this layout does not assign to it.
-  const groups = supports(layout, 'changes') ? layout.groups : groupsOf(layout, identity.node);
+  const groups = hasRule(layout, 'changes') ? layout.groups : groupsOf(layout, identity.node);
   return {
     identity: { ...identity, incarnation: identity.incarnation + losses * STARTS_MAX },
     lost: { learning: groups.map(({ id }) => id), commits: heard + COMMITS_MAX },
@@ -80,7 +80,7 @@ export function lostBefore(layout: Layout, node: NodeId): LostData {
  * that is possible.
  */
 export function learningUnder(layout: Layout, former: Layout, learning: readonly GroupId[]): readonly GroupId[] {
-  const isUpgrade = !supports(former, 'changes') && supports(layout, 'changes');
+  const isUpgrade = !hasRule(former, 'changes') && hasRule(layout, 'changes');
   return isUpgrade && learning.length > 0 ? layout.groups.map(({ id }) => id) : learning;
 }
 

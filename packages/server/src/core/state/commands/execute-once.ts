@@ -9,7 +9,7 @@
  */
 import type { CommandResult, IdempotentCommand, WrappedCommand } from '@kvorum/common';
 import { copyBytes, decodeAll, equalBytes, readCommandResult, writeCommandResult } from '@kvorum/common';
-import { encodeAll, scopeOf, supports } from '@kvorum/common/internal';
+import { encodeAll, hasRule, scopeOf } from '@kvorum/common/internal';
 import type { ApplyContext, Execution } from '../state-machine.ts';
 import { failed, KEY_WORK_BYTES } from '../state-machine.ts';
 import { resultName } from '../idempotency/result-records.ts';
@@ -52,7 +52,7 @@ export function executeOnce(
       : execution;
   const encoded = encodeAll((writer) => writeCommandResult(writer, result));
   charge(context, encoded);
-  const keys = supports(context.header, 'erasure') && holdsValues(result) ? keysOf(command) : undefined;
+  const keys = hasRule(context.header, 'erasure') && holdsValues(result) ? keysOf(command) : undefined;
   table.add(name, { fingerprint: copyBytes(fingerprint), result: encoded, keys }, context);
   return result;
 }

@@ -3,7 +3,7 @@
  */
 import type { Answer, Command, FenceCommand, Query, Version } from '@kvorum/common';
 import { answerQuery, FENCE_REVISION_JUMP } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import { hasRule } from '@kvorum/common/internal';
 import { resultName } from '../idempotency/result-records.ts';
 import type { Footprint } from './footprints.ts';
 import { onGroup, onIntents, onKey, onLease, onLock, onRange, onSteps } from './footprints.ts';
@@ -110,10 +110,10 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
   },
   'history-set': {
     run: ({ history, purges, keys, overdue }, command, revision, context) => {
-      if (command.purges && supports(context.header, 'wholePurgeWaits') && overdue.hasBacklog(context))
+      if (command.purges && hasRule(context.header, 'wholePurgeWaits') && overdue.hasBacklog(context))
         return EXPIRY_BACKLOG;
       const result = history.configure(command, revision, context.logMs);
-      if (command.purges && supports(context.header, 'erasure')) purges.add(undefined, revision, context);
+      if (command.purges && hasRule(context.header, 'erasure')) purges.add(undefined, revision, context);
       // The gateways end the retentions of excluded keys.
       if (command.excluded !== undefined) keys.markHiddenChanged();
       return result;
@@ -189,7 +189,7 @@ const FENCE_WORK_BYTES = 1024 * 1024;
 
 function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyContext): Execution {
   context.workBytes += FENCE_WORK_BYTES;
-  const discardsPages = supports(context.header, 'retainedPages') && tables.discards.canDiscard();
+  const discardsPages = hasRule(context.header, 'retainedPages') && tables.discards.canDiscard();
   const isEmpty = !hasKeys(tables.keys, discardsPages);
   if (!force && (!isEmpty || hasLeasesOfOthers(tables, context.principal))) return failed('forbidden');
   const version = context.nextRevision(after + FENCE_REVISION_JUMP);

@@ -3,8 +3,14 @@
  * deadline closer.
  */
 import type { CommandResult, GroupId, LeaseCommand, LeasePart, LeaseStatus, Version } from '@kvorum/common';
-import { bytesToMapKey, homeOfLease, LEASES_PER_COMMAND_MAX, LEASES_PER_GROUP_MAX } from '@kvorum/common';
-import { LEASE_PARTS_PER_REPLY_MAX, widthLimitsOf } from '@kvorum/common/internal';
+import {
+  bytesToMapKey,
+  homeOfLease,
+  LEASE_PARTS_MAX,
+  LEASES_PER_COMMAND_MAX,
+  LEASES_PER_GROUP_MAX,
+} from '@kvorum/common';
+import { hasRule, LEASE_PARTS_PER_REPLY_MAX, NARROW } from '@kvorum/common/internal';
 import type { Overdue } from '../overdue.ts';
 import type { ApplyContext, Execution } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';
@@ -63,7 +69,7 @@ export function link(
     return failed('lease-expired');
   }
   if (part !== undefined && !lease.links.some(({ group }) => group === part.group)) {
-    const { leasePartsMax } = widthLimitsOf(context.header);
+    const leasePartsMax = hasRule(context.header, 'wideLeases') ? LEASE_PARTS_MAX : NARROW.leasePartsMax;
     if (lease.links.length >= leasePartsMax || !leases.hasRoomFor(LINK_BYTES)) return failed('limit-exceeded');
     lease = { ...lease, links: [...lease.links, part] };
     leases.set(lease);

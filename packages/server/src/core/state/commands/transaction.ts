@@ -27,7 +27,7 @@ import {
   TRANSACTION_READ_BYTES_MAX,
 } from '@kvorum/common';
 import type { Failed, Steps, TransactionOutcome } from '@kvorum/common/internal';
-import { supports } from '@kvorum/common/internal';
+import { hasRule } from '@kvorum/common/internal';
 import type { Write } from '../intents/intent-record.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
 import type { ApplyContext } from '../state-machine.ts';
@@ -179,7 +179,7 @@ class Transaction {
         if (result.type !== 'added') return (result as Failed).code;
         const { min = result.value, max = result.value } = operation;
         if (result.value >= min && result.value <= max) return result;
-        if (!supports(this.#context.header, 'rangeBreaches')) return 'out-of-range';
+        if (!hasRule(this.#context.header, 'rangeBreaches')) return 'out-of-range';
         const { delta } = operation;
         const bound = result.value < min ? min : max;
         return { type: 'failed', code: 'out-of-range', breach: { key, value: result.value - delta, delta, bound } };
@@ -223,8 +223,8 @@ class Transaction {
   #endingIn(leftMs: number, ttlMs: number, unixMs?: number): Lifetime {
     const { logMs, header } = this.#context;
     const deadlineMs = logMs + leftMs;
-    if (header === undefined || !supports(header, 'undo')) return { deadlineMs };
-    if (!supports(header, 'unixDeadlines')) return { deadlineMs, ttlMs };
+    if (header === undefined || !hasRule(header, 'undo')) return { deadlineMs };
+    if (!hasRule(header, 'unixDeadlines')) return { deadlineMs, ttlMs };
     // An intent stores 0 for an absent time.
     return { deadlineMs, ttlMs, unixMs: Math.max(1, unixMs ?? header.wallMs + leftMs) };
   }

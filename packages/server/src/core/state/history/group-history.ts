@@ -17,7 +17,7 @@
  */
 import type { Version } from '@kvorum/common';
 import type { HistoryPolicyResult, HistorySetCommand } from '@kvorum/common/internal';
-import { supports } from '@kvorum/common/internal';
+import { hasRule } from '@kvorum/common/internal';
 import type { EntryHeader } from '../batch.ts';
 import type { GroupStorage } from '../side-records.ts';
 import type { ApplyContext } from '../state-machine.ts';
@@ -56,7 +56,7 @@ export class GroupHistory {
     // Before cluster version 3, nothing may be stored that an older release cannot read.
     if (summary.header.shares === 0) return;
     if (logMs - summary.openSinceLogMs >= SEGMENT_MS) table.closeSegment();
-    if (summary.defersFrom === undefined && supports(header, 'deferredHistory')) {
+    if (summary.defersFrom === undefined && hasRule(header, 'deferredHistory')) {
       table.closeSegment();
       summary.defersFrom = summary.openNumber;
     }
@@ -89,7 +89,7 @@ export class GroupHistory {
 
   #adopt(header: EntryHeader, logMs: number, revision: Version): void {
     const { summary } = this.table;
-    if (supports(header, 'undo') && summary.timeline === undefined) {
+    if (hasRule(header, 'undo') && summary.timeline === undefined) {
       const bornMs = Math.max(0, header.wallMs - logMs);
       summary.timeline = revision === 0 ? new Timeline(bornMs, 0) : timelineAfterUpgrade(summary);
     }

@@ -7,7 +7,7 @@
  */
 import type { GroupId, Version } from '@kvorum/common';
 import type { Decision, HistoryPolicy } from '@kvorum/common/internal';
-import { isHidden, kindPrefixOf, supports } from '@kvorum/common/internal';
+import { hasRule, isHidden, kindPrefixOf } from '@kvorum/common/internal';
 import type { EntryHeader } from '../batch.ts';
 import type { KeyRecord, Lifetime } from '../key-value/key-record.ts';
 import type { ApplyContext } from '../state-machine.ts';
@@ -131,7 +131,7 @@ export class HistoryRecorder {
     this.#prefixes = this.#summary.policy.prefixes;
     this.#writtenAuthor = undefined;
     this.#isBusy = header?.isBusy === true;
-    this.#recordsDeadlines = supports(header, 'pastDeadlines');
+    this.#recordsDeadlines = hasRule(header, 'pastDeadlines');
   }
 
   /**

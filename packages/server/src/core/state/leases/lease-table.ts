@@ -8,7 +8,7 @@
  */
 import type { Counter, LogFields, Metrics, Version } from '@kvorum/common';
 import { bytesToMapKey, LEASE_KEYS_MAX, LEASED_BYTES_PER_GROUP_MAX, mapKeyToBytes, NO_KEY } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import { hasRule } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import { DeadlineQueue } from '../expiry/deadline-queue.ts';
@@ -338,7 +338,7 @@ export class LeaseTable implements Table {
 }
 
 function isBounded({ header }: ApplyContext): boolean {
-  return supports(header, 'boundedExpiry');
+  return hasRule(header, 'boundedExpiry');
 }
 
 function detailBytesOf({ claim, namespace = '' }: Partial<Lease> = {}): number {
