@@ -33,17 +33,18 @@ async function startNode(release = Release.current, clusterSize = 1) {
   };
 }
 
-async function startFilled() {
-  const node = await startNode();
+async function startFilled(release = Release.current) {
+  const node = await startNode(release);
   await writeFormat3(node.redis, '');
   return node;
 }
 
+// These clients reach a server of 0.7 at most. Their exports hold long keys under aliases.
 it.each(['0.4', '0.5'] as const)(
   'a client of %s backs up and exports all Redis values of format 3, and its files restore whole',
   async (name) => {
     const release = await Release.of(name);
-    const source = await startFilled();
+    const source = await startFilled(await Release.of('0.7'));
     const backup = await source.backUp(release);
     const target = await startNode();
     await outputOf(target.run('restore', backup));
@@ -61,7 +62,7 @@ it.each(['0.4', '0.5'] as const)(
   'a client of %s copies many pages of long keys that differ only in their last bytes, with their TTLs',
   async (name) => {
     const release = await Release.of(name);
-    const source = await startNode(Release.current, 3);
+    const source = await startNode(await Release.of('0.7'), 3);
     const longKey = (end: string, length = 1024) => end.padStart(length, 'k');
     const strings = Array.from({ length: 600 }, (_, at) => longKey(`${at}`, at < 300 ? 1024 : 1010 + (at % 15)));
     // The attachments of the last list exceed one page of a scan, so a plain export rereads its key in a snapshot.
