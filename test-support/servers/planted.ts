@@ -37,6 +37,23 @@ export const unawaitedSync: PlantedBug = {
   };`),
 };
 
+/** The clients inside the server end each call twice. */
+export const callsEndTwice: PlantedBug = {
+  nodeOptions: preload(`
+  import { Tasks } from ${compiled('client/dist/core/data-path/tasks.js')};
+  const { end } = Tasks.prototype;
+  Tasks.prototype.end = function (call, outcome) {
+    end.call(this, call, outcome);
+    end.call(this, Object.assign(call, { done: () => undefined }), outcome);
+  };`),
+  program: UNBUNDLED,
+};
+
+/** Makes the server treat the bug as it does in production. */
+export function outsideStrictMode({ nodeOptions = [], program }: PlantedBug): PlantedBug {
+  return { nodeOptions: [...preload("delete globalThis[Symbol.for('kvorum.strict-mode')];"), ...nodeOptions], program };
+}
+
 /**
  * Makes the storage thread run `prelude` before its program. The long timers of the main thread run 200 times as fast,
  * so that five minutes pass within seconds.

@@ -206,7 +206,7 @@ export const metricFamilies = {
   invariant_violations_total: {
     kind: 'counter',
     unit: 'none',
-    help: "Failed checks of a replica's state or log, across all groups on this node. Each indicates a bug or corrupt memory.",
+    help: "Failed checks of the state of this node's replicas and gateways. Each indicates a bug or corrupt memory.",
     labels: {},
   },
   sessions_evicted_total: {
