@@ -170,6 +170,8 @@ export interface Dialer {
    * @internal
    */
   expectedConnectMs?(): number;
+  /** Drops what the dialer has learned about an address that is no longer used. @internal */
+  forget?(address: Address): void;
   /** The address of the server that the dialer reaches without the network. @internal */
   readonly localAddress?: Address;
   /** True if all connections use one local port, so that a server accepts only one of them at a time. @internal */

@@ -96,7 +96,7 @@ export class WsDialer implements Dialer {
   readonly #options: WsDialerOptions;
   readonly #createdMs = clock.monotonicMs();
   readonly #sockets = new Set<WebSocket>();
-  /** Why the last dial failed, for each address where it did. The cluster's addresses bound the size of this map. */
+  /** Why the last dial failed, for each address where it did. */
   readonly #troubles = new Map<string, DialTrouble>();
   /**
    * The addresses whose latest dials have had no outcome yet. A distant server may be dialled again before it has
@@ -118,6 +118,12 @@ export class WsDialer implements Dialer {
    */
   trouble(address: Address): DialTrouble | undefined {
     return this.#troubles.get(formatAddress(address));
+  }
+
+  /** @internal */
+  forget(address: Address): void {
+    this.#troubles.delete(formatAddress(address));
+    this.#connecting.delete(formatAddress(address));
   }
 
   /** Opens a connection. Never throws: failures are reported to `handlers.onClose`. */

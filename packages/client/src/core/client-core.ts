@@ -22,7 +22,8 @@ import type { Answer, OnPushed, ReplyStream } from './links/node-link.ts';
 import { ReadPath } from './data-path/read-path.ts';
 import type { RetriesHost } from './data-path/retries.ts';
 import { Retries } from './data-path/retries.ts';
-import type { ClientPorts, ConnectionEvent } from './routing/routes.ts';
+import type { ClientPorts } from './routing/client-ports.ts';
+import type { ConnectionEvent } from './routing/link-pool.ts';
 import { Routes } from './routing/routes.ts';
 import { Stopwatch } from './state/stopwatch.ts';
 import { PageBacklog } from './routing/page-backlog.ts';
@@ -100,7 +101,7 @@ export class ClientCore {
     this.#routes = routes;
     this.#channels = channels;
     this.#tokenCheck = new TokenCheck(ports, routes, after, () => tasks.size > 0);
-    const pages = new PageBacklog(ports.clock);
+    const pages = new PageBacklog(ports.clock, routes.nodes);
     this.#reads = new ReadPath(context, hedges, pages);
     this.#writes = new WritePath(context);
     this.streams = new Streams(ports, routes, channels, pages);
@@ -203,28 +204,28 @@ export class ClientCore {
 
   /** Sends a request to one node, without retries. `done` receives the reply or the error. */
   ask(address: Address, body: RequestBody, timeoutMs: number, done: (reply: ReplyBody | KvorumError) => void): void {
-    this.#routes.ask(address, body, timeoutMs, done);
+    this.#routes.links.ask(address, body, timeoutMs, done);
   }
 
   /** How long a reply from the address may take, given its distance. @internal */
   patienceMs(address: Address): number {
-    return this.#routes.patienceMs(address);
+    return this.#routes.links.linkTo(address).patienceMs;
   }
 
   /** When any connection last made progress on a slow link. @internal */
   get advancedMs(): number {
-    return this.#routes.advancedMs;
+    return this.#routes.links.advancedMs;
   }
 
   /** Caches the layout in a node's reply, if it is newer than the cached one. */
   adoptLayout(from: Address, reply: ReplyBody): void {
-    this.#routes.adopt(from, reply);
+    this.#routes.layouts.adopt(from, reply);
   }
 
   /** Refreshes the layout unless that has just happened. The host calls this every `layoutPollMs`. */
   pollLayout(): void {
     this.#checkForFreeze();
-    this.#routes.poll();
+    this.#routes.layouts.poll();
   }
 
   /**
@@ -270,7 +271,7 @@ export class ClientCore {
    * detect.
    */
   #checkForFreeze(): void {
-    if (this.#inactivity.restart() >= this.#ports.timings.frozenAfterMs) this.#routes.replaceConnections();
+    if (this.#inactivity.restart() >= this.#ports.timings.frozenAfterMs) this.#routes.links.replaceConnections();
   }
 
   /** Returns false if the call is invalid, and has failed. */

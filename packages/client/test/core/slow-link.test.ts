@@ -77,7 +77,7 @@ it("times out the first dial after twice the dialer's expected connect time", ()
   const address = { host: 'n', port: 1 };
   const routes = new Routes({ clock, dialer, timings, random: { nextUint32: () => 0 } }, [address], host);
   const replies: unknown[] = [];
-  routes.ask(address, { type: 'cancel', of: 1 }, 10_000, (reply) => replies.push(reply));
+  routes.links.ask(address, { type: 'cancel', of: 1 }, 10_000, (reply) => replies.push(reply));
   clock.advance(2399);
   expect(replies).toEqual([]);
   clock.advance(1);

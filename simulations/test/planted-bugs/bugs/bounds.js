@@ -190,7 +190,7 @@ export const boundBugs = [
     'all-half-open',
     'within 1500 ms',
     'client',
-    { at: 'Routes.giveUpSilentNodes', find: 'link.silentForMs < ', replace: 'link.silentForMs < 2 * ' },
+    { at: 'LinkPool.giveUpSilentNodes', find: 'link.silentForMs < ', replace: 'link.silentForMs < 2 * ' },
   ),
   late(
     'successor-not-asked-for',

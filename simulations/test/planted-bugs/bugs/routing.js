@@ -175,8 +175,8 @@ export const routingBugs = [
     scenario: 'all-nodes-move',
     edits: [
       {
-        at: 'Routes.#onLayout',
-        find: 'if (this.#layout === undefined || reply.layout.epoch > this.#layout.epoch) {',
+        at: 'LayoutCache.#onLayout',
+        find: 'if (this.#layout === undefined || layout.epoch > this.#layout.epoch) {',
         replace: 'if (this.#layout === undefined) {',
       },
     ],
@@ -256,7 +256,7 @@ export const routingBugs = [
     area: 'client',
     wrong: 'A command that is cancelled after its block has left is said not to be applied.',
     scenario: 'many-callers',
-    edits: [{ at: 'ClientCore.cancel', find: 'mayBeApplied(call.task)', replace: 'false' }],
+    edits: [{ at: 'Tasks.cancel', find: 'isOutcomeUnknown(call.task)', replace: 'false' }],
   },
   {
     name: 'block-refused-for-one-command',

@@ -12,7 +12,8 @@ import type { Channels } from '../routing/channels.ts';
 import type { Hedges } from './hedges.ts';
 import type { PathContext } from './path-context.ts';
 import type { Retries } from './retries.ts';
-import type { ClientPorts, Routes } from '../routing/routes.ts';
+import type { ClientPorts } from '../routing/client-ports.ts';
+import type { Routes } from '../routing/routes.ts';
 import { Successors } from '../routing/successors.ts';
 import type { Operation, Task } from '../state/task.ts';
 import { isUnderWay, mayBeApplied } from '../state/task.ts';
@@ -99,7 +100,7 @@ export class Deadlines {
 
   #sweep(): void {
     this.#successors.seek();
-    this.#routes.giveUpSilentNodes();
+    this.#routes.links.giveUpSilentNodes();
     this.#failDenied();
     const now = this.#ports.clock.monotonicMs();
     const isDue = (task: Task): boolean =>
@@ -120,7 +121,7 @@ export class Deadlines {
   /** Time in which a slow link was moving does not count against an attempt, nor against a part of a bulk transfer. */
   #extendWhileAdvancing(task: Task): void {
     const { link, attempt, calls } = task;
-    const advancedMs = link?.advancedMs(attempt) ?? this.#routes.advancedMs;
+    const advancedMs = link?.advancedMs(attempt) ?? this.#routes.links.advancedMs;
     if (link !== undefined) task.attemptEndsMs = Math.max(task.attemptEndsMs, advancedMs + link.patienceMs);
     const stallMsMax = calls[0]?.stallMsMax ?? 0;
     if (stallMsMax === 0) return;

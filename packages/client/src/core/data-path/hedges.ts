@@ -10,7 +10,8 @@ import { isReadReply } from '@kvorum/common';
 import type { GroupChannel } from '../state/group-channel.ts';
 import { mark } from '../marks.ts';
 import type { PendingRequest } from '../links/node-link.ts';
-import type { ClientPorts, Routes, Target } from '../routing/routes.ts';
+import type { ClientPorts } from '../routing/client-ports.ts';
+import type { Routes, Target } from '../routing/routes.ts';
 import type { Hedge, Task } from '../state/task.ts';
 
 export class Hedges {

@@ -3,7 +3,8 @@
  */
 import type { Channels } from '../routing/channels.ts';
 import type { Retries, RetriesHost } from './retries.ts';
-import type { ClientPorts, Routes } from '../routing/routes.ts';
+import type { ClientPorts } from '../routing/client-ports.ts';
+import type { Routes } from '../routing/routes.ts';
 import type { Tasks } from './tasks.ts';
 
 export interface PathContext {

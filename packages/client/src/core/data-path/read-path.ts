@@ -2,8 +2,8 @@
  * Sends reads and handles their replies. A linearizable read goes to the group's leader; a read with a freshness
  * requirement goes to any member, and may be hedged.
  *
- * State: when each node last served a page; a read's progress is in its task. Invariants: a reply older than the task's
- * `minRevision` is never returned; a result's revision is recorded before its caller runs.
+ * Stateless: a read's progress is in its task. Invariants: a reply older than the task's `minRevision` is never
+ * returned; a result's revision is recorded before its caller runs.
  */
 import type { GroupRequest, NodeId, RequestBody } from '@kvorum/common';
 import { isReadReply } from '@kvorum/common';
@@ -16,7 +16,8 @@ import type { PathContext } from './path-context.ts';
 import { PER_OPERATION_CODES } from './path-context.ts';
 import type { PageBacklog } from '../routing/page-backlog.ts';
 import type { Refused, Retries, RetriesHost } from './retries.ts';
-import type { ClientPorts, Routes } from '../routing/routes.ts';
+import type { ClientPorts } from '../routing/client-ports.ts';
+import type { Routes } from '../routing/routes.ts';
 import type { Call, Task } from '../state/task.ts';
 import { isUnderWay, openOf } from '../state/task.ts';
 import type { Tasks } from './tasks.ts';

@@ -10,7 +10,7 @@ import type { Symptom } from '@kvorum/common/internal';
 import { checkInvariant } from '@kvorum/common/internal';
 import type { GroupChannel } from '../state/group-channel.ts';
 import type { Freshness } from '../levels.ts';
-import type { ClientPorts } from '../routing/routes.ts';
+import type { ClientPorts } from '../routing/client-ports.ts';
 import type { Block, Call, OperationResult, Task } from '../state/task.ts';
 import { hasUnrefusedSend, isUnderWay, mayBeApplied, openOf, operationOf, reservationOf } from '../state/task.ts';
 import type { Window } from '../state/window.ts';

@@ -8,7 +8,7 @@
 import type { GroupId, Idempotency, LeaseId, LockStateAnswer } from '@kvorum/common';
 import { drawLeaseId, homeOfLease, KvorumError, NO_KEY } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
-import type { ClientPorts } from '../routing/routes.ts';
+import type { ClientPorts } from '../routing/client-ports.ts';
 import { ClaimWaits } from './claim-waits.ts';
 import { Draft } from './draft.ts';
 import { claimIdempotently, grantIdempotently } from './idempotent-protocol.ts';

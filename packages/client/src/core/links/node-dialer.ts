@@ -32,17 +32,23 @@ interface Relay {
   readonly connectMs: number;
 }
 
+/** What the dials of an address have shown. */
+interface Dialled {
+  /** Whether the last dial was not answered or refused in time. */
+  isSilent: boolean;
+  /** Whether another node answered the last dial. */
+  isWrong: boolean;
+  /** The node behind the last connection that opened. */
+  identity: NodeIdentity | undefined;
+}
+
 export class NodeDialer implements Dialer {
   readonly #ports: Ports;
   readonly #seeds: readonly Address[];
   readonly #host: NodeDialerHost;
   /** The known relays, the most promising first. */
   #relays: readonly Relay[] = [];
-  /** Addresses whose last dial was not answered or refused in time, and those where another node answered. */
-  readonly #silent = new Set<string>();
-  readonly #wrong = new Set<string>();
-  /** The node behind the last connection that opened, by address. */
-  readonly #identities = new Map<string, NodeIdentity | undefined>();
+  readonly #dialled = new Map<string, Dialled>();
 
   constructor(ports: Ports, seeds: readonly Address[], host: NodeDialerHost) {
     this.#ports = ports;
@@ -52,60 +58,68 @@ export class NodeDialer implements Dialer {
 
   /** Whether another node than the expected one answered the last dial of the address. */
   leadsToWrongNode(address: Address): boolean {
-    return this.#wrong.has(formatAddress(address));
+    return this.#dialled.get(formatAddress(address))?.isWrong === true;
   }
 
   /** Whether the open connection to the address ends at another node than the current layout names there. */
   isOutdated(address: Address): boolean {
-    return mismatchOf(this.#identities.get(formatAddress(address)), this.#expectedAt(address)) !== undefined;
+    return mismatchOf(this.#dialled.get(formatAddress(address))?.identity, this.#expectedAt(address)) !== undefined;
   }
 
   /** Whether the last connection to `alias` ended at the node that the layout names at `address`. */
   isAliasOf(alias: Address, address: Address): boolean {
-    const [found, expected] = [this.#identities.get(formatAddress(alias)), this.#expectedAt(address)];
+    const [found, expected] = [this.#dialled.get(formatAddress(alias))?.identity, this.#expectedAt(address)];
     return found !== undefined && expected !== undefined && mismatchOf(found, expected) === undefined;
   }
 
+  forget(address: Address): void {
+    this.#dialled.delete(formatAddress(address));
+    this.#ports.dialer.forget?.(address);
+  }
+
   dial(address: Address, handlers: ConnectionHandlers): Connection {
+    const name = formatAddress(address);
+    const dialled = this.#dialled.get(name) ?? { isSilent: false, isWrong: false, identity: undefined };
+    this.#dialled.set(name, dialled);
     const { clock, timings } = this.#ports;
     const [relay] = this.#relays;
     // A busy client or network is slow on every path, and more connections would make that worse.
     const usualMs = Math.min(2 * (relay?.connectMs ?? 0), timings.connectTimeoutMs / 2);
     const patienceMs = Math.max(timings.relayAfterMs, usualMs);
-    const headStartMs = this.#silent.has(formatAddress(address)) ? 0 : patienceMs;
+    const headStartMs = dialled.isSilent ? 0 : patienceMs;
     const paths = {
-      direct: this.#directPath(address),
+      direct: this.#directPath(address, dialled),
       relayed: relay && this.#relayedPath(address),
       headStartMs,
       relayPatienceMs: patienceMs,
-      onChosen: (identity: NodeIdentity | undefined) => this.#identities.set(formatAddress(address), identity),
+      onChosen: (identity: NodeIdentity | undefined) => {
+        dialled.identity = identity;
+      },
       onDirectPath: () => this.#host.onDirectPath(address),
     };
     return new PathRace(clock, paths, handlers);
   }
 
-  #directPath(address: Address): Paths['direct'] {
+  #directPath(address: Address, dialled: Dialled): Paths['direct'] {
     const { clock, dialer, timings } = this.#ports;
-    const name = formatAddress(address);
     return ({ onOpen, onFrame, onProgress, onClose }) => {
       const startMs = clock.monotonicMs();
       let isAnswered = false;
-      this.#silent.add(name);
+      dialled.isSilent = true;
       return dialAndIdentify((handlers) => dialer.dial(address, handlers), {
         onOpen: (identity) => {
           isAnswered = true;
           this.#noteRelay({ address, connectMs: clock.monotonicMs() - startMs }, identity);
           const mismatch = mismatchOf(identity, this.#expectedAt(address));
-          this.#silent.delete(name);
-          if (mismatch === undefined) this.#wrong.delete(name);
-          else this.#wrong.add(name);
+          dialled.isSilent = false;
+          dialled.isWrong = mismatch !== undefined;
           onOpen(identity, mismatch);
         },
         onFrame,
         onProgress,
         onClose: (reason, code) => {
-          if (!isAnswered) this.#wrong.delete(name);
-          if (clock.monotonicMs() - startMs < timings.relayAfterMs) this.#silent.delete(name);
+          if (!isAnswered) dialled.isWrong = false;
+          if (clock.monotonicMs() - startMs < timings.relayAfterMs) dialled.isSilent = false;
           onClose(reason, code);
         },
       });

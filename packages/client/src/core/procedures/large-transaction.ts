@@ -8,7 +8,7 @@ import type { CommandResult, FailedCheck, GroupId, Layout, TransactionOperation,
 import { groupOfKey, KvorumError } from '@kvorum/common';
 import type { EndPartsCommand, PartCommand } from '@kvorum/common/internal';
 import { PARTS_HOME } from '@kvorum/common/internal';
-import type { ClientPorts } from '../routing/routes.ts';
+import type { ClientPorts } from '../routing/client-ports.ts';
 import { throwAsNotApplied } from '../steps/errors.ts';
 import type { RequestCore, Submitted } from './requests.ts';
 import { submitting, unexpectedReply } from './requests.ts';

@@ -17,7 +17,7 @@ import { groupOfKey, KvorumError, PARTITIONS_MAX } from '@kvorum/common';
 import { definitionOf } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
 import type { Freshness } from '../levels.ts';
-import type { ClientPorts } from '../routing/routes.ts';
+import type { ClientPorts } from '../routing/client-ports.ts';
 import type { Done, Operation, OperationResult } from '../state/task.ts';
 import type { Subscription, SubscriptionListener } from '../watch/subscription.ts';
 import { deadlinePassed, withOutcome } from '../steps/errors.ts';

@@ -13,7 +13,7 @@ import type { AtomicCommand, GroupId, Layout } from '@kvorum/common';
 import { bytesToMapKey, groupOfKey, KvorumError } from '@kvorum/common';
 import type { ReserveCommand } from '@kvorum/common/internal';
 import { extended, groupsOfSteps, NARROW, RESERVATION_MS, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
-import type { ClientPorts } from '../routing/routes.ts';
+import type { ClientPorts } from '../routing/client-ports.ts';
 import type { Operation } from '../state/task.ts';
 import type { RequestCore } from './requests.ts';
 import { submitting } from './requests.ts';

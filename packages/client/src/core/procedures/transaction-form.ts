@@ -15,7 +15,7 @@ import {
   extendedOverheadOf,
   keyOfId,
 } from '@kvorum/common/internal';
-import type { ClientPorts } from '../routing/routes.ts';
+import type { ClientPorts } from '../routing/client-ports.ts';
 
 export type TransactionForm = 'ordinary' | 'extended' | 'multi-part';
 

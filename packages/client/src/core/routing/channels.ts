@@ -7,7 +7,8 @@
 import type { GroupId, NodeId, Version } from '@kvorum/common';
 import { GroupChannel } from '../state/group-channel.ts';
 import type { Seen } from '../levels.ts';
-import type { ClientPorts, Routes } from './routes.ts';
+import type { ClientPorts } from './client-ports.ts';
+import type { Routes } from './routes.ts';
 import type { OperationResult } from '../state/task.ts';
 import type { Backlog } from '../state/window.ts';
 import { Window } from '../state/window.ts';

@@ -8,12 +8,13 @@
  * 3. That ends once it has answered `PROMPT_PINGS` pings in a row about as fast as it did through that member, or when
  *    that member fails. It also ends when no leader serves one of its groups, because it may be the only way to one.
  *
- * State: the detours, and the one ping in flight on each link. Invariant: the member of the latest detour has none, so
- * some node is left.
+ * State: each node's detour and its one ping in flight, in its record. Invariant: the member of the latest detour has
+ * none, so some node is left.
  */
 import type { Clock, NodeId } from '@kvorum/common';
 import type { NodeLink } from '../links/node-link.ts';
 import type { ClientTimings } from '../timings.ts';
+import type { KnownNodes } from './known-nodes.ts';
 
 /**
  * The number of prompt pings that end a detour. A link that loses a third of its packets passes so many by chance once
@@ -28,37 +29,28 @@ interface Path {
   readonly link: NodeLink;
 }
 
-interface Detour {
-  readonly via: NodeLink;
-  /** The longest round trip of a ping that counts as prompt. */
-  readonly promptMs: number;
-  promptPings: number;
-  nextPingMs: number;
-}
-
 /** @internal */
 export class Detours {
   readonly #clock: Clock;
   readonly #timings: ClientTimings;
-  readonly #detours = new Map<NodeId, Detour>();
-  /** When each unanswered ping was sent. */
-  readonly #pingedMs = new Map<NodeLink, number>();
+  readonly #nodes: KnownNodes;
 
-  constructor({ clock, timings }: { readonly clock: Clock; readonly timings: ClientTimings }) {
+  constructor({ clock, timings }: { readonly clock: Clock; readonly timings: ClientTimings }, nodes: KnownNodes) {
     this.#clock = clock;
     this.#timings = timings;
+    this.#nodes = nodes;
   }
 
   /** Whether the node is reached by a detour (rule 2). */
   has(node: NodeId): boolean {
-    if (this.#detours.size === 0) return false;
-    if (this.#detours.get(node)?.via.trouble !== undefined) this.#detours.delete(node);
-    return this.#detours.has(node);
+    const record = this.#nodes.get(node);
+    if (record?.detour?.via.trouble !== undefined) record.detour = undefined;
+    return record?.detour !== undefined;
   }
 
   /** A request to the group of these members has reached no leader (rule 3). */
   onLeaderless(members: readonly NodeId[]): void {
-    for (const member of members) this.#detours.delete(member);
+    for (const member of members) this.#end(member);
   }
 
   /** Rule 1. Pings a late node, and returns the function to call if it answers through `via`. */
@@ -67,10 +59,11 @@ export class Detours {
     const startMs = clock.monotonicMs();
     this.#ping(late);
     const judge = (tookMs: number): void => {
-      if ((this.#pingedMs.get(link) ?? Infinity) > startMs) return;
+      const record = this.#nodes.get(node);
+      if (record?.ping?.link !== link || record.ping.sentMs > startMs) return;
       const promptMs = tookMs + this.#timings.overdueMsMin;
-      this.#detours.delete(via.node);
-      this.#detours.set(node, { via: via.link, promptMs, promptPings: 0, nextPingMs: 0 });
+      this.#end(via.node);
+      record.detour = { via: via.link, promptMs, promptPings: 0, nextPingMs: 0 };
       if (link.silentForMs > this.#timings.overdueMsMin) link.giveUpStalled();
     };
     return () => {
@@ -82,23 +75,29 @@ export class Detours {
 
   /** Pings a node that has a detour, at a limited rate (rule 3). */
   probe(node: NodeId, link: NodeLink): void {
-    const detour = this.#detours.get(node);
+    const detour = this.#nodes.get(node)?.detour;
     if (detour === undefined || this.#clock.monotonicMs() < detour.nextPingMs) return;
     detour.nextPingMs = this.#clock.monotonicMs() + this.#timings.probeAfterMs;
     this.#ping({ node, link });
   }
 
   #ping({ node, link }: Path): void {
-    if (!link.connected || this.#pingedMs.has(link)) return;
-    const startMs = this.#clock.monotonicMs();
-    this.#pingedMs.set(link, startMs);
+    const record = this.#nodes.get(node);
+    if (record === undefined || !link.connected || record.ping?.link === link) return;
+    const sentMs = this.#clock.monotonicMs();
+    record.ping = { link, sentMs };
     link.ping(({ type }) => {
-      this.#pingedMs.delete(link);
-      const detour = this.#detours.get(node);
+      if (record.ping?.link === link) record.ping = undefined;
+      const { detour } = record;
       if (detour === undefined) return;
-      const isPrompt = type === 'reply' && this.#clock.monotonicMs() - startMs <= detour.promptMs;
+      const isPrompt = type === 'reply' && this.#clock.monotonicMs() - sentMs <= detour.promptMs;
       detour.promptPings = isPrompt ? detour.promptPings + 1 : 0;
-      if (detour.promptPings === PROMPT_PINGS) this.#detours.delete(node);
+      if (detour.promptPings === PROMPT_PINGS) record.detour = undefined;
     });
+  }
+
+  #end(node: NodeId): void {
+    const record = this.#nodes.get(node);
+    if (record !== undefined) record.detour = undefined;
   }
 }

@@ -1,20 +1,11 @@
 /**
  * Tracks the read latency of each node, to choose the member for reads that need no leader, and the delay before a
- * hedge. Old measurements expire.
+ * hedge. Old measurements expire. The state is in the nodes' records.
  */
 import type { NodeId } from '@kvorum/common';
 import { SmoothedTime } from '@kvorum/common';
 import type { ClientTimings } from '../timings.ts';
-
-interface Latency {
-  /**
-   * An estimate of the minimum latency, which is the round-trip time. Reads for which the member first asks the leader
-   * hardly raise it.
-   */
-  shortestMs: number;
-  readonly usual: SmoothedTime;
-  notedMs: number;
-}
+import type { KnownNodes } from './known-nodes.ts';
 
 /**
  * The factor by which another member must be faster, beyond a margin of `SLOWER_MS_MIN`, for the client to switch to
@@ -24,17 +15,18 @@ const SLOWER = 2;
 const SLOWER_MS_MIN = 1;
 
 export class Latencies {
-  readonly #byNode = new Map<NodeId, Latency>();
   readonly #timings: ClientTimings;
+  readonly #nodes: KnownNodes;
 
-  constructor(timings: ClientTimings) {
+  constructor(timings: ClientTimings, nodes: KnownNodes) {
     this.#timings = timings;
+    this.#nodes = nodes;
   }
 
   note(node: NodeId, tookMs: number, nowMs: number): void {
-    const known = this.#byNode.get(node);
+    const known = this.#nodes.get(node)?.latency;
     if (known === undefined || nowMs - known.notedMs > this.#timings.latencyAgeMsMax) {
-      this.#byNode.set(node, { shortestMs: tookMs, usual: new SmoothedTime(tookMs), notedMs: nowMs });
+      this.#restart(node, tookMs, nowMs);
       return;
     }
     known.usual.note(tookMs);
@@ -44,17 +36,21 @@ export class Latencies {
 
   /** Makes a node that refused a read count as slow for a while, so that other members are preferred. */
   noteRefusal(node: NodeId, nowMs: number): void {
-    const tookMs = this.#timings.attemptTimeoutMs;
-    this.#byNode.set(node, { shortestMs: tookMs, usual: new SmoothedTime(tookMs), notedMs: nowMs });
+    this.#restart(node, this.#timings.attemptTimeoutMs, nowMs);
+  }
+
+  #restart(node: NodeId, tookMs: number, nowMs: number): void {
+    const record = this.#nodes.get(node);
+    if (record !== undefined) record.latency = { shortestMs: tookMs, usual: new SmoothedTime(tookMs), notedMs: nowMs };
   }
 
   isKnown(node: NodeId, nowMs: number): boolean {
-    return nowMs - (this.#byNode.get(node)?.notedMs ?? -Infinity) <= this.#timings.latencyAgeMsMax;
+    return nowMs - (this.#nodes.get(node)?.latency?.notedMs ?? -Infinity) <= this.#timings.latencyAgeMsMax;
   }
 
   /** A bound that the node's read latency rarely exceeds. */
   longestMs(node: NodeId): number {
-    return this.#byNode.get(node)?.usual.longestMs ?? this.#timings.unknownLatencyMs;
+    return this.#nodes.get(node)?.latency?.usual.longestMs ?? this.#timings.unknownLatencyMs;
   }
 
   /**
@@ -63,7 +59,7 @@ export class Latencies {
    * 2001). `draw(n)` returns a random integer below n.
    */
   choose(members: readonly NodeId[], reader: NodeId, draw: (below: number) => number): NodeId {
-    const distanceOf = (node: NodeId): number => this.#byNode.get(node)?.shortestMs ?? 0;
+    const distanceOf = (node: NodeId): number => this.#nodes.get(node)?.latency?.shortestMs ?? 0;
     const fastestMs = Math.min(...members.map(distanceOf));
     if (members.includes(reader) && distanceOf(reader) <= SLOWER * fastestMs + SLOWER_MS_MIN) return reader;
     const place = draw(members.length);

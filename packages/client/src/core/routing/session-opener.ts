@@ -6,8 +6,9 @@ import type { GroupRequest } from '@kvorum/common';
 import { formatAddress, KvorumError } from '@kvorum/common';
 import type { GroupChannel } from '../state/group-channel.ts';
 import type { Answer } from '../links/node-link.ts';
-import type { ClientPorts, Routes } from './routes.ts';
-import { resendDelayMs } from './routes.ts';
+import type { ClientPorts } from './client-ports.ts';
+import type { Routes } from './routes.ts';
+import { resendDelayMs } from './client-ports.ts';
 import { Stopwatch } from '../state/stopwatch.ts';
 
 export class SessionOpener {

@@ -11,7 +11,8 @@ import type { Channels } from './channels.ts';
 import type { GroupChannel } from '../state/group-channel.ts';
 import type { Answer, NodeLink, OnPushed, ReplyStream } from '../links/node-link.ts';
 import type { PageBacklog } from './page-backlog.ts';
-import type { ClientPorts, Routes, Target } from './routes.ts';
+import type { ClientPorts } from './client-ports.ts';
+import type { Routes, Target } from './routes.ts';
 
 const ENDED_STREAM: ReplyStream = { grant: () => undefined, cancel: () => undefined };
 

@@ -11,7 +11,8 @@
  */
 import type { GroupId, GroupRequest, NodeId } from '@kvorum/common';
 import type { Answer, NodeLink } from '../links/node-link.ts';
-import type { ClientPorts, Routes } from './routes.ts';
+import type { ClientPorts } from './client-ports.ts';
+import type { Routes } from './routes.ts';
 import { mark } from '../marks.ts';
 
 export class Successors {

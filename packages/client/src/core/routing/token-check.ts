@@ -10,8 +10,9 @@
 import type { GroupId, GroupRequest, ScanQuery, Version } from '@kvorum/common';
 import { ANY_PAGE, KvorumError } from '@kvorum/common';
 import type { Seen } from '../levels.ts';
-import type { Aim, ClientPorts, Routes } from './routes.ts';
-import { resendDelayMs } from './routes.ts';
+import type { ClientPorts } from './client-ports.ts';
+import type { Aim, Routes } from './routes.ts';
+import { resendDelayMs } from './client-ports.ts';
 
 /** The remedy for a client that has seen revisions which the cluster lacks. */
 export const OLDER_STATE =

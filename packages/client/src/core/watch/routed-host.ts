@@ -4,7 +4,8 @@
 import type { GroupId, ScanQuery } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { Channels } from '../routing/channels.ts';
-import type { ClientPorts, Routes } from '../routing/routes.ts';
+import type { ClientPorts } from '../routing/client-ports.ts';
+import type { Routes } from '../routing/routes.ts';
 import type { Call, Done } from '../state/task.ts';
 import type { WatchHost } from './watch-host.ts';
 
