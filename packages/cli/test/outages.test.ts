@@ -148,6 +148,7 @@ test('a forming cluster gets a remedy, unless another of the given servers is a 
 const WAIT = 'the data has cluster version 3; start 0.8 on a majority';
 const unfinalized = { clusterVersion: 3, clusterVersionMax: 7 };
 const waiting: Facts = {
+  suspects: [1, 2],
   fields: { ...unfinalized, clusterVersionMax: 8, groups: [], joinProblem: WAIT, warnings: [WAIT] },
 };
 
@@ -163,9 +164,9 @@ test('a node that waits to raise its data has no layout, and is reported with it
 test('a node that waits among those of the previous release does not count as a voter', async () => {
   const seen = { ...layout, clusterVersion: 3 };
   const first = { leading: true, suspects: [3], fields: unfinalized };
-  expect(
-    (await view({ 1: first, 2: { fields: unfinalized }, 3: waiting }, seen)).findings.map(({ text }) => text),
-  ).toEqual([
+  const mixed = await view({ 1: first, 2: { fields: unfinalized }, 3: waiting }, seen);
+  expect(reportStatus(mixed, (_, text) => text).json.upgrade).toBe('in-progress');
+  expect(mixed.findings.map(({ text }) => text)).toEqual([
     expect.stringMatching(/^n3 at .* serves nothing until the cluster version is raised/),
     expect.stringMatching(/^the cluster has version 3.*run 0.7 on every node, then "kvorum cluster finalize"$/),
     `n3: ${WAIT}`,

@@ -1,8 +1,8 @@
 /**
  * Produces the body of `GET /ui/api/cluster`. It asks each node directly, so it needs no quorum.
  *
- * State: the latest observation, which all viewers share, and the events seen so far, which outlive the node that reported
- * them.
+ * State: the latest observation, which all viewers share, and the events seen so far, which outlive the node that
+ * reported them.
  * Invariants: at most one collection runs at a time; without a viewer nothing runs.
  */
 import type { NodeStatus } from '@kvorum/client';

@@ -20,9 +20,7 @@ export const LOW_DISK = 'low on disk space';
 
 const COLOURS = { healthy: 'green', degraded: 'yellow', forming: 'yellow', unavailable: 'red' } as const;
 
-/**
- * Reports a cluster that has no layout yet, from the status of a given server. Returns undefined once there is a layout.
- */
+/** Reports on a given server that has no layout to serve yet. Returns undefined once the client has a layout. */
 export async function reportForming({ client, signal: outer, timeoutMs }: Caller): Promise<Report | undefined> {
   if (client.layout !== undefined) return undefined;
   const settled = new AbortController();

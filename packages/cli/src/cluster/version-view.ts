@@ -8,7 +8,7 @@ export interface VersionView {
   readonly clusterVersion: number;
   /** The release of each node that answers, by node name. */
   readonly releases: Readonly<Record<string, string>>;
-  /** `ready`: every member answers and supports a higher cluster version. `in-progress`: only some do. */
+  /** `ready`: every member answers and supports the same higher cluster version. `in-progress`: some do not. */
   readonly upgrade: 'none' | 'in-progress' | 'ready';
 }
 
@@ -22,7 +22,12 @@ export function viewVersions({ layout, nodes }: ClusterView): VersionView {
   const releases = Object.fromEntries(statuses.map(({ node, release }) => [nodeName(node), release ?? 'unknown']));
   const upgraded = statuses.filter(({ clusterVersionMax = 0 }) => clusterVersionMax > clusterVersion);
   if (upgraded.length === 0) return { clusterVersion, releases, upgrade: 'none' };
-  return { clusterVersion, releases, upgrade: upgraded.length === layout.nodes.length ? 'ready' : 'in-progress' };
+  const isAlike = new Set(upgraded.map(({ clusterVersionMax }) => clusterVersionMax)).size === 1;
+  return {
+    clusterVersion,
+    releases,
+    upgrade: isAlike && upgraded.length === layout.nodes.length ? 'ready' : 'in-progress',
+  };
 }
 
 const nextStep: Record<VersionView['upgrade'], string> = {

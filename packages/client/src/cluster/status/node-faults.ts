@@ -101,7 +101,8 @@ class PeerReports {
     this.#machines = machinesOf(answers);
     for (const { id, status } of answers) {
       const { nodes } = fieldsOf<NodeStatus>(status?.raw);
-      if (!Array.isArray(nodes)) continue;
+      // A node that waits refuses the links of the previous release, so its suspicions say nothing about the network.
+      if (!Array.isArray(nodes) || awaitsRaise(status)) continue;
       this.#byReporter.set(id, new Map(nodes.map(fieldsOf<PeerStatus>).map((peer) => [peer.id, peer])));
     }
   }

@@ -3,7 +3,7 @@ import { releaseOf, SERVED_VERSION_MIN } from '@kvorum/common/internal';
 import type { NodeAnswer } from './node-answer.ts';
 import type { NodeStatus } from './node-status.ts';
 
-/** Whether the node serves nothing until its cluster version is raised. Its `joinProblem` has the remedies. @internal */
+/** Whether the node waits for the raise of its cluster version. Its `joinProblem` has the remedies. @internal */
 export function awaitsRaise(status: NodeStatus | undefined): boolean {
   const { clusterVersion = SERVED_VERSION_MIN, clusterVersionMax = 0 } = status ?? {};
   return clusterVersion < SERVED_VERSION_MIN && clusterVersionMax > SERVED_VERSION_MIN;

@@ -29,7 +29,8 @@ export function viewRisks(layout: Layout, answers: readonly NodeAnswer[], groups
   if (layout.nodes.length === 1) return [];
   const isWorking = ({ status }: NodeAnswer): boolean => status?.diskStalled === false && !awaitsRaise(status);
   const working = new Set(answers.filter(isWorking).map(({ id }) => id));
-  const suspected = new Map(answers.map(({ id, status }) => [id, new Set(status?.suspected)]));
+  const linking = answers.filter(({ status }) => !awaitsRaise(status));
+  const suspected = new Map(linking.map(({ id, status }) => [id, new Set(status?.suspected)]));
   const isCut: IsCut = (a, b) => suspected.get(a)?.has(b) === true && suspected.get(b)?.has(a) === true;
   const votings = groups
     .map(({ members, reports }) => {
