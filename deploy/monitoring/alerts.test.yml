@@ -457,7 +457,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: kvorum-a, instance: a1 }
             exp_annotations:
-              summary: a1 of kvorum-a has found an inconsistency in a replica.
+              summary: a1 of kvorum-a has found an inconsistency in a replica or a gateway.
               runbook_url: docs/operations/troubleshooting.md#kvoruminvariantviolated
       - { alertname: KvorumInvariantViolated, eval_time: 3m, exp_alerts: [] }
 

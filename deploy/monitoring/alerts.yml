@@ -232,7 +232,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} of {{ $labels.job }} has found an inconsistency in a replica.'
+          summary: '{{ $labels.instance }} of {{ $labels.job }} has found an inconsistency in a replica or a gateway.'
           runbook_url: docs/operations/troubleshooting.md#kvoruminvariantviolated
 
   - name: kvorum-clients
