@@ -18,7 +18,7 @@ const USAGE = `Usage: npm run check:api [-- --update]
 
 Compares exports, flags, routes, metrics and JSON fields with the files in api/.
 --update records additions and rewrites the reports. A removal always fails: restore
-the item, as a deprecated alias if it was renamed. See docs/reference/compatibility.md.
+the item, or delete its line in api/ on purpose. See docs/reference/compatibility.md.
 `;
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
