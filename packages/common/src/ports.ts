@@ -160,7 +160,7 @@ export interface ConnectionHandlers {
 export interface Dialer {
   dial(address: Address, handlers: ConnectionHandlers): Connection;
   /**
-   * Asks the server at `relay` to forward the connection to a member. An older server answers as itself instead.
+   * Asks the server at `relay` to forward the connection to a member.
    * The connection closes with the code `unavailable` if the relay cannot reach the member.
    */
   dialVia?(relay: Address, target: NodeIdentity, handlers: ConnectionHandlers): Connection;

@@ -1,7 +1,4 @@
-/**
- * The encoding of an export's page that has expiring keys. Any other page has the encoding of a scan, which clients of
- * every release can read.
- */
+/** The encoding of an export's page that has expiring keys. Any other page has the encoding of a scan. */
 import type { Reader, Writer } from '../encoding/codec.ts';
 import { readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
 import type { PageEntry } from '../keys/records.ts';

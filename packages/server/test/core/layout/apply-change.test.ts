@@ -4,7 +4,7 @@ import { newcomersOf } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import type { ResolvedChange } from '../../../src/core/layout/apply-change.ts';
 import { applyChange } from '../../../src/core/layout/apply-change.ts';
-import { hasStarted, without } from '../../../src/core/layout/moves.ts';
+import { hasStarted } from '../../../src/core/layout/moves.ts';
 import {
   changed,
   cluster,

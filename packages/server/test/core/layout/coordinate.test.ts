@@ -3,7 +3,7 @@ import { encodeUtf8 } from '@kvorum/common';
 import { newcomersOf } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import { coordinate } from '../../../src/core/layout/coordinate.ts';
-import { hasStarted, without } from '../../../src/core/layout/moves.ts';
+import { hasStarted } from '../../../src/core/layout/moves.ts';
 import { rollBack } from '../../../src/core/layout/roll-back.ts';
 import {
   changed,

@@ -204,7 +204,7 @@ function isBlocked<Outcome extends { type: string }>(outcome: Outcome): outcome 
   return outcome.type === 'refused' && 'wanted' in outcome;
 }
 
-/** Clients of every release split a batch after `wrong-group`, and turn to the leader after `behind`. */
+/** Clients split a batch after `wrong-group`, and turn to the leader after `behind`. */
 function forClient(request: GroupRequest, blocked: GroupReply): GroupReply {
   mark('blocked-by-intent');
   if (blocked.type !== 'refused') return blocked;

@@ -27,7 +27,6 @@ import {
   withTls,
 } from '@kvorum/test-support/core/secured-cluster';
 import { add, b, put } from '@kvorum/test-support/core/values';
-import { without } from '../../../../src/core/layout/moves.ts';
 
 const PORTS = [1, 2, 3];
 const admin = token('admin');
