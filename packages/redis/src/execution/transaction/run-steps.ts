@@ -11,7 +11,7 @@ import type { Assumed } from '../threads/thread-protocol.ts';
 import type { TransactionHost } from './host.ts';
 import type { Reader } from './reader.ts';
 
-/** The number of runs after which a batch is slow. It suffices for a change of a sorted set, which descends two trees. */
+/** The number of runs after which a batch is slow: enough for a sorted set, whose changes descend two trees. */
 const RUNS_ON_LOOP_MAX = 8;
 /** The most reads that a run may lack. With more, the batch is slow, because decoding them cannot be interrupted. */
 const PAGES_ON_LOOP_MAX = 256;
