@@ -4,8 +4,17 @@ import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { Word } from '@kvorum/test-support/redis/resp-client';
 import { asStored } from '@kvorum/client/internal';
+import { argumentsOf } from '../src/commands/command.ts';
+import { commandOf } from '../src/commands/request.ts';
+import { runCommand } from '../src/commands/table.ts';
+import { Draft } from '../src/data/draft.ts';
+import type { DraftHost } from '../src/data/draft-host.ts';
+import type { Value } from '../src/data/value.ts';
+import { encodeValue } from '../src/data/value.ts';
 import { Store } from '../src/execution/transaction/store.ts';
+import { toBytes } from '../src/resp/reply.ts';
 import { Sweeper } from '../src/services/page-collection/sweeper.ts';
+import { FINALIZED } from './support/memory-store.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const { client } = cluster;
@@ -25,6 +34,14 @@ const item = (at: number): string => `${at}`.padEnd(300, '.');
 const kindsOf = (replies: string[]): string => replies.map((reply) => reply.split(/\s/)[0]).join(' ');
 const run = async (lines: string) => kindsOf(await redis.pipeline(lines.split(', ').map((line) => line.split(' '))));
 const useOf = async (prefix: string) => (await client.cluster.quotas()).find((quota) => quota.prefix === prefix);
+
+/** Stores the collection that the commands build as one value, however large it is. */
+async function storeWhole(key: string, commands: Word[][]): Promise<void> {
+  const draft = new Draft({ reads: new Map([[key, undefined]]), nowMs: 1, layout: FINALIZED } as unknown as DraftHost);
+  for (const words of commands.map((command) => command.map(String)))
+    runCommand(draft, commandOf(words), argumentsOf(words));
+  await client.put(key, toBytes(encodeValue(draft.value(key) as Value)));
+}
 
 async function setQuota(prefix: string, bytes: number): Promise<void> {
   await client.cluster.setQuota(prefix, { bytes });
@@ -67,8 +84,7 @@ it.each<[string, string, (at: number) => Word[], (at: number) => Word[]]>([
   const keys = times(5, (at) => `${remove}:${at}`);
   const addTo = (key: string) => times(12, (at) => [add, key, ...added(at)]);
   // Release 0.3 stored a collection as one value. A RENAME leaves the pages in the partition of the old name.
-  await using old = await serveRedis(cluster, {}, 3);
-  await (await old.open()).pipeline(addTo(keys[0]));
+  await storeWhole(keys[0], addTo(keys[0]));
   await redis.pipeline(addTo(keys[1]));
   for (const key of keys.slice(2)) await redis.pipeline(addTo('new')).then(() => redis.call('rename', 'new', key));
   await setQuota(`${remove}:`, 1);
