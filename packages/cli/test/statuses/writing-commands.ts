@@ -9,7 +9,7 @@ import { enforce } from '../../src/access/enforce-program.ts';
 import { createToken, revokeToken } from '../../src/access/token-program.ts';
 import { runSetBackupInterval } from '../../src/cluster/backup-interval-command.ts';
 import { runChange, runRecover } from '../../src/cluster/change-commands.ts';
-import { viewCluster } from '../../src/cluster/cluster-view.ts';
+import { surveyCluster } from '@kvorum/client/internal';
 import { runPurgeHistory, runSetHistory } from '../../src/cluster/history-commands.ts';
 import { runSetQuota } from '../../src/cluster/quota-commands.ts';
 import type { ClusterAction } from '../../src/cluster/run-command.ts';
@@ -197,7 +197,7 @@ export const writingCommands: Record<string, WritingCommand> = {
   'cluster set quota off': after(setQuota, (context) => runSetQuota(context, { prefix: 'k/', state: 'off' }), quotas),
   'cluster set backup-interval': plain(
     (context) => runSetBackupInterval(context, '1h', {}),
-    async (client) => (await viewCluster(client, await client.ready(), { timeoutMs: 1000 })).backup?.everyMs,
+    async (client) => (await surveyCluster(client, await client.ready(), { timeoutMs: 1000 })).backup?.everyMs,
   ),
   'cluster set history': plain(
     (context) => runSetHistory(context, { age: '1h', yes }),
