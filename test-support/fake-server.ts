@@ -72,7 +72,7 @@ export class FakeServer {
   clusterId = 'c0ffee';
   protocol = 'sequence-paxos';
   partitions = 1;
-  clusterVersion = 1;
+  clusterVersion = 7;
 
   private constructor(http: Server, options: FakeServerOptions) {
     this.#http = http;
@@ -137,7 +137,7 @@ export class FakeServer {
     return {
       clusterId: this.clusterId,
       epoch: this.clusterVersion,
-      ...(this.clusterVersion > 1 && { clusterVersion: this.clusterVersion }),
+      clusterVersion: this.clusterVersion,
       routing: 'tag',
       nodes,
       groups: Array.from({ length: 1 + this.partitions }, (_, id) => ({ id, members: [1], protocol: this.protocol })),

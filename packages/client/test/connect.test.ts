@@ -1,3 +1,4 @@
+import { buffer } from 'node:stream/consumers';
 import { ManualClock } from '@kvorum/testing';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { FakeServer } from '@kvorum/test-support/fake-server';
@@ -36,6 +37,40 @@ async function failure(promise: Promise<unknown>): Promise<KvorumError> {
   expect(error).toBeInstanceOf(KvorumError);
   return error as KvorumError;
 }
+
+describe('a cluster below version 7', () => {
+  async function startUnfinalized(): Promise<{ server: FakeServer; client: Client }> {
+    const server = Object.assign(await FakeServer.start(), { clusterVersion: 6 });
+    cleanups.push(() => server.stop());
+    const client = await connect({ servers: server.name });
+    cleanups.push(() => client.close());
+    return { server, client };
+  }
+
+  test.each<[string, (client: Client) => Promise<unknown>]>([
+    ['put', (client) => client.put('a', '1')],
+    ['get', (client) => client.get('a')],
+    ['count', (client) => client.count()],
+    ['watch', (client) => client.watch({ key: 'a' })[Symbol.asyncIterator]().next()],
+    ['backup', (client) => buffer(client.backup())],
+    ['tokens.list', (client) => client.tokens.list()],
+  ])('gets no %s, and the error names both releases and the finalize', async (_name, call) => {
+    const { server, client } = await startUnfinalized();
+    const error = await failure(call(client));
+    expect(error).toMatchObject({ code: 'unsupported-version', outcome: 'not-applied' });
+    expect(error.message).toMatch(/release 0\.6.*release 0\.8.*"kvorum cluster finalize"/);
+    expect(server.requests.filter(({ body }) => !['layout', 'status', 'cancel'].includes(body.type))).toEqual([]);
+  });
+
+  test('serves the first call after another program has finalized it', async () => {
+    const { server, client } = await startUnfinalized();
+    await failure(client.put('a', '1'));
+    server.clusterVersion = 7;
+    await client.put('a', '2');
+    expect(await client.get('a')).toMatchObject({ text: '2' });
+    expect(client.layout?.clusterVersion).toBe(7);
+  });
+});
 
 describe('operations', () => {
   test('put, get, cas and delete return their results with versions and the serving node', async () => {
@@ -406,7 +441,7 @@ describe('status events', () => {
     await until(() => seen.length >= 4);
     await client.close();
     await reading;
-    expect(seen.slice(0, 4)).toEqual(['connected', 'layout 1', 'disconnected: connection lost', 'connected']);
+    expect(seen.slice(0, 4)).toEqual(['connected', 'layout 7', 'disconnected: connection lost', 'connected']);
   });
 
   test('leaving the loop early keeps the client usable', async () => {

@@ -12,6 +12,7 @@ export function layoutOf(epoch: number, nodes: readonly NodeId[], groups: readon
   return {
     clusterId: 'c',
     epoch,
+    clusterVersion: 7,
     routing: 'tag',
     nodes: nodes.map((id) => ({ id, address: { host: 'a', port: id }, instance: `i${id}` })),
     groups: groups.map((members, id) => ({ id, members, protocol: 'sequence-paxos' })),

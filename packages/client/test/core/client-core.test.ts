@@ -77,6 +77,7 @@ function answering(
   const layout: Layout = {
     clusterId: 'c',
     epoch: 1,
+    clusterVersion: 7,
     routing: 'tag',
     nodes: addresses.map((address, i) => ({ id: i + 1, address, instance: `i${i}` })),
     groups: [0, 1].map((id) => ({ id, members, protocol })),

@@ -222,6 +222,7 @@ export class ModelServers implements WatchHost {
     return {
       clusterId: 'model',
       epoch: 1,
+      clusterVersion: 7,
       routing: 'tag',
       nodes: [],
       groups: groups.map((members, id) => ({ id, members, protocol: 'sequence-paxos' })),

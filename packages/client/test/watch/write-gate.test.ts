@@ -3,9 +3,7 @@ import { decodeRequests, encodeReplies, encodeUtf8, groupOfKey } from '@kvorum/c
 import { ManualClock } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
-import { layout as oldLayout } from '../core/model-cluster.ts';
-
-const layout = { ...oldLayout, clusterVersion: 3 };
+import { layout } from '../core/model-cluster.ts';
 
 function keyIn(group: number): Uint8Array {
   for (let number = 0; ; number += 1) {

@@ -16,12 +16,14 @@ import type {
   Dialer,
   ErrorCode,
   GroupId,
+  Layout,
   NodeId,
   ReplyBody,
   Request,
   RequestBody,
 } from '@kvorum/common';
 import { LinkProgress } from './link-progress.ts';
+import { needsNewerLayout, versionRefusal } from './version-check.ts';
 import type { ClientTimings } from '../timings.ts';
 import {
   Arena,
@@ -57,7 +59,9 @@ export interface LinkHost {
   onDisconnected(address: Address, reason: string): void;
   /** An attempt to connect has failed. */
   onUnreachable(): void;
-  /** A refusal has named the epoch of the node's layout. */
+  /** The client's cached layout. */
+  layout?(): Layout | undefined;
+  /** A reply has named the epoch of the node's layout. */
   onEpoch?(epoch: number): void;
   /** The dialer's estimate, or else the shortest time that connecting to any node has taken; 0 if unknown. */
   nearestConnectMs?(): number;
@@ -269,10 +273,27 @@ export class NodeLink {
     const id = this.#lastId;
     const outstanding = { id, body, done, stream, sent: false, cancel: () => void this.#outstanding.delete(id) };
     this.#outstanding.set(id, outstanding);
+    if (needsNewerLayout(this.#host.layout?.(), body)) this.#checkVersion(outstanding);
+    else this.#enqueue(id);
+    return outstanding;
+  }
+
+  #enqueue(id: number): void {
     this.#queue.push(id);
     if (this.#connection === undefined) this.#connect();
     else this.#scheduleFlush();
-    return outstanding;
+  }
+
+  /** Sends or refuses the request once the node has told its cluster version. A lost connection ends both requests. */
+  #checkVersion({ id, done }: Outstanding): void {
+    this.ping((answer) => {
+      if (answer.type !== 'reply' || this.#outstanding.get(id) === undefined) return;
+      if (answer.body.type === 'layout') this.#host.onEpoch?.(answer.body.layout?.epoch ?? 0);
+      const body = versionRefusal(answer.body);
+      if (body === undefined) return this.#enqueue(id);
+      this.#outstanding.delete(id);
+      done({ type: 'reply', body });
+    });
   }
 
   /**
@@ -473,8 +494,6 @@ export class NodeLink {
     this.#queue = [];
     for (const { done, sent } of lost) done({ type: 'lost', sent, reason: this.#trouble });
   }
-
-  /** Answers in the place of an older server, which would close the connection on a request that it cannot decode. */
 
   #scheduleFlush(): void {
     if (this.#flushScheduled || !this.#open) return;

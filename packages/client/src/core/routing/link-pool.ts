@@ -28,7 +28,7 @@ export interface LinkPoolHost extends Pick<LinkHost, 'atEndOfTurn'> {
   onDown(): void;
   /** A link takes no new requests. */
   onReplaced(): void;
-  /** A refusal from the address has named the epoch of that node's layout. */
+  /** A reply from the address has named the epoch of that node's layout. */
   onEpoch(address: Address, epoch: number): void;
 }
 
@@ -183,6 +183,7 @@ export class LinkPool {
         onDisconnected: (_, reason) => this.#onDown(link, reason),
         onUnreachable: () => this.#onDown(link, 'timed out'),
         nearestConnectMs: () => this.#ports.dialer.expectedConnectMs?.() ?? this.#nearestConnectMs,
+        layout: () => this.#host.layout(),
         onEpoch: (epoch) => this.#host.onEpoch(address, epoch),
       },
     );

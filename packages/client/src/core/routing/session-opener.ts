@@ -58,7 +58,8 @@ export class SessionOpener {
         channel.sessionOpened(body.session, idle);
         return;
       }
-      if (body?.type === 'refused' && body.code === 'forbidden') return channel.sessionRefused(body);
+      if (body?.type === 'refused' && (body.code === 'forbidden' || body.code === 'unsupported-version'))
+        return channel.sessionRefused(body);
       if (body?.type === 'refused' && body.code === 'not-leader') {
         this.#routes.followHint(channel, target.node, body.leader);
         again(body.message, body.leader);

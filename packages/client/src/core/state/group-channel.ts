@@ -109,7 +109,7 @@ export class GroupChannel {
     this.#wake();
   }
 
-  /** Fails the waiting commands, because the client has no right to write. */
+  /** Fails the waiting commands, because the client may not write. */
   sessionRefused(refusal: Problem): void {
     this.session = { type: 'none' };
     this.#wake(refusal);

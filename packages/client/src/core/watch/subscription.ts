@@ -380,8 +380,6 @@ export class Subscription {
     if (code === 'limit-exceeded') return this.#startedMs === undefined;
     // One node's refusal of the credentials is not final: see denial.ts.
     if (code === 'unauthenticated') return false;
-    // The node has not learned the cluster's version yet, but other members have.
-    if (code === 'unsupported-version') return false;
     return !retryable;
   }
 

@@ -124,6 +124,37 @@ it('raises when only one node reaches a majority', () => {
   cluster.serve(1, 2, 3);
 });
 
+it('completes the moves that the old release has begun', () => {
+  const move = { members: [1, 2, 4], state: 'copying' } as const;
+  const groups = [0, 1].map((id) => ({ id, members: [1, 2, 3], protocol: 'sequence-paxos', move }));
+  const change = { groups, nodeIds: { founders: 4, last: 4 }, goal: { rebalance: false } };
+  const cluster = new OldCluster(4, { clusterVersion: 3, ...change });
+  cluster.serve(1, 2, 4);
+  cluster.settle();
+  expect(cluster.layout).toMatchObject({ clusterVersion: 7, groups: [{ members: [1, 2, 4] }, { members: [1, 2, 4] }] });
+  cluster.writeAndRead(4);
+});
+
+it('tells a spare that came during the wait, which can then be added', () => {
+  const cluster = new OldCluster(3);
+  cluster.start(1);
+  const spare = cluster.startSpare(4);
+  expect(spare.node.knownLayout).toBeUndefined();
+  cluster.serve(1, 2, 3);
+  cluster.until(() => spare.node.knownLayout?.clusterVersion === 7);
+  cluster.change(1, { type: 'add', addresses: [at(4)] });
+  expect(cluster.ids).toEqual([1, 2, 3, 4]);
+});
+
+it('lets a node that was down and has been replaced learn that, without opening a replica', () => {
+  const cluster = new OldCluster(3);
+  cluster.start(4, { replaces: 3 });
+  cluster.serve(1, 2, 4);
+  const replaced = cluster.start(3);
+  cluster.until(() => replaced.node.status()['state'] === 'removed');
+  expect([cluster.storedVersion(3), replaced.logStorage.commitCount]).toEqual([7, 0]);
+});
+
 it('keeps its layout when an old one turns up later', () => {
   const cluster = new OldCluster(3);
   cluster.serve(1, 2);
