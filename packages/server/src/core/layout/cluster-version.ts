@@ -50,11 +50,12 @@ export function whyTooOld(version: number, supported = NEWEST_VERSION.number): s
 /** Why a member whose layout needs the raise serves nothing yet, with both remedies. */
 export function describeWait(layout: Layout): string {
   const version = clusterVersionOf(layout);
-  const { members } = layout.groups[METADATA_GROUP] as GroupLayout;
+  const members = (layout.groups[METADATA_GROUP] as GroupLayout).members.toSorted((a, b) => a - b);
   const [previous, current] = [releaseOf(PREVIOUS_VERSION.number), releaseOf(NEWEST_VERSION.number)];
   return (
     `the data has cluster version ${version}, of release ${releaseOf(version)}, and this node of release ${current} waits ` +
-    `until the cluster has raised that to ${SERVED_VERSION_MIN}; start ${current} on a majority of ${nodeNames(members)}. ` +
+    `until the cluster has raised that to ${SERVED_VERSION_MIN}; start ${current} on a majority of ${nodeNames(members)}, ` +
+    'or run "kvorum server salvage" if those are lost. ' +
     `To upgrade without downtime instead, run ${previous} on every node and finalize first`
   );
 }

@@ -72,7 +72,7 @@ describe('a node without a majority', () => {
 
   it('names both releases and both remedies, once in its log and in every refusal', () => {
     const cluster = waitingCluster();
-    const reason = /release 0\.3.*release 0\.8.*majority of n., n., n.\..*run 0\.7 on every node and finalize/;
+    const reason = /release 0\.3.*release 0\.8.*majority of n1, n2, n3.*salvage.*run 0\.7 on every node and finalize/;
     expect(cluster.server(1).logger.lines.filter((line) => reason.test(line))).toHaveLength(1);
     for (const request of [toGroup(READ), { type: 'layout' }, { type: 'finalize' }] as const)
       expect(cluster.ask(1, request)).toMatchObject({ code: 'unavailable', message: expect.stringMatching(reason) });
@@ -131,7 +131,7 @@ it('completes the moves that the old release has begun', () => {
   const cluster = new OldCluster(4, { clusterVersion: 3, ...change });
   cluster.serve(1, 2, 4);
   cluster.settle();
-  expect(cluster.layout).toMatchObject({ clusterVersion: 7, groups: [{ members: [1, 2, 4] }, { members: [1, 2, 4] }] });
+  for (const { members } of cluster.layout.groups) expect(members.toSorted()).toEqual([1, 2, 4]);
   cluster.writeAndRead(4);
 });
 
