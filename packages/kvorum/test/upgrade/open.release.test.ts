@@ -1,8 +1,9 @@
-/** A directory that programs with release 0.7 and with this release both open. */
+/** A directory that an earlier release and this one both open. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { outputOf, Release } from '@kvorum/test-support/servers/release';
 
@@ -31,4 +32,17 @@ it('the releases never share a server, and only open() finalizes the directory',
     await expect(earlier.open(directory, options)).rejects.toMatchObject(refusal);
   }
   await expect(earlier.open(directory, options)).rejects.toMatchObject(refusal);
+});
+
+it('a command raises the directory of a lone server of 0.3, and open() finalizes it', async () => {
+  const old = await Release.of('0.3');
+  const cluster = await Cluster.form(testBench(), 1, { partitions: 2, program: old.server });
+  await (await cluster.connect({}, old)).put('city', 'Lund');
+  await cluster.endAll('SIGKILL');
+  const { directory } = cluster.node(0);
+
+  expect(await outputOf(Release.current.kvorum('client', '-s', directory, 'get', 'city'))).toContain('Lund');
+  expect(formatOf(directory)).toBe(10);
+  await using db = await Release.current.local.open(directory, options);
+  expect([(await db.get('city'))?.text, formatOf(directory)]).toEqual(['Lund', 11]);
 });

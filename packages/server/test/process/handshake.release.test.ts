@@ -114,6 +114,10 @@ describe('the peer handshake', () => {
     } finally {
       cluster.server(0).signal('SIGCONT');
     }
+    // A process that another one has superseded stops, and the next start is admitted.
+    expect(await cluster.server(0).exit()).toMatchObject({ code: 1 });
+    expect(cluster.server(0).output).toContain('it was superseded');
+    cluster.start(0);
     await cluster.healthy();
     expect((await victim.status()).badFrames).toBeGreaterThan(badFrames);
   });

@@ -8,7 +8,7 @@ import { needsRaise, releaseOf, SERVED_VERSION_MIN } from '@kvorum/common/intern
 
 const FOR_ANY_VERSION: ReadonlySet<RequestBody['type']> = new Set(['layout', 'status', 'finalize', 'credit', 'cancel']);
 
-/** Whether the cached layout forbids the request. The node is then asked for its own, because the cache may be stale. */
+/** Whether the cached layout forbids the request. The node is then asked for its own, as the cache may be stale. */
 export function needsNewerLayout(cached: Layout | undefined, { type }: RequestBody): boolean {
   return cached !== undefined && needsRaise(cached) && !FOR_ANY_VERSION.has(type);
 }

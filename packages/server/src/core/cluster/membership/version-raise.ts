@@ -8,8 +8,8 @@
  * 4. The group's leader proposes `SERVED_VERSION_MIN`. Each member opens its other replicas once it has stored that
  *    layout.
  *
- * The raise needs no more than a majority, so that a lost disk cannot lock the data away. It persists no progress: after
- * a crash, a member waits again.
+ * The raise needs no more than a majority, so that a lost disk cannot lock the data away. It persists no progress:
+ * after a crash, a member waits again.
  *
  * State: whether the wait has been logged. Invariant: a member that only waits writes nothing that its former release
  * cannot read.
