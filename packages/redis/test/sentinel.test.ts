@@ -1,7 +1,7 @@
 /** Which node the Redis ports name as Sentinels, and who gets their events, in virtual time. */
 import { Redis } from 'ioredis';
 import { expect, it } from 'vitest';
-import { sampleOf } from '@kvorum/test-support/sample';
+import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import type { World } from '../../../simulations/src/world/world.ts';
 import type { ClusterShape } from './support/simulated-gateways.ts';
 import { SimulatedGateways } from './support/simulated-gateways.ts';
@@ -60,6 +60,18 @@ it.each(sampleOf(Object.keys(FAULTS), 7))('fails over once when the primary %s, 
   expect(await namedBy(0, 1, 2)).toBe(`db${others[0]}:6379`);
   expect(messages).toEqual([`+switch-master kvorum db${first} 6379 db${others[0]} 6379`]);
 });
+
+it.each(seedsUpTo(16))(
+  'a node that loses packets does not move the clients among the healthy nodes, seed %i',
+  { tags: 'release' },
+  async (seed) => {
+    const { world, pass, listen, first, others } = await start({ seed });
+    const { messages } = await listen(others[1], 'subscribe', '+switch-master');
+    FAULTS['loses packets'](world, first, others);
+    await pass(40);
+    expect(messages).toEqual([`+switch-master kvorum db${first} 6379 db${others[0]} 6379`]);
+  },
+);
 
 it.each([
   ['loses packets', 'dismisses its clients once', 1],

@@ -14,6 +14,7 @@ import { GatewayProcess } from './gateway-process.ts';
 import { VirtualTime } from './virtual-time.ts';
 
 export interface ClusterShape {
+  readonly seed?: number;
   readonly nodes?: number;
   readonly spares?: number;
   readonly partitions?: number;
@@ -24,8 +25,8 @@ export interface ClusterShape {
 const FORMATION_MS = 3000;
 const REDIS_PORT = 6379;
 
-function formWorld({ nodes = 3, spares = 0, partitions = 12 }: ClusterShape): World {
-  const world = new World({ seed: 1, nodes, spares, partitions, replication: 3, turnUsMax: 500 });
+function formWorld({ seed = 1, nodes = 3, spares = 0, partitions = 12 }: ClusterShape): World {
+  const world = new World({ seed, nodes, spares, partitions, replication: 3, turnUsMax: 500 });
   world.startInOrder();
   world.runFor(FORMATION_MS);
   world.startAll();

@@ -16,6 +16,8 @@
  * 6. With a single leader, a node that leads all its partitions has a lower penalty than any other, whatever else
  *    speaks against it: a node that is unwell loses its partitions, and the clients follow those. An excused primary
  *    counts as such a node, as in rule 5.
+ * 7. The blame of a peer does not count while a third node blames that peer. A node that loses packets gets late
+ *    replies from healthy nodes, and would move the clients from one of them to another.
  *
  * State: the peers' reports, the last report sent, and the term with its primary.
  */
@@ -274,11 +276,16 @@ export class RedisDirectory {
     const node = member.self;
     let penalty = member.parts.disk.isImpaired || !member.parts.fitness.hasCaughtUp ? FAULT_PENALTY : 0;
     for (const { id, leaving } of member.layout.nodes) {
-      const isBlamed = this.#reports.get(id)?.blamed.includes(node) === true && !this.#isExcused();
       if (id === node) penalty += leaving === undefined ? 0 : FAULT_PENALTY;
-      else if (isSilent(member, id) || isBlamed) penalty += 1;
+      else if (isSilent(member, id) || this.#isBlamedBy(member, id)) penalty += 1;
     }
     return penalty;
+  }
+
+  /** Whether the peer blames this node, and its blame counts (rules 5 and 7). */
+  #isBlamedBy(member: DirectoryMember, peer: NodeId): boolean {
+    if (this.#reports.get(peer)?.blamed.includes(member.self) !== true || this.#isExcused()) return false;
+    return ![...this.#reports].some(([third, { blamed }]) => blamed.includes(peer) && !isSilent(member, third));
   }
 
   #broadcast(member: DirectoryMember): void {
