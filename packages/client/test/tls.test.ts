@@ -193,7 +193,7 @@ describe('a connection URL', () => {
   it.each([
     ['kvorum://db', undefined, 'db'],
     ['kvorum://db', '', 'db'],
-    ['kvorum://db', 'localhost', '127.0.0.1'],
+    ['kvorum://db', 'localhost', 'localhost'],
     ['kvorum://db', 'other', 'other'],
     ['wss://db:7', undefined, '127.0.0.1'],
     ['', undefined, '127.0.0.1'],

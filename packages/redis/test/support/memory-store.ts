@@ -2,7 +2,7 @@
 import { argumentsOf } from '../../src/commands/command.ts';
 import { runCommand } from '../../src/commands/table.ts';
 import { Draft } from '../../src/data/draft.ts';
-import type { Shape, Stored } from '../../src/data/draft-host.ts';
+import type { LayoutSummary, Stored } from '../../src/data/draft-host.ts';
 import { parseQuery } from '../../src/data/names.ts';
 import { STAMP_BYTES } from '../../src/data/pages.ts';
 import { createServerClock } from '../../src/data/server-clock.ts';
@@ -13,7 +13,7 @@ import type { Reply } from '../../src/resp/reply.ts';
 /** The limit of a cluster. */
 const OPERATIONS_MAX = 5000;
 
-export const FINALIZED: Shape = { routing: 'tag', partitions: 4, clusterVersion: 7 };
+export const FINALIZED: LayoutSummary = { routing: 'tag', partitions: 4, clusterVersion: 7 };
 
 export class MemoryStore {
   readonly keys: Map<string, string>;
