@@ -74,11 +74,11 @@ it.each(Object.entries(calls))('%s refuses unknown options and misplaced argumen
     );
 });
 
-const lifetimes = 'ttl TTL ttlMS keepTTL EX px exat expireIn expiresAt';
-const existence = 'NX xx ifNotExists';
+const lifetimes = 'ttl TTL ttlMS keepTTL EX px exat expireIn expiresAt ttlSeconds expiresIn maxAge ttl_ms';
+const existence = 'NX xx ifNotExists onlyIfAbsent';
 const comparisons = 'ifVersion ifMatch expectedVersion expected prevValue cas';
 const bounds = 'min max';
-const always = 'fencingToken dryRun';
+const always = 'fencingToken dryRun dry-run';
 /** The other writes refuse every unknown option. */
 const riskyFor = {
   put: [always, lifetimes, existence, comparisons],
@@ -110,7 +110,6 @@ it('only warns of harmless options', async () => {
     'throttle',
     'foo',
     'version',
-    'maxAge',
     'leese',
   ];
   for (const name of names) await client.put('harmless', '1', { [name]: 1 });
@@ -120,13 +119,19 @@ it('only warns of harmless options', async () => {
 
 it('accepts harmless values in shared options, but refuses unsafe values of the same options', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  const shared = { ttlMs: 60_000, nx: 0, dryRun: false, appVersion: '1.2', token: 'kvorum_abc' };
+  const shared = { ttlMs: 60_000, nx: 0, overwrite: true, dryRun: false, appVersion: '1.2', token: 'kvorum_abc' };
   for (const options of [shared, new AbortController()]) {
     await client.put('shared', '1', options);
     expect(await client.delete('shared', options)).toMatchObject({ existed: true });
   }
   // The earlier warning must not let another value pass.
-  for (const options of [{ nx: 1 }, { dryRun: true }, { expectedVersion: 0 }, { keepTtl: true, ex: 60 }])
+  for (const options of [
+    { nx: 1 },
+    { overwrite: false },
+    { dryRun: true },
+    { expectedVersion: 0 },
+    { keepTtl: true, ex: 60 },
+  ])
     await expect(client.put('shared', '1', options as never)).rejects.toMatchObject(refusal('bad-request'));
   warn.mockRestore();
 });

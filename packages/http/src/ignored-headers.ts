@@ -50,12 +50,11 @@ export function refuseIgnoredHeaders(route: Route, headers: IncomingHttpHeaders,
       : Boolean((query as Record<string, unknown>)[PARAMETERS[option] ?? '']);
   const riskOfHeader = (name: string, value: string): Risk | undefined => {
     if (METHOD_HEADERS.includes(name)) return METHODS.includes(value) && value !== route.method ? 'dryRun' : undefined;
-    const isOff = FALSE.includes(value);
-    // WebDAV's `Overwrite: F` asks for what Redis calls `nx`.
-    if (name === 'overwrite') return riskOf('nx', isOff, risks, follows);
-    return riskOf(name.replaceAll('-', ''), value === '0' ? 0 : !isOff, risks, follows);
+    return riskOf(name, value === '0' ? 0 : !FALSE.includes(value), risks, follows);
   };
   for (const name in headers) {
+    // `Expires` is about caches (RFC 9111).
+    if (name === 'expires') continue;
     if (name === 'if-match' || name === 'if-none-match') {
       if (route.headers?.['If-Match'] !== undefined) continue;
       throw badRequest('this route does not take If-Match or If-None-Match; use the checks of POST /v1/txn');

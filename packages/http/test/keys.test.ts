@@ -339,10 +339,13 @@ it('explains why an ETag that a proxy has weakened does not match', async () => 
 });
 
 describe('arguments that a write would ignore', () => {
-  it.each(['If-Version', 'X-TTL', 'Kvorum-Lease', 'X-Dry-Run'])('refuses the header %s', async (name) => {
-    expect((await put('ignored', 'v', { [name]: '10' })).status).toBe(400);
-    expect(await cluster.client.get('ignored')).toBeUndefined();
-  });
+  it.each(['If-Version', 'X-TTL', 'X-Expires-In', 'Kvorum-Lease', 'X-Dry-Run'])(
+    'refuses the header %s',
+    async (name) => {
+      expect((await put('ignored', 'v', { [name]: '10' })).status).toBe(400);
+      expect(await cluster.client.get('ignored')).toBeUndefined();
+    },
+  );
 
   it.each([
     ['POST', '/v1/add/ignored', { 'X-Idempotency-Key': 'a' }],

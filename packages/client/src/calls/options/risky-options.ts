@@ -41,12 +41,33 @@ const OWN_OPTIONS: Partial<Record<Risk, readonly string[]>> = {
   address: ['servers'],
 };
 
-/** The names that Kvorum or another store uses for each purpose. They are compared without regard to case. */
+/** The names that Kvorum or another store uses for each purpose. Case, `_` and `-` are disregarded. */
 const NAMES: Record<Risk, readonly string[]> = {
-  lifetime: ['ttl', 'ttlMs', 'keepTtl', 'lease', 'ex', 'px', 'exAt', 'pxAt', 'expiration', 'expireIn', 'expiresAt'],
+  lifetime: [
+    'ttl',
+    'ttlMs',
+    'keepTtl',
+    'lease',
+    'ex',
+    'px',
+    'exAt',
+    'pxAt',
+    'ttlSeconds',
+    'expire',
+    'expires',
+    'expiry',
+    'expiration',
+    'expirationTtl',
+    'expireIn',
+    'expiresIn',
+    'expireAt',
+    'expiresAt',
+    'maxAge',
+    'leaseId',
+  ],
   guard: ['guard', 'lock', 'fencingToken'],
-  comparison: ['expected', 'expectedVersion', 'ifVersion', 'ifMatch', 'prevValue', 'cas', 'condition'],
-  existence: ['nx', 'xx', 'ifAbsent', 'ifExists', 'ifNotExists'],
+  comparison: ['expected', 'expectedVersion', 'expectedValue', 'ifVersion', 'ifMatch', 'prevValue', 'cas', 'condition'],
+  existence: ['nx', 'xx', 'ifAbsent', 'ifExists', 'ifNotExists', 'onlyIfAbsent', 'ifNoneMatch', 'overwrite'],
   bound: ['min', 'max'],
   repeat: ['idempotencyKey'],
   format: ['codec', 'schema'],
@@ -57,7 +78,7 @@ const NAMES: Record<Risk, readonly string[]> = {
   tls: ['tls', 'ssl', 'secure'],
   credential: ['password'],
   keyspace: ['db', 'keyPrefix'],
-  address: ['servers', 'server', 'host', 'port', 'url', 'endpoints'],
+  address: ['servers', 'server', 'host', 'hosts', 'port', 'url', 'endpoint', 'endpoints'],
 };
 
 const RISK_BY_NAME = new Map(
@@ -74,13 +95,18 @@ export function riskOf(
   risks: readonly Risk[],
   follows: (name: string) => boolean,
 ): Risk | undefined {
-  const risk = RISK_BY_NAME.get(name.toLowerCase());
-  if (risk === undefined || !risks.includes(risk) || !asksForSomething(risk, value)) return undefined;
+  const plainName = name.toLowerCase().replaceAll(/[_-]/g, '');
+  const risk = RISK_BY_NAME.get(plainName);
+  if (risk === undefined || !risks.includes(risk) || !asksForSomething(plainName, risk, value)) return undefined;
   return [name, ...(OWN_OPTIONS[risk] ?? [])].some(follows) ? undefined : risk;
 }
 
-/** A falsy value turns an option off. The exception is 0 as a bound, or as the version of an absent key. */
-function asksForSomething(risk: Risk, value: unknown): boolean {
+/**
+ * A falsy value turns an option off. The exceptions are `overwrite: false`, and 0 as a bound or as the version of an
+ * absent key.
+ */
+function asksForSomething(name: string, risk: Risk, value: unknown): boolean {
+  if (name === 'overwrite') return value === false;
   if (value === 0 || value === 0n) return risk === 'bound' || risk === 'comparison';
   return Boolean(value);
 }
