@@ -32,6 +32,20 @@ describe('the FORMAT file of a data directory', () => {
     expect(readFileSync(file(), 'utf8')).toBe('11\n');
   });
 
+  it.runIf(process.platform === 'linux').each([
+    ['9\n', 10, '10'],
+    ['10', 11, '11'],
+    ['10\n', 11, '11\n'],
+    ['  9\r\n', 10, '10\n\n\n'],
+  ])('with the text %j is raised to %i on a full disk, and keeps its length', (before, format, after) => {
+    writeFileSync(file(), before);
+    symlinkSync('/dev/full', `${file()}.new`);
+    raiseDataFormat(directory, format);
+    checkDataFormat(directory);
+    expect(readFileSync(file(), 'utf8')).toBe(after);
+    expect(readdirSync(directory)).toEqual(['FORMAT']);
+  });
+
   it('is written even if a crashed start left FORMAT.new behind', () => {
     writeFileSync(`${file()}.new`, '');
     checkDataFormat(directory);

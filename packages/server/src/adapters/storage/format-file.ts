@@ -2,7 +2,17 @@
  * The FORMAT file, which holds the format number of a data directory as text. It is checked before anything else is
  * opened, so that the files of another version are never misread.
  */
-import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { releaseOf } from '@kvorum/common/internal';
 import { UnknownFormat } from '../../core/index.ts';
@@ -11,6 +21,7 @@ import { checkParts, DATA_PARTS, mountAdvice, namesIn } from './data-parts.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { holdsLmdbFiles, migrationAdvice } from './lmdb-directory.ts';
 import { syncDirectory } from './sync-directory.ts';
+import { isOutOfSpace } from './system-error.ts';
 
 /** The format of the data directory. It increases whenever the previous version could not read what this one writes. */
 export const DATA_FORMAT = NEWEST_VERSION.dataFormat;
@@ -19,6 +30,7 @@ export const DATA_FORMAT = NEWEST_VERSION.dataFormat;
 export const VALUE_FILES_FORMAT = 6;
 
 const NAME = 'FORMAT';
+const FRESH_NAME = 'FORMAT.new';
 const LENGTH_MAX = 20;
 
 /** The format of a whole directory is unreleased or newer. The message includes the next step. */
@@ -134,16 +146,38 @@ function refuseOrphanedFiles(directory: string): void {
 
 /** Locks out the binaries that read only lower formats. Never lowers the format. */
 export function raiseDataFormat(directory: string, format: number): void {
-  if ((declaredFormat(directory) ?? 0) < format) writeFormat(directory, format);
+  if ((declaredFormat(directory) ?? 0) >= format) return;
+  try {
+    writeFormat(directory, format);
+  } catch (error) {
+    if (!isOutOfSpace(error)) throw error;
+    overwriteFormat(directory, format);
+  }
 }
 
 function writeFormat(directory: string, format: number): void {
-  const file = path.join(directory, NAME);
-  const fresh = `${file}.new`;
-  const descriptor = openSync(fresh, 'w', 0o600);
-  writeFileSync(descriptor, `${format}\n`);
-  fsyncSync(descriptor);
-  closeSync(descriptor);
-  renameSync(fresh, file);
+  const fresh = path.join(directory, FRESH_NAME);
+  writeSynced(fresh, 'w', `${format}\n`);
+  renameSync(fresh, path.join(directory, NAME));
   syncDirectory(directory);
+}
+
+/**
+ * Changes the format on a full disk, which must not stop a running node. The file keeps its length and its one sector,
+ * so a crash leaves the old or the new number.
+ */
+function overwriteFormat(directory: string, format: number): void {
+  const file = path.join(directory, NAME);
+  rmSync(path.join(directory, FRESH_NAME), { force: true });
+  writeSynced(file, 'r+', String(format).padEnd(statSync(file).size, '\n'));
+}
+
+function writeSynced(file: string, flags: 'w' | 'r+', text: string): void {
+  const descriptor = openSync(file, flags, 0o600);
+  try {
+    writeFileSync(descriptor, text);
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
 }
