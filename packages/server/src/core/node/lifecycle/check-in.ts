@@ -143,7 +143,7 @@ export class CheckInLoop {
     if (code === 'unsupported-version') {
       // Keep retrying: the server may be about to be upgraded, and may be the only one that this node knows.
       this.#ports.logger.error(
-        `cannot join through ${where}: ${trouble}; start the version of Kvorum that the cluster runs; retrying`,
+        `cannot join through ${where}: ${trouble}, or start this node with the cluster's release; retrying`,
         { event: 'check-in.refused', peer: where, code },
       );
     } else if (this.#attempts % ATTEMPTS_PER_WARNING === 1) {

@@ -135,7 +135,7 @@ describe('checking in', () => {
     const mismatch = 'this server speaks client protocol 9, you offered 6';
     rig.dialer.last.handlers.onClose(mismatch, 'unsupported-version');
     expect(rig.logger.lines).toEqual([
-      `error cannot join through h:1: ${mismatch}; start the version of Kvorum that the cluster runs; retrying`,
+      `error cannot join through h:1: ${mismatch}, or start this node with the cluster's release; retrying`,
     ]);
     expect(rig.logger.fields).toEqual([{ event: 'check-in.refused', peer: 'h:1', code: 'unsupported-version' }]);
     rig.clock.advance(defaultTimings.checkInRetryMs);
