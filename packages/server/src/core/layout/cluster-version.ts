@@ -55,7 +55,7 @@ export function describeWait(layout: Layout): string {
   return (
     `the data has cluster version ${version}, of release ${releaseOf(version)}, and this node of release ${current} waits ` +
     `until the cluster has raised that to ${SERVED_VERSION_MIN}; start ${current} on a majority of ${nodeNames(members)}, ` +
-    'or run "kvorum server salvage" if those are lost. ' +
+    'not counting a node that has lost its data, or run "kvorum server salvage" if those are lost. ' +
     `To upgrade without downtime instead, run ${previous} on every node and finalize first`
   );
 }

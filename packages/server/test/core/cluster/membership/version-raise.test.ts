@@ -72,7 +72,8 @@ describe('a node without a majority', () => {
 
   it('names both releases and both remedies, once in its log and in every refusal', () => {
     const cluster = waitingCluster();
-    const reason = /release 0\.3.*release 0\.8.*majority of n1, n2, n3.*salvage.*run 0\.7 on every node and finalize/;
+    const reason =
+      /release 0\.3.*release 0\.8.*majority of n1, n2, n3, not counting.*salvage.*run 0\.7 on every node and finalize/;
     expect(cluster.server(1).logger.lines.filter((line) => reason.test(line))).toHaveLength(1);
     for (const request of [toGroup(READ), { type: 'layout' }, { type: 'finalize' }] as const)
       expect(cluster.ask(1, request)).toMatchObject({ code: 'unavailable', message: expect.stringMatching(reason) });
