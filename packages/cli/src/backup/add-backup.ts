@@ -1,7 +1,6 @@
 /** Adds one backup to a place: checks the stream, publishes it, reads it back, records the success, and prunes. */
 import { checkBackup, missingPagesText, surveyCluster, TAKEN_DURING_RESTORE } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
-import { viewRestore } from '../cluster/restore-view.ts';
 import type { CommandContext } from '../command.ts';
 import { layoutOf } from '../command.ts';
 import type { Report } from '../output/report.ts';
@@ -105,8 +104,8 @@ async function* checked(
 /** A backup of half the keys would become the latest one of its cluster. */
 async function refuseDuringRestore(context: CommandContext): Promise<void> {
   const { client, signal, timeoutMs } = context;
-  const { groups } = await surveyCluster(client, await layoutOf(context), { signal, timeoutMs });
-  if (viewRestore(groups) !== undefined)
+  const { restore } = await surveyCluster(client, await layoutOf(context), { signal, timeoutMs });
+  if (restore !== undefined)
     throw new KvorumError(
       'conflict',
       'the cluster has an unfinished restore, so backups rest until it is complete; "status" shows it',

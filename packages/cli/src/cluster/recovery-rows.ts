@@ -1,6 +1,8 @@
-/** The rows of `status` about getting data back: the last backup, and how far back a revert can go. */
+/** The rows of `status` about getting data back: the last backup, an unfinished restore, and a revert's reach. */
+import type { RestoreStatus } from '@kvorum/client';
 import type { BackupView, RevertView } from '@kvorum/client/internal';
 import { showDuration } from '@kvorum/common';
+import { pluralize } from '@kvorum/common/internal';
 
 const SECOND_MS = 1000;
 const MINUTE_MS = 60_000;
@@ -14,6 +16,15 @@ export function backupRows(backup: BackupView | undefined): string[][] {
       : `last ${showAge(ageMs)} ago, at ${new Date(takenMs).toJSON()}`;
   const schedule = everyMs === null ? 'no schedule' : `due every ${showDuration(everyMs)}`;
   return [['backups', `${last}; ${schedule}`]];
+}
+
+export function restoreRows(restore: RestoreStatus | undefined): string[][] {
+  if (restore === undefined) return [];
+  const { restored, keys, clusterId, madeMs, digest } = restore;
+  return [
+    ['restore', `unfinished, ${restored} of ${pluralize(keys, 'key')} written`],
+    ['backup', `of cluster ${clusterId}, taken ${new Date(madeMs).toJSON()}, SHA-256 ${digest}`],
+  ];
 }
 
 export function revertRows(revert: RevertView | undefined): string[][] {

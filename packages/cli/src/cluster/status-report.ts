@@ -9,8 +9,7 @@ import { pluralize } from '@kvorum/common/internal';
 import { countLed, groupTroubles } from './group-troubles.ts';
 import type { Caller } from '../command.ts';
 import type { Report } from '../output/report.ts';
-import { backupRows, revertRows } from './recovery-rows.ts';
-import { restoreRows, viewRestore } from './restore-view.ts';
+import { backupRows, restoreRows, revertRows } from './recovery-rows.ts';
 import type { Paint } from '../text/style.ts';
 import { alignColumns } from '../text/table.ts';
 import { escapeControls } from '../text/terminal-text.ts';
@@ -61,13 +60,12 @@ function textOf({ text }: Finding): string {
 }
 
 export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly string[][] = []) {
-  const { layout, health, findings, nodes, groups, outages, transactions, backup, revert } = view;
+  const { layout, health, findings, nodes, groups, outages, transactions, backup, restore, revert } = view;
   const { clusterId, epoch } = layout;
   const warnings = findings.filter(({ kind }) => kind !== 'outage').map(textOf);
   const versions = viewVersions(view);
   const up = nodes.filter((node) => node.status !== undefined).length;
   const led = countLed(groups);
-  const restore = viewRestore(groups);
   const troubles = groupTroubles(groups);
   const serving = groups.every(({ isLed }) => isLed) ? 'with a leader' : 'serve';
   const judge = (good: boolean, text: string): string => paint(good ? 'green' : 'red', text);
@@ -81,7 +79,7 @@ export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly
     ...versionRows(versions),
     ...backupRows(backup),
     ...revertRows(revert),
-    ...(restore === undefined ? [] : restoreRows(restore)),
+    ...restoreRows(restore),
     ...transactionRows(transactions),
     ...moreRows,
     ...warnings.map((warning) => ['warning', paint('yellow', warning)]),

@@ -17,13 +17,14 @@ import type { NodeAnswer } from './node-answer.ts';
 import { outsidersOf } from './node-answer.ts';
 import type { NodeFault } from './node-faults.ts';
 import { nodeFaults } from './node-faults.ts';
-import { clockSkewText, foreseenFaults, staleTokensText } from './node-warnings.ts';
+import type { RestoreStatus } from './node-status.ts';
+import { clockSkewText, foreseenFaults, partialSecurityText, staleTokensText } from './node-warnings.ts';
 import { oldVersionText } from './old-version.ts';
 import type { Outage } from './outages.ts';
 import { viewOutages } from './outages.ts';
 import { quotaWarnings, viewQuotas } from './quota-view.ts';
 import type { BackupView, RevertView } from './recovery-view.ts';
-import { missedBackupsText, viewBackup, viewRevert } from './recovery-view.ts';
+import { missedBackupsText, unfinishedRestoreText, viewBackup, viewRestore, viewRevert } from './recovery-view.ts';
 import { viewRisks } from './risks.ts';
 import type { TransactionView } from './transaction-view.ts';
 import { stuckIntentText, viewTransactions } from './transaction-view.ts';
@@ -52,6 +53,7 @@ export interface ClusterView {
   readonly transactions: TransactionView;
   readonly quotas: readonly QuotaStatus[];
   readonly backup: BackupView | undefined;
+  readonly restore: RestoreStatus | undefined;
   readonly revert: RevertView | undefined;
 }
 
@@ -70,6 +72,7 @@ export function viewCluster(
   const transactions = viewTransactions(answers, groups);
   const quotas = viewQuotas(answers).filter(({ prefix }) => seesQuota(prefix));
   const backup = viewBackup(answers);
+  const restore = viewRestore(groups);
   const outages = viewOutages(layout, answers, groups);
   const faults = nodeFaults(answers, wallMs);
   const warnings = [
@@ -80,7 +83,9 @@ export function viewCluster(
     stuckIntentText(transactions, groups),
     clockSkewText(answers),
     staleTokensText(answers),
+    partialSecurityText(answers),
     missedBackupsText(backup),
+    unfinishedRestoreText(restore),
     ...foreseenFaults(answers),
     ...viewRisks(layout, answers, groups),
   ].filter((warning) => warning !== undefined);
@@ -102,6 +107,7 @@ export function viewCluster(
     transactions,
     quotas,
     backup,
+    restore,
     revert: viewRevert(layout, answers, wallMs),
   };
 }

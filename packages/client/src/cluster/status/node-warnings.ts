@@ -49,6 +49,14 @@ export function staleTokensText(answers: Answers): string | undefined {
   return `the token table is out of date on ${names}, so revocations do not arrive there; check that the metadata group has a leader, and the network to it`;
 }
 
+export function partialSecurityText(answers: Answers): string | undefined {
+  const modes = answers.map(({ status }) => status?.security?.mode);
+  const open = answers.filter((_, at) => modes[at] === 'open');
+  if (open.length === 0 || modes.every((mode) => mode === undefined || mode === 'open')) return undefined;
+  const names = nodeNames(open.map(({ id }) => id));
+  return `the cluster is not secured, because only some members have certificates; restart ${names} with certificates`;
+}
+
 function listOf(value: unknown): unknown[] {
   return Array.isArray(value) ? value : [];
 }

@@ -1,9 +1,14 @@
-/** The last backup and the reach of a revert, as the nodes' statuses report them, which needs no quorum. Stateless. */
+/**
+ * The last backup, an unfinished restore and the reach of a revert, as the nodes' statuses report them, which needs no
+ * quorum. Stateless.
+ */
 import type { Layout } from '@kvorum/common';
 import { showDuration } from '@kvorum/common';
 import type { BackupStatus, GroupStatus, NodeStatus, RevertReach, Unchecked } from '@kvorum/common/internal';
 import { BACKUP_RECORD_GROUP, dataGroups, fieldsOf } from '@kvorum/common/internal';
+import type { GroupView } from './group-views.ts';
 import type { NodeAnswer } from './node-answer.ts';
+import type { RestoreStatus } from './node-status.ts';
 
 type Answers = readonly Pick<NodeAnswer, 'status'>[];
 
@@ -44,6 +49,23 @@ export function missedBackupsText(backup: BackupView | undefined): string | unde
     `a backup is due every ${showDuration(backup.everyMs)}, and the last ${backup.missed} are missing; ` +
     'check the backup agent, or end its schedule with "kvorum cluster set backup-interval off"'
   );
+}
+
+/** Sums up the groups' restore markers. Returns undefined if no group has one. */
+export function viewRestore(groups: readonly GroupView[]): RestoreStatus | undefined {
+  const markers = groups.flatMap(({ latest }) => latest?.restore ?? []);
+  const [first] = markers;
+  if (first === undefined) return undefined;
+  const restored = markers.reduce((sum, marker) => sum + marker.restored, 0);
+  return { ...first, restored, resumable: markers.every(({ resumable }) => resumable) };
+}
+
+export function unfinishedRestoreText(restore: RestoreStatus | undefined): string | undefined {
+  if (restore === undefined) return undefined;
+  const remedy = restore.resumable
+    ? 'if it was interrupted, run "kvorum client restore" again with the same backup'
+    : 'too many keys have been deleted since to complete it, so restore into an empty cluster';
+  return `a restore is unfinished, so keys may be missing; ${remedy}`;
 }
 
 /** Finds the earliest moment that a revert accepts. Returns undefined unless every partition has reported its reach. */
