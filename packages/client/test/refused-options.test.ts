@@ -76,7 +76,7 @@ it.each(Object.entries(calls))('%s refuses unknown options and misplaced argumen
 
 const lifetimes = 'ttl TTL ttlMS keepTTL EX px exat expireIn expiresAt ttlSeconds expiresIn maxAge ttl_ms';
 const existence = 'NX xx ifNotExists onlyIfAbsent';
-const comparisons = 'ifVersion ifMatch expectedVersion expected prevValue cas';
+const comparisons = 'ifVersion ifMatch version versionstamp expectedVersion expected prevValue cas';
 const bounds = 'min max';
 const always = 'fencingToken dryRun dry-run';
 /** The other writes refuse every unknown option. */
@@ -109,7 +109,7 @@ it('only warns of harmless options', async () => {
     'comment',
     'throttle',
     'foo',
-    'version',
+    'build',
     'leese',
   ];
   for (const name of names) await client.put('harmless', '1', { [name]: 1 });

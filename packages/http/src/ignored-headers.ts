@@ -35,6 +35,9 @@ const PARAMETERS: Partial<Record<string, string>> = { ttlMs: 'ttl', keepTtl: 'ke
 /** Senders often put these before the name of an option. */
 const VENDOR_PREFIX = /^(?:x-)?(?:kvorum-)?/;
 
+/** `Expires` is about caches (RFC 9111), and the others name the sender's release. */
+const UNRELATED_HEADERS = ['expires', 'version', 'x-version'];
+
 const METHOD_HEADERS = ['method', 'http-method', 'method-override', 'http-method-override'];
 const METHODS = ['GET', 'HEAD', 'PUT', 'POST', 'PATCH', 'DELETE'];
 
@@ -53,8 +56,7 @@ export function refuseIgnoredHeaders(route: Route, headers: IncomingHttpHeaders,
     return riskOf(name, value === '0' ? 0 : !FALSE.includes(value), risks, follows);
   };
   for (const name in headers) {
-    // `Expires` is about caches (RFC 9111).
-    if (name === 'expires') continue;
+    if (UNRELATED_HEADERS.includes(name)) continue;
     if (name === 'if-match' || name === 'if-none-match') {
       if (route.headers?.['If-Match'] !== undefined) continue;
       throw badRequest('this route does not take If-Match or If-None-Match; use the checks of POST /v1/txn');

@@ -357,7 +357,7 @@ describe('arguments that a write would ignore', () => {
   });
 
   it('accepts the headers of caches and tracing', async () => {
-    const headers = { Expires: '0', 'If-Modified-Since': '0', 'X-Request-Id': '7' };
+    const headers = { Expires: '0', 'If-Modified-Since': '0', 'X-Request-Id': '7', 'X-Version': '1.2' };
     expect((await put('traced', 'v', headers)).status).toBe(200);
   });
 
