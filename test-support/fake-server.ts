@@ -161,7 +161,11 @@ export class FakeServer {
     if (request.type === 'revision') return { type: 'revision', served };
     if (request.type !== 'execute') return { ...this.#read(request.query), served };
     const results = decodeCommands(request.commands).map(({ command }) => {
-      const result = applyCommand(this.#records, command, this.#version + 1);
+      const result = applyCommand(
+        this.#records,
+        command.type === 'idempotent' ? command.command : command,
+        this.#version + 1,
+      );
       if (result.type !== 'mismatch') this.#version += 1;
       return result;
     });

@@ -14,6 +14,9 @@ import { Release } from './release.ts';
 import type { Caller, SecurityDirectory } from './security-directory.ts';
 import { bearer } from './security-directory.ts';
 
+/** The last release's tests import it from here. */
+export { STRICT_MODE };
+
 /** A server that loads the compiled modules one by one. */
 export const UNBUNDLED = [fileURLToPath(new URL('./unbundled-server.js', import.meta.url))];
 

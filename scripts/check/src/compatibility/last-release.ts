@@ -1,4 +1,5 @@
 /** The release whose tests run against this build, and those of its tests that are left out or expected to fail. */
+import { CHANGED_INTERFACES } from './changed-interfaces.ts';
 import type { LeftOut } from './public-tests.ts';
 import { REPLACED_DEFAULTS } from './replaced-defaults.ts';
 import type { Difference } from './verdict.ts';
@@ -11,6 +12,36 @@ export const LEFT_OUT: readonly LeftOut[] = [
     literal: 'pause',
     reason: "The tests leave a write inside a transaction's function unawaited, so its refusal is an unhandled error.",
   },
+  {
+    file: 'packages/client/test/buckets/update.ci.test.ts',
+    literal: 'full',
+    reason: 'The test imports a constant from a file whose own imports are gone.',
+  },
+  {
+    file: 'packages/cli/test/deprecated-entry.test.ts',
+    literal: '@kvorum/client/cli runs scripts and commands',
+    reason: 'The entry point is gone.',
+  },
+  {
+    file: 'packages/cli/test/deprecated-entry.test.ts',
+    literal: '@kvorum/client/cli names the package to install when it is missing',
+    reason: 'The entry point is gone.',
+  },
+  {
+    file: 'packages/client/test/write-options.test.ts',
+    literal: 'kvorum.client.10',
+    reason: 'The client refuses a server of 0.1.',
+  },
+  {
+    file: 'packages/client/test/write-options.test.ts',
+    literal: 'kvorum.client.11',
+    reason: 'The client refuses a server of 0.2.',
+  },
+  {
+    file: 'packages/redis/test/long-keys.test.ts',
+    literal: 'before the finalize, "%s" with a key over 1,000 bytes fails without affecting its pipeline',
+    reason: 'No gateway runs below cluster version 7, so the blocking command would wait.',
+  },
 ];
 
-export const EXPECTED_DIFFERENCES: readonly Difference[] = REPLACED_DEFAULTS;
+export const EXPECTED_DIFFERENCES: readonly Difference[] = [...REPLACED_DEFAULTS, ...CHANGED_INTERFACES];

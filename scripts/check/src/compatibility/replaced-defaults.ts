@@ -1,14 +1,8 @@
 /** The tests of the last release that expect a default which the changelog lists as replaced. */
 import type { Difference } from './verdict.ts';
+import { differencesFor } from './verdict.ts';
 
-/** The titles of a file's tests that fail with the same excerpt. */
-type Failures = readonly [file: string, failure: string, ...titles: string[]];
-
-function replaced(change: string, ...failures: readonly Failures[]): Difference[] {
-  return failures.flatMap(([file, failure, ...titles]) =>
-    titles.map((title) => ({ file: `packages/${file}`, title, failure, reason: 'replaced default', change })),
-  );
-}
+const replaced = differencesFor('replaced default');
 
 export const REPLACED_DEFAULTS: readonly Difference[] = [
   ...replaced('--identity refuses an unencrypted backup.', [
@@ -65,9 +59,6 @@ export const REPLACED_DEFAULTS: readonly Difference[] = [
       'scripts as editors save them > UTF-16LE > is read correctly with the line ending "\\n"',
       'scripts as editors save them > UTF-16LE > is read correctly with the line ending "\\r\\n"',
       'scripts as editors save them > UTF-16LE > is read correctly with the line ending "\\r"',
-      'scripts as editors save them > UTF-16BE > is read correctly with the line ending "\\n"',
-      'scripts as editors save them > UTF-16BE > is read correctly with the line ending "\\r\\n"',
-      'scripts as editors save them > UTF-16BE > is read correctly with the line ending "\\r"',
     ],
     [
       'cli/test/script.ci.test.ts',

@@ -13,9 +13,21 @@ export interface Difference {
     | 'refusal became a success'
     | 'added field'
     | 'replaced default'
+    | 'removed support'
     | 'intended change that breaks no program';
   /** What this build does instead. */
   readonly change: string;
+}
+
+/** The titles of a file's tests that fail with the same excerpt. The file's path starts in `packages`. */
+type Failures = readonly [file: string, failure: string, ...titles: string[]];
+
+/** Returns a function that lists the differences which one change causes. */
+export function differencesFor(reason: Difference['reason']) {
+  return (change: string, ...failures: readonly Failures[]): Difference[] =>
+    failures.flatMap(([file, failure, ...titles]) =>
+      titles.map((title) => ({ file: `packages/${file}`, title, failure, reason, change })),
+    );
 }
 
 export interface TestResult {
