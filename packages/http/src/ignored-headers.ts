@@ -35,8 +35,8 @@ const PARAMETERS: Partial<Record<string, string>> = { ttlMs: 'ttl', keepTtl: 'ke
 /** Senders often put these before the name of an option. */
 const VENDOR_PREFIX = /^(?:x-)?(?:kvorum-)?/;
 
-/** `Expires` is about caches (RFC 9111), and the others name the sender's release. */
-const UNRELATED_HEADERS = ['expires', 'version', 'x-version'];
+/** These headers are about caches (RFC 9111), and not about the key's lifetime. */
+const UNRELATED_HEADERS = ['expires', 'max-age'];
 
 const METHOD_HEADERS = ['method', 'http-method', 'method-override', 'http-method-override'];
 const METHODS = ['GET', 'HEAD', 'PUT', 'POST', 'PATCH', 'DELETE'];

@@ -236,6 +236,8 @@ describe('the fixture of format 2', () => {
   it('has the bytes that its commands write today, besides ids and stamps', () => {
     const withoutRandom = (keys: [string, string][]): string[] =>
       keys.flatMap(([key, value]) => {
+        // From format 3 on, a stream counts its removed entries.
+        if (key === 'empty stream') return [];
         const page = /\}\w+$/.test(key) ? value.slice(6) : value;
         return `${key}=${page}`.replaceAll(/\{[\w-]{16}\}/g, '{id}').replaceAll(/,[\w-]{6},/g, ',stamp,');
       });

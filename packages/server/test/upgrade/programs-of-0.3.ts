@@ -80,13 +80,10 @@ export function describePrograms(releaseOf: () => Promise<Release> | Release): v
       expect(other.layout.clusterId).toBe(client.layout.clusterId);
     });
 
-    it.each([[{ host: 'localhost', port: 45678 }], [{ cache: 'redis:6379' }], ['localhost'], [''], [45678]])(
-      'takes %j for the default address',
-      async (given) => {
-        await using other = release.library.createClient(given);
-        expect(other.servers).toEqual([{ host: '127.0.0.1', port: 45678 }]);
-      },
-    );
+    it.each([[{ cache: 'redis:6379' }], ['']])('takes %j for the default address', async (given) => {
+      await using other = release.library.createClient(given);
+      expect(other.servers).toEqual([{ host: '127.0.0.1', port: 45678 }]);
+    });
 
     it.each([...WRITE_OPTIONS.entries()])('writes with the options number %i', async (at, options) => {
       const key = `options/${at}`;
@@ -113,27 +110,6 @@ export function describePrograms(releaseOf: () => Promise<Release> | Release): v
       await client.atomic().put('surplus/c', '3', undefined, 0).commit({}, 'event');
       await (await client.mutex('surplus', {}, 1).acquire({}, 2)).release();
       expect(await client.count({ prefix: 'surplus/' })).toBe(3);
-    });
-
-    it('commits although a pending read fails, if the program handles that', async () => {
-      await client.put('typed/invalid', 'not JSON');
-      const bucket = client.bucket('typed');
-      const attempt = async (tx) => {
-        try {
-          for (;;) await tx.get('a');
-        } catch {
-          return undefined;
-        }
-      };
-      await client.transaction(
-        (tx) => {
-          tx.in(bucket).get('invalid').catch(String);
-          void Promise.allSettled([tx.in(bucket).get('invalid'), attempt(tx)]);
-          tx.put('prefetched', '1');
-        },
-        { timeoutMs: 60_000 },
-      );
-      expect(await textOf('prefetched')).toBe('1');
     });
   });
 

@@ -114,10 +114,11 @@ export function riskOf(
 
 /**
  * A falsy value turns an option off. The exceptions are `overwrite: false`, and 0 as a bound or as the version of an
- * absent key.
+ * absent key. `version` and `db` are common names, so they count only as numbers.
  */
 function asksForSomething(name: string, risk: Risk, value: unknown): boolean {
   if (name === 'overwrite') return value === false;
+  if ((name === 'version' || name === 'db') && typeof value !== 'number') return false;
   if (value === 0 || value === 0n) return risk === 'bound' || risk === 'comparison';
   return Boolean(value);
 }
