@@ -1,8 +1,9 @@
 /**
  * Assembles the `Client` from its features. Each feature lives in its own file and works through the `ClientContext`.
  *
- * Every call of the application passes the boundary of calls.ts. A namespace is an instance too, with another `ClientScope`. A
- * call that takes or returns keys therefore uses `#scope`, and one that no prefix can confine uses `#wholeCluster`.
+ * Every call of the application passes the boundary of calls.ts. A namespace is an instance too, with another
+ * `ClientScope`. A call that takes or returns keys therefore uses `#scope`, and one that no prefix can confine uses
+ * `#wholeCluster`.
  */
 import type { Address, BasicCommand, GroupId, KvorumError, Layout, NodeId, Version } from '@kvorum/common';
 import type { ConnectionEvent, Seen } from '../core/index.ts';

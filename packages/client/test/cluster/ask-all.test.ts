@@ -16,8 +16,8 @@ afterEach(() => {
 const roster = { clusterId: 'c', nodes: [1, 2].map((id) => ({ id, address: { host: 'h', port: id } })) };
 
 /**
- * Node 1 answers at once, and suspects some nodes from `suspectsFromMs` on. Node 2 answers after `answerMs`. Returns who
- * has answered, and when the call ended.
+ * Node 1 answers at once, and suspects some nodes from `suspectsFromMs` on. Node 2 answers after `answerMs`. Returns
+ * who has answered, and when the call ended.
  */
 async function survey(answerMs: number, suspects: readonly NodeId[], timeoutMs: number, suspectsFromMs = 0) {
   const startMs = performance.now();
