@@ -76,6 +76,7 @@ export type {
   IndexScanOptions,
   IndexValue,
   IndexValueOf,
+  MultiValueIndexDefinition,
   ReindexOptions,
   ReindexResult,
   TransactionIndex,

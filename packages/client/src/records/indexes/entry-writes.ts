@@ -36,12 +36,12 @@ export interface RecordChange {
   readonly isTouch: boolean;
 }
 
-/** The keys of a record's entry in one index, before and after a change. */
+/** The keys of a record's entries in one index, before and after a change. */
 interface Move {
   readonly change: RecordChange;
   readonly index: StoredIndex;
-  readonly from: string | undefined;
-  readonly to: string | undefined;
+  readonly from: ReadonlySet<string>;
+  readonly to: ReadonlySet<string>;
 }
 
 /** `tx.get` must return the state before the transaction's own writes. `source` serves the reads that need no check. */
@@ -83,11 +83,11 @@ async function movesOf(change: RecordChange): Promise<Move[]> {
   const stored = isTouch ? before : undefined;
   const next = after && (await indexes.format.decode(key, after, stored));
   const moves = indexes.all.map(async (index) => {
-    const position = next && index.positionOf(key, next.value, stored);
+    const positions = next && index.positionsOf(key, next.value, stored);
     const previous = await index.locate(key, before);
-    // The entry of an invalid record is unknown. It stays behind, and is stale.
-    const from = previous instanceof InvalidValueError ? undefined : previous?.entryKey;
-    return { change, index, from, to: position && index.entryKey(position) };
+    // The entries of an invalid record are unknown. They stay behind, and are stale.
+    const from = previous instanceof InvalidValueError ? undefined : previous?.positions;
+    return { change, index, from: new Set(from?.keys()), to: new Set(positions?.keys()) };
   });
   return Promise.all(moves);
 }
@@ -110,33 +110,41 @@ class EntryWrites {
   async run(): Promise<void> {
     const moves = [...this.#byRecord.values()];
     // A record that keeps its value comes before one that wants it.
-    for (const { change, from, to } of moves) if (to !== undefined && to === from) this.#claims.set(to, change.key);
+    for (const { change, from, to } of moves)
+      for (const entryKey of to) if (from.has(entryKey)) this.#claims.set(entryKey, change.key);
     for (const move of moves) this.#claim(move);
-    await Promise.all(moves.flatMap((move) => [this.#leave(move), this.#enter(move)]));
+    await Promise.all(moves.flatMap((move) => this.#apply(move)));
   }
 
   #claim(move: Move): void {
     const { change, from, to } = move;
-    if (to === undefined || to === from) return;
-    const holder = this.#claims.get(to);
-    if (holder !== undefined) throw violation(move, holder);
-    this.#claims.set(to, change.key);
+    for (const entryKey of to) {
+      if (from.has(entryKey)) continue;
+      const holder = this.#claims.get(entryKey);
+      if (holder !== undefined) throw violation(move, holder);
+      this.#claims.set(entryKey, change.key);
+    }
   }
 
-  async #leave({ change, index, from }: Move): Promise<void> {
-    if (from === undefined || this.#claims.has(from)) return;
+  #apply(move: Move): Promise<unknown>[] {
+    const { change, from, to } = move;
+    // The first record marks the index as built, even if the index leaves it out.
+    if (change.before === undefined && change.after !== undefined && to.size === 0) return [this.#checkBuilt(move)];
+    return [
+      ...Array.from(from, (entryKey) => this.#leave(move, entryKey)),
+      ...Array.from(to, (entryKey) => this.#enter(move, entryKey)),
+    ];
+  }
+
+  async #leave({ change, index }: Move, from: string): Promise<void> {
+    if (this.#claims.has(from)) return;
     const entry = index.isUnique ? await this.#tx.get(from) : undefined;
     if (entry === undefined || holderIn(entry) === change.key) this.#tx.delete(from);
   }
 
-  async #enter(move: Move): Promise<void> {
-    const { change, index, from, to } = move;
-    // The first record marks the index as built, even if the index leaves it out.
-    if (to === undefined) {
-      if (change.before === undefined && change.after !== undefined) await this.#checkBuilt(move);
-      return;
-    }
-    const isNew = to !== from;
+  async #enter(move: Move, to: string): Promise<void> {
+    const { change, index, from } = move;
+    const isNew = !from.has(to);
     const [isBuilt, entry] = await Promise.all([
       !isNew || this.#checkBuilt(move),
       index.isUnique ? this.#tx.get(to) : undefined,
@@ -169,7 +177,7 @@ class EntryWrites {
       const holds =
         move === undefined
           ? await index.belongsTo(entryKey, key, await this.#tx.get(index.format.fullKey(key)))
-          : move.to === entryKey;
+          : move.to.has(entryKey);
       if (holds) return key;
     }
     return undefined;

@@ -70,7 +70,7 @@ export async function recordAt<Output>(
 ): Promise<BucketEntry<Output> | undefined> {
   const located = await index.locate(key, stored);
   if (located instanceof InvalidValueError) throw located;
-  return located?.entryKey === entryKey ? located.record : undefined;
+  return located?.positions.has(entryKey) === true ? located.record : undefined;
 }
 
 /** A stale entry proves that no record has the value only if the entry is unchanged after its record was read. */
@@ -188,9 +188,10 @@ async function readRecords<Output>(
     const located = await index.locate(key, stored);
     if (located instanceof InvalidValueError) {
       found.push({ position: entry.key.slice(index.marker.length), record: located });
-    } else if (stored !== undefined && located?.entryKey === entry.key) {
-      const { position, record } = located;
-      found.push({ position, record: { ...record, served: stored.served, cursor: position } });
+    } else if (stored !== undefined && located !== undefined) {
+      const position = located.positions.get(entry.key);
+      if (position === undefined) return;
+      found.push({ position, record: { ...located.record, served: stored.served, cursor: position } });
     }
   };
   for (let start = 0; start < entries.length; start += READS_AT_ONCE)

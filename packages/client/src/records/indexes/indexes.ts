@@ -19,20 +19,47 @@ export interface IndexDefinition<Value> {
   readonly key: (
     value: Value,
   ) => IndexScalar | null | undefined | readonly [] | readonly (IndexScalar | null | undefined)[];
+  /** Only a {@link MultiValueIndexDefinition} has this member. */
+  readonly keys?: undefined;
   /** Whether a write is refused if another record has the same value. Default: false. */
   readonly unique?: boolean | undefined;
 }
 
+/**
+ * Declares an index in which a record has several values, such as its tags. It is another index than one that was
+ * declared with `key` under the same name.
+ */
+export interface MultiValueIndexDefinition<Value> {
+  /**
+   * Computes the indexed values of a record, as an array or a set. Each element is what `key` would return, and equal
+   * elements count once. A record has at most 1,000 values, whose entries take at most 128 KiB.
+   */
+  readonly keys: (
+    value: Value,
+  ) =>
+    | readonly ReturnType<IndexDefinition<Value>['key']>[]
+    | ReadonlySet<ReturnType<IndexDefinition<Value>['key']>>
+    | null
+    | undefined;
+  /** Only an {@link IndexDefinition} has this member. */
+  readonly key?: undefined;
+  /** Whether a write is refused if another record has one of the values. Default: false. */
+  readonly unique?: boolean | undefined;
+}
+
 /** The option `indexes` of {@link Client.bucket}: the definitions by name. */
-export type IndexDefinitions<Value> = Readonly<Record<string, IndexDefinition<Value>>>;
+export type IndexDefinitions<Value> = Readonly<
+  Record<string, IndexDefinition<Value> | MultiValueIndexDefinition<Value>>
+>;
 
 /** The values that an index with this definition holds. */
-export type IndexValueOf<Definition> =
-  Definition extends Readonly<Record<'key', (value: never) => infer Result>>
-    ? Result extends readonly unknown[]
-      ? { readonly [Part in keyof Result]: NonNullable<Result[Part]> }
-      : NonNullable<Result>
-    : never;
+export type IndexValueOf<Definition> = Definition extends
+  | Readonly<Record<'key', (value: never) => infer Result>>
+  | Readonly<Record<'keys', (value: never) => Iterable<infer Result> | null | undefined>>
+  ? Result extends readonly unknown[]
+    ? { readonly [Part in keyof Result]: NonNullable<Result[Part]> }
+    : NonNullable<Result>
+  : never;
 
 /** The names of the indexes that may be unique. */
 export type UniqueIndexName<Indexes> = string &

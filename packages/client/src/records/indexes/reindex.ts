@@ -43,6 +43,7 @@ interface Item {
 interface Gap {
   readonly index: StoredIndex;
   readonly key: string;
+  readonly entryKey: string;
 }
 
 /** Whether the entry with this key, for this record, may be missing or stale. */
@@ -121,7 +122,7 @@ export class Reindex {
       for (const index of all) {
         const located = await index.locate(key, stored);
         if (located instanceof InvalidValueError) invalid ??= located;
-        else if (located !== undefined) differences.toggle(located.entryKey, key);
+        else for (const entryKey of located?.positions.keys() ?? []) differences.toggle(entryKey, key);
       }
       if (invalid !== undefined) format.skip(invalid);
     }
@@ -164,10 +165,13 @@ export class Reindex {
     const gaps = all.map(async (index): Promise<Gap[]> => {
       const located = await index.locate(key, stored);
       if (located === undefined || located instanceof InvalidValueError) return [];
-      const { entryKey } = located;
-      const isMissing = isSuspect(entryKey, key) && !(await this.#hasEntry(entryKey, key));
-      const needsRepair = isMissing || (hasTtls && !(await this.#hasSuitableTtl(entryKey, recordTtlMs)));
-      return needsRepair ? [{ index, key }] : [];
+      const found: Gap[] = [];
+      for (const entryKey of located.positions.keys()) {
+        const isMissing = isSuspect(entryKey, key) && !(await this.#hasEntry(entryKey, key));
+        const needsRepair = isMissing || (hasTtls && !(await this.#hasSuitableTtl(entryKey, recordTtlMs)));
+        if (needsRepair) found.push({ index, key, entryKey });
+      }
+      return found;
     });
     return (await Promise.all(gaps)).flat();
   }
@@ -205,12 +209,11 @@ export class Reindex {
     return { written: claims.size, duplicates };
   }
 
-  /** Returns undefined if the record has left the index since it was scanned. */
-  async #wantedEntry(tx: EntryTransaction, { index, key }: Gap) {
+  /** Returns undefined if the record has lost the value since it was scanned. */
+  async #wantedEntry(tx: EntryTransaction, { index, key, entryKey }: Gap) {
     const { format } = this.#indexes;
     const located = await index.locate(key, await tx.get(format.fullKey(key)));
-    if (located === undefined || located instanceof InvalidValueError) return undefined;
-    const { entryKey } = located;
+    if (located instanceof InvalidValueError || located?.positions.has(entryKey) !== true) return undefined;
     const [recordTtlMs, entry] = await Promise.all([
       readRecordTtlMs(tx, this.#source, this.#indexes, key),
       index.isUnique ? tx.get(entryKey) : undefined,
@@ -220,12 +223,12 @@ export class Reindex {
     return { index, key, entryKey, ttlMs: entryTtlMs(recordTtlMs), rival: isTaken ? holder : undefined };
   }
 
-  /** An index that has become unique, or has ceased to be, is stored twice under its name. */
+  /** An index whose kind has changed is stored twice under its name. */
   async #dropUndeclared(names: readonly string[]): Promise<string[]> {
     const { all, keys } = this.#indexes;
     const dropped = new Set<string>();
     for (const name of names)
-      for (const marker of [keys.marker(name, true), keys.marker(name, false)]) {
+      for (const marker of keys.markersNamed(name)) {
         if (all.some((index) => index.marker === marker)) continue;
         const first = await this.#source.scan({ prefix: marker, likelyKeys: 1 }, 'keys').next();
         if (first.done === true) continue;

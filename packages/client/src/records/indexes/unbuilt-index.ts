@@ -66,7 +66,7 @@ export class UnbuiltIndex {
     for await (const stored of source.records(format)) {
       const located = await this.#index.locate(format.shortKey(stored.key), stored);
       if (located !== undefined && !(located instanceof InvalidValueError))
-        holders.get(located.entryKey)?.push(located.record.key);
+        for (const entryKey of located.positions.keys()) holders.get(entryKey)?.push(located.record.key);
     }
   }
 
