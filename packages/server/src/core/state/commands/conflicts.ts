@@ -96,6 +96,10 @@ function locksOfRead(query: Query | GetBlock, reply: ReadReply): Locks | undefin
     case 'removals':
     case 'usage':
     case 'quota-use':
+    case 'index-marks':
+    case 'index-entry':
+    case 'index-entries':
+    case 'index-list':
       return undefined;
   }
 }

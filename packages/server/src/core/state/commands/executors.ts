@@ -92,6 +92,9 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
       message: 'reserve needs a request of its own, which names the reservation',
     }),
   },
+  'index-register': { run: () => ({ type: 'index-registered', state: undefined }) },
+  'index-unregister': { run: () => ({ type: 'index-registered', state: undefined }) },
+  'index-clean': { run: (_tables, _command, version) => ({ type: 'written', version }) },
   'record-backup': {
     run: ({ backups, keys }, command, version, { header }) => {
       if (header === undefined)
@@ -178,6 +181,13 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
       return historyPage(tables.history.view, query, now.logMs);
     case 'usage':
       return usagePage(keys.table.without(overdue), query);
+    case 'index-marks':
+      return { type: 'index-marks', state: undefined, marks: [], next: undefined };
+    case 'index-entry':
+    case 'index-entries':
+      return { type: 'index-entries', state: undefined, entries: [], next: undefined };
+    case 'index-list':
+      return { type: 'index-list', indexes: [], next: undefined };
     case 'quota-use':
       if (query.intent !== undefined) return { type: 'quota-use', uses: tables.usage.reportIntent(query.intent) };
       return { type: 'quota-use', uses: tables.usage.report(query.isExact) };

@@ -193,6 +193,8 @@ class Transaction {
         if (found !== undefined)
           write(copyBytes(found.value), operation.type === 'touch' ? found.version : this.#version);
         return { type: 'touched', existed: found !== undefined };
+      default:
+        return { type: 'touched', existed: found !== undefined };
     }
   }
 
@@ -245,5 +247,7 @@ export function isBlind(operation: TransactionOperation): boolean {
 
 function passesCheck(check: KeyCheck, found: KeyRecord | undefined): boolean {
   if (check.type === 'version') return (found?.version ?? 0) === check.version;
+  if (check.type === 'index' || check.type === 'orphan') return false;
+  if (check.type === 'absent-or-value') return found === undefined || equalBytes(found.value, check.value);
   return found !== undefined && (check.type === 'exists' || equalBytes(found.value, check.value));
 }
