@@ -21,6 +21,8 @@ export interface IndexState {
   readonly isVerified: boolean;
   /** The sequence number of the latest mark, even if that mark is gone; 0 before the first. */
   readonly newestMark: number;
+  /** Set while the group has an unfinished restore, so that the record of a stale entry may still come. */
+  readonly isRestoring?: true | undefined;
 }
 
 /** Registers the index, unless it is registered or the group has no room for another registration. @internal */
@@ -114,9 +116,13 @@ export function numberProblem(what: string, value: number): Problem | undefined 
 
 export function writeIndexState(writer: Writer, state: IndexState | undefined): void {
   writer.bool(state !== undefined);
-  if (state !== undefined) writer.uint(state.since).bool(state.isVerified).uint(state.newestMark);
+  if (state === undefined) return;
+  writer.uint(state.since).bool(state.isVerified).uint(state.newestMark);
+  writer.bool(state.isRestoring === true);
 }
 
 export function readIndexState(reader: Reader): IndexState | undefined {
-  return reader.bool() ? { since: reader.uint(), isVerified: reader.bool(), newestMark: reader.uint() } : undefined;
+  if (!reader.bool()) return undefined;
+  const state = { since: reader.uint(), isVerified: reader.bool(), newestMark: reader.uint() };
+  return reader.bool() ? { ...state, isRestoring: true } : state;
 }

@@ -6,6 +6,7 @@ import type { Version, Versioned } from '@kvorum/common';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import { casResult, textDecoder } from '../../calls/boundary/results.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
+import type { Guard } from './commit-plans.ts';
 import { KeySource } from './key-source.ts';
 import type { StoredIndex } from './stored-index.ts';
 
@@ -23,9 +24,20 @@ export async function setMarker(
   state: State,
 ): Promise<Versioned | undefined> {
   const [key, next] = [keyBytes(index.marker), encodeUtf8(state)];
-  const result = await context.call(() => ({ type: 'cas-version', key, expectedVersion, next }), options, casResult);
+  const { reply, group } = await context.submit({ type: 'cas-version', key, expectedVersion, next }, options);
+  const result = casResult(reply, context.servedBy(reply, group, options));
   const value = result.applied ? next : result.value;
   return value && { value, version: result.version };
+}
+
+/** Keeps a repair from writing entries for an index that has been dropped. */
+export function markerExists(index: StoredIndex): Guard {
+  return { check: { type: 'exists', key: keyBytes(index.marker) }, error: () => droppedMeanwhile(index) };
+}
+
+export function droppedMeanwhile({ title }: StoredIndex): KvorumError {
+  const cause = `${title} was dropped meanwhile, by the option drop of another reindex()`;
+  return new KvorumError('conflict', `${cause}; call reindex() again if the index is still needed`);
 }
 
 /** Marks the index as built if its bucket is empty. Returns whether the index is built. */
