@@ -49,6 +49,7 @@ export { openBackup, savedEntriesOf } from './backup/open-backup.ts';
 export type { BackupFacts } from './backup/check-backup.ts';
 export type { BackupEntry } from './backup/backup-file.ts';
 export { asStored, storedValueOf } from './calls/boundary/large-redis-values.ts';
+export { indexRootOf, indexSeparatorAfter, namesIndexKeys } from './records/indexes/index-listing.ts';
 export { unlessForeign } from './keys/reads/unless-foreign.ts';
 export type { WholeResult } from './keys/reads/whole-scan.ts';
 export type { KeyStep } from './core/procedures/large-transaction.ts';
