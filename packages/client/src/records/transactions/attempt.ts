@@ -1,8 +1,8 @@
 /**
  * One run of a transaction's body: its reads and its buffered writes.
  *
- * State: the first read of each key, the pending reads, the writes in order, the written records that have indexes, and
- * the phase. Invariants: a key is fetched once, so reads are repeatable; every value that the body has received is in
+ * State: the first read of each key, the pending reads, the writes in order, the written records that have indexes, what
+ * schemas have stripped from the records read, and the phase. Invariants: a key is fetched once, so reads are repeatable; every value that the body has received is in
  * `reads`; a run succeeds only with no read pending, and no write since the body returned.
  */
 import type { KvorumError, TransactionCheck, TransactionOperation } from '@kvorum/common';
@@ -12,9 +12,11 @@ import type { Steps } from '../../core/steps/steps.ts';
 import type { BodyRun } from '../../core/procedures/transaction.ts';
 import { badRequest, keyBytes } from '../../calls/options/arguments.ts';
 import { awaiting } from '../../calls/boundary/bridge.ts';
+import type { BucketFormat } from '../buckets/bucket-format.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
 import type { Bucket, BucketEntry } from '../buckets/buckets.ts';
 import { RoundedReads } from '../buckets/rounded-numbers.ts';
+import { StrippedProperties } from '../buckets/stripped-properties.ts';
 import { indexesOf, indexNamed } from '../indexes/bucket-indexes.ts';
 import type { EntryTransaction } from '../indexes/entry-writes.ts';
 import { holderIn, writeEntries } from '../indexes/entry-writes.ts';
@@ -27,7 +29,7 @@ import type { Bytes, ExpiryOptions } from '../../calls/key-value.ts';
 import { withText } from '../../calls/boundary/results.ts';
 import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { effectOf, IndexedRecords } from './indexed-records.ts';
-import { addStep, putStep, valueAfter } from './steps.ts';
+import { addStep, preparedPutStep, putStep, valueAfter } from './steps.ts';
 import type { CounterOptions, IndexedBucketTransaction, Transaction, TransactionRead } from './transactions.ts';
 import type { KeyScope } from '../../calls/options/key-scope.ts';
 import { isLink, largeRedisValueError } from '../../calls/boundary/large-redis-values.ts';
@@ -64,7 +66,9 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   readonly #scope: TransactionScope<Result>;
   readonly #fetches = new Map<string, Promise<KeyRead>>();
   readonly #writesByKey = new Map<string, TransactionOperation[]>();
-  readonly #validations: Promise<unknown>[] = [];
+  /** The validations by asynchronous schemas. Each one completes the value of its write. */
+  readonly #validations = new Map<TransactionOperation, Promise<unknown>>();
+  readonly #strippedByKey = new Map<string, StrippedProperties>();
   /** The reads in flight, as promises that never reject. */
   readonly #pendingReads = new Set<Promise<unknown>>();
   readonly #rounded = new RoundedReads();
@@ -113,26 +117,41 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
         this.#track(async () => {
           const found = await this.#read(format.fullKey(key), options);
           if (found !== undefined) this.#rounded.note(format, key, found);
-          return found && format.entryOf(key, found);
+          return found && this.#noteStripped(format, found, await format.entryOf(key, found));
         }),
       put: (key, value, options, extra?: unknown) => {
         if (!this.#admitsWrite()) return;
         refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
-        const { bytes, validation } = format.prepare(key, value);
-        this.#rounded.checkWrite(format.fullKey(key), bytes);
-        this.#bufferRecord(bucket, key, putStep(format.fullKey(key), bytes, options, format.expiry));
-        if (validation !== undefined) this.#validations.push(validation);
+        const fullKey = format.fullKey(key);
+        const prepared = format.prepare(key, value, this.strippedFrom(fullKey));
+        this.#rounded.checkWrite(fullKey, prepared.given);
+        const { operation, validation } = preparedPutStep(fullKey, prepared, options, format.expiry);
+        this.#bufferRecord(bucket, key, operation);
+        if (validation !== undefined) this.#validations.set(operation, validation);
       },
       delete: (key, options?: unknown, extra?: unknown) => {
         if (!this.#admitsWrite()) return;
         refuseUnknownOptions("a transaction's delete", options, {}, extra);
         this.#bufferRecord(bucket, key, { type: 'delete', key: keyBytes(format.fullKey(key)) });
+        this.#strippedByKey.delete(format.fullKey(key));
       },
       index: (name) => {
         const index = indexNamed(indexesOf<Output>(bucket), name);
-        return { get: (value, options?: unknown) => this.#track(() => this.#lookUp(index, value, options)) };
+        return {
+          get: (value, options?: unknown) =>
+            this.#track(async () => {
+              const entry = await this.#lookUp(index, value, options);
+              const found = format.hasSchema && entry && (await this.#read(format.fullKey(entry.key), {}));
+              return found ? this.#noteStripped(format, found, entry) : entry;
+            }),
+        };
       },
     };
+  }
+
+  /** Returns what the schema has stripped from a record that this run has read. */
+  strippedFrom(fullKey: string): StrippedProperties | undefined {
+    return this.#strippedByKey.get(fullKey);
   }
 
   /** Like `in(bucket).put` for a value that is already validated and encoded. The bucket's TTL does not apply. */
@@ -162,7 +181,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     try {
       const result = await this.#scope.body(this);
       this.#phase = 'returned';
-      await Promise.all(this.#validations);
+      await Promise.all(this.#validations.values());
       // The turn lets the code that awaits a read continue, which may write or start the next read.
       do {
         await Promise.all(this.#pendingReads);
@@ -208,6 +227,8 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     // A read that needs no request takes a turn too, so that a missing await fails whatever the key.
     if (!needsStored || this.#fetches.has(name)) await this.#scope.nextTurn();
     const found = needsStored ? (await this.#fetchOnce(bytes)).found : undefined;
+    const validations = writes.flatMap((write) => this.#validations.get(write) ?? []);
+    if (validations.length > 0) await Promise.allSettled(validations);
     if (isLink(found?.value)) throw largeRedisValueError();
     const value = writes.reduce(valueAfter, found?.value);
     return value && withText({ value: new Uint8Array(value), version: writes.length > 0 ? 0 : (found?.version ?? 0) });
@@ -232,6 +253,20 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
       return recordAt(index, entryKey, key, found);
     });
     return (await Promise.all(records)).find((record) => record !== undefined);
+  }
+
+  /** Records what the schema has stripped from an entry that the body is about to receive, and returns the entry. */
+  #noteStripped<Output>(
+    format: BucketFormat<Output>,
+    found: TransactionRead,
+    entry: BucketEntry<Output>,
+  ): BucketEntry<Output> {
+    if (!format.hasSchema) return entry;
+    const fullKey = format.fullKey(entry.key);
+    const stripped = this.#strippedByKey.get(fullKey) ?? new StrippedProperties();
+    stripped.note(format.formsOf(entry.key).decode(found.value), entry.value);
+    this.#strippedByKey.set(fullKey, stripped);
+    return entry;
   }
 
   async #writeEntries(indexed: IndexedRecords): Promise<void> {
