@@ -6,10 +6,10 @@
  */
 import type { Expiry, Versioned } from '@kvorum/common';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
-import { textDecoder } from '../../calls/boundary/results.ts';
 import type { ExpiryOptions } from '../../calls/key-value.ts';
 import type { BucketIndexes } from './bucket-indexes.ts';
 import { entryTtlMs, STAMP_TTL_MS } from './entry-lifetime.ts';
+import { holderIn } from './index-keys.ts';
 import type { KeySource } from './key-source.ts';
 import { readLifetime } from './key-source.ts';
 import { saysBuilt } from './markers.ts';
@@ -61,10 +61,7 @@ export async function writeEntries(
   await new EntryWrites(tx, source, moves).run();
 }
 
-/** The key of the record that an entry names. */
-export function holderIn(entry: Versioned): string {
-  return textDecoder.decode(entry.value);
-}
+export { holderIn };
 
 /** Reads the TTL that a record has left, so that the commit fails if `touch` or `persist` changes it. */
 export async function readRecordTtlMs(

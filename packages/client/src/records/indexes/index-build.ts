@@ -16,7 +16,7 @@ import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { mapBatches } from './batches.ts';
 import { readStored } from './commit-plans.ts';
 import { EntryDifferences } from './entry-differences.ts';
-import { holderIn } from './entry-writes.ts';
+import { holderIn } from './index-keys.ts';
 import type { KeySource, ScannedKey } from './key-source.ts';
 import { markedRecords, markRecords } from './marked-records.ts';
 import { droppedMeanwhile, saysBuilt, setMarker } from './markers.ts';

@@ -17,8 +17,9 @@
  * 512 characters is stored as its first 512 and the SHA-256 of the whole. Digests are lowercase hexadecimal.
  */
 import { createHash } from 'node:crypto';
-import type { Layout } from '@kvorum/common';
+import type { Layout, Versioned } from '@kvorum/common';
 import { defaultLimits, encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';
+import { textDecoder } from '../../calls/boundary/results.ts';
 import { encodeText, SHORTENED_LENGTH_MAX } from './index-encoding.ts';
 
 const UNIQUE = 'u';
@@ -75,6 +76,11 @@ export class IndexKeys {
   #markerOf(name: string, { isUnique, isMultiValued }: IndexKind): string {
     return this.#root + (isUnique ? UNIQUE : NOT_UNIQUE) + (isMultiValued ? MULTI_VALUED : '') + encodeText(name);
   }
+}
+
+/** The key of the record that an entry names. */
+export function holderIn(entry: Versioned): string {
+  return textDecoder.decode(entry.value);
 }
 
 /** Whether a key within a bucket belongs to the indexes of a nested bucket, and so is no record. */

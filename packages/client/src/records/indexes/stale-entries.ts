@@ -4,7 +4,7 @@ import { keyBytes } from '../../calls/options/arguments.ts';
 import { batchesOf } from './batches.ts';
 import type { Plan } from './commit-plans.ts';
 import { commitPlans, readStored, unchanged } from './commit-plans.ts';
-import { holderIn } from './entry-writes.ts';
+import { holderIn } from './index-keys.ts';
 import { LOWEST } from './index-encoding.ts';
 import type { KeySource, ScannedKey } from './key-source.ts';
 import type { StoredIndex } from './stored-index.ts';
