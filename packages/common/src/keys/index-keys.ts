@@ -6,9 +6,12 @@
  * under that prefix, unless it belongs to the indexes of a nested bucket.
  */
 import { bytesToMapKey, mapKeyToBytes } from '../encoding/codec.ts';
+import type { Layout } from '../layout/layout.ts';
+import { supports } from '../settings/features.ts';
 import { isHidden } from './hidden-keys.ts';
 
 const MARKER = /^([^]*)#index#[nu][^#,/]*,$/;
+const ENTRY = /#index#[nu][^#,/]*,[^#/]+$/;
 const POSITION = /^[^#/]+$/;
 /** The end of a marker, an entry or a stamp. */
 const INDEX_KEY = /#index#(?:[nu][^,/]*,[^/]*|x[\da-f]{64}\.\d*)$/;
@@ -27,6 +30,17 @@ export function isEntryOf(marker: Uint8Array, key: Uint8Array): boolean {
 /** Whether the key is a record of the bucket with this stored prefix. @internal */
 export function isRecordOf(prefix: Uint8Array, key: Uint8Array): boolean {
   return startsWith(key, prefix) && !INDEX_KEY.test(bytesToMapKey(key.subarray(prefix.length)));
+}
+
+/**
+ * Whether the key is an entry that follows its record: servers delete it, and clients repair it. A revert or a partial
+ * restore causes such changes itself, so they are no conflicts. It marks each record that it writes, and may therefore
+ * leave a changed entry alone.
+ *
+ * @internal
+ */
+export function isMaintainedEntry(layout: Layout | undefined, key: Uint8Array): boolean {
+  return supports(layout, 'indexes') && ENTRY.test(bytesToMapKey(key));
 }
 
 function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
