@@ -4,6 +4,7 @@ export { viewCluster } from './cluster/status/cluster-view.ts';
 export { diskStateOf } from './cluster/status/disk-warnings.ts';
 export type { GroupState, GroupView } from './cluster/status/group-views.ts';
 export type { Finding, Health } from './cluster/status/health.ts';
+export type { IndexBacklog } from './cluster/status/index-backlog.ts';
 export type { LeadersView } from './cluster/status/leaders-view.ts';
 export type { NodeAnswer } from './cluster/status/node-answer.ts';
 export { awaitsRaise } from './cluster/status/old-version.ts';
