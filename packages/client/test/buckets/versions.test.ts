@@ -89,6 +89,14 @@ it('follows array elements, and gives a new element nothing of an old one', asyn
   expect(await raw()).toEqual({ items: [b, a] });
 });
 
+it('gives a nested object with another id nothing of the one that it replaces', async () => {
+  const Person = z.object({ id: z.number() });
+  const stored = { id: 1, isOpen: true, owner: { id: 1, phone: '1' }, deputy: { id: 2, phone: '2' } };
+  const { bucket, raw } = await recordOf({ schema: Person.extend({ owner: Person, deputy: Person }) }, stored);
+  await bucket.update('k', ({ deputy }) => ({ id: 2, owner: deputy, deputy: { id: 3 } }));
+  expect(await raw()).toEqual({ id: 2, isOpen: true, owner: stored.deputy, deputy: { id: 3 } });
+});
+
 it('tells a renamed property from a stripped one', async () => {
   const schema = z
     .object({ nick_name: z.string().optional(), home_address: z.object({ city: z.string() }) })

@@ -44,6 +44,12 @@ export function pairWithStored(
   ]);
 }
 
+/** Whether two objects have different ids, and so describe different things. */
+export function haveOtherIds(left: Container, right: Container): boolean {
+  const name = ID_NAMES.find((each) => isScalar(memberOf(left, each)) && isScalar(memberOf(right, each)));
+  return name !== undefined && String(left[name]) !== String(right[name]);
+}
+
 function pairBy(left: readonly unknown[], right: readonly unknown[], labels: readonly Label[]): Map<number, number> {
   const pairs = new Map<number, number>();
   for (const label of labels) {

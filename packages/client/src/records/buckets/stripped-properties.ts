@@ -7,7 +7,7 @@
  */
 import type { Addition, Validating, ValueForms } from './additions.ts';
 import { byField, outputOf, withHarmless } from './additions.ts';
-import { pairWithOutput, pairWithStored } from './element-pairs.ts';
+import { haveOtherIds, pairWithOutput, pairWithStored } from './element-pairs.ts';
 import type { Container } from './value-walk.ts';
 import { walkTogether } from './value-walk.ts';
 
@@ -35,10 +35,12 @@ export class StrippedProperties {
   missingFrom(value: unknown): Addition[] {
     const missing: Addition[] = [];
     if (this.#names.size === 0) return missing;
-    const counterpartOf = (read: Container) => this.#storedForms.get(read);
+    const storedFormOf = (read: Container) => this.#storedForms.get(read);
     walkTogether(value, this.#stored, {
-      counterpartOf,
-      pair: (written, stored) => pairWithStored(written, stored, counterpartOf),
+      // The record is the same whatever its id, but a nested object with another id has replaced the stored one.
+      counterpartOf: (part, usual) =>
+        storedFormOf(part) ?? (usual !== undefined && part !== value && haveOtherIds(part, usual) ? undefined : usual),
+      pair: (written, stored) => pairWithStored(written, stored, storedFormOf),
       visit: (part, stored, parent) => {
         if (stored === undefined) return;
         for (const name of this.#names.get(stored) ?? [])

@@ -14,8 +14,8 @@ export type Path = readonly string[];
 export interface Walk {
   /** Returns the index in `right` of each element of `left` that has a counterpart there. */
   pair(left: readonly unknown[], right: readonly unknown[]): ReadonlyMap<number, number>;
-  /** Returns the counterpart of a container, if it is known regardless of the container's path. */
-  counterpartOf?(left: Container): Container | undefined;
+  /** Chooses the counterpart of a container. Default: the container at the same path. */
+  counterpartOf?(left: Container, atSamePath: Container | undefined): Container | undefined;
   /** The paths change after the call. */
   visit(left: Container, right: Container | undefined, leftPath: Path, rightPath: Path): void;
 }
@@ -27,7 +27,8 @@ export function walkTogether(left: unknown, right: unknown, walk: Walk): void {
   const ancestors: Container[] = [];
   const descend = (part: unknown, atSamePath: unknown): void => {
     if (!isContainer(part) || ancestors.includes(part)) return;
-    const other = walk.counterpartOf?.(part) ?? (isSameKind(part, atSamePath) ? atSamePath : undefined);
+    const usual = isSameKind(part, atSamePath) ? atSamePath : undefined;
+    const other = walk.counterpartOf === undefined ? usual : walk.counterpartOf(part, usual);
     walk.visit(part, other, leftPath, rightPath);
     const pairs = Array.isArray(part) && Array.isArray(other) && part.some(isContainer) && walk.pair(part, other);
     ancestors.push(part);
