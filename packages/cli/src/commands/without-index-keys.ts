@@ -19,7 +19,10 @@ export async function* withoutIndexKeys<Entry extends KeyResult>(
   onSkip: (root: Uint8Array) => void,
 ): AsyncGenerator<Entry> {
   let left = range.limit ?? Infinity;
-  if (left === 0 || [range.prefix, range.from, range.to].some(namesIndexKeys)) return yield* scan(range);
+  if (left === 0 || [range.prefix, range.from, range.to].some(namesIndexKeys)) {
+    yield* scan(range);
+    return;
+  }
   // A second scan would be another snapshot, so a snapshot reads through an index instead of restarting behind it.
   const isOneScan = range.snapshot === true;
   for (let rest: ScanOptions | undefined = range; rest !== undefined;) {

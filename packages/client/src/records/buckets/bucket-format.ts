@@ -1,8 +1,8 @@
 /**
  * How a bucket maps its keys and values to stored ones: the prefix, the codec, the schema and the default TTL.
  *
- * Invariant: a value is stored as the schema's input, so that a schema with transforms accepts what it reads back. What a
- * write adds to the input, the defaults and the stripped properties, leaves the schema's output as it is.
+ * Invariant: a value is stored as the schema's input, so that a schema with transforms accepts what it reads back. What
+ * a write adds to the input, the defaults and the stripped properties, leaves the schema's output as it is.
  */
 import type { Expiry, Versioned } from '@kvorum/common';
 import { NO_EXPIRY } from '@kvorum/common';

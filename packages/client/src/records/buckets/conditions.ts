@@ -45,7 +45,7 @@ export function readRecord(
   return context.call(() => ({ type: 'get', key: keyBytes(fullKey) }), options, storedResult);
 }
 
-/** Returns `undefined` if the record fails the condition, or a value is invalid. The cluster's comparison then decides. */
+/** Returns `undefined` if the record fails the condition, or a value is invalid. The cluster then decides. */
 export async function matchOf(
   format: BucketFormat<unknown>,
   key: string,

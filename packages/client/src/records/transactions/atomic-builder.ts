@@ -2,7 +2,7 @@
  * The builder behind `client.atomic()`.
  *
  * State: the steps so far, the schema validations that are still running, the records with indexes or a schema, and
- * whether it was committed. Invariant: the steps are sent at most once, and the caller cannot change them after `commit`.
+ * whether it was committed. Invariant: the steps are sent at most once, and none is added after `commit`.
  */
 import type { AtomicCommand, StepResult, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';

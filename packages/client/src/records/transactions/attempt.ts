@@ -1,9 +1,10 @@
 /**
  * One run of a transaction's body: its reads and its buffered writes.
  *
- * State: the first read of each key, the pending reads, the writes in order, the written records that have indexes, what
- * schemas have stripped from the records read, and the phase. Invariants: a key is fetched once, so reads are repeatable; every value that the body has received is in
- * `reads`; a run succeeds only with no read pending, and no write since the body returned.
+ * State: the first read of each key, the pending reads, the writes in order, the written records that have indexes,
+ * what schemas have stripped from the records read, and the phase. Invariants: a key is fetched once, so reads are
+ * repeatable; every value that the body has received is in `reads`; a run succeeds only with no read pending, and no
+ * write since the body returned.
  */
 import type { KvorumError, TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
