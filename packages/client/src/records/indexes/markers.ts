@@ -40,14 +40,6 @@ export function droppedMeanwhile({ title }: StoredIndex): KvorumError {
   return new KvorumError('conflict', `${cause}; call reindex() again if the index is still needed`);
 }
 
-/** Marks the index as built if its bucket is empty. Returns whether the index is built. */
-export async function buildIfEmpty(source: KeySource, index: StoredIndex): Promise<boolean> {
-  const isEmpty = await hasNoRecords(source, index);
-  const marker = await source.get(index.marker);
-  if (!isEmpty || saysBuilt(marker)) return saysBuilt(marker);
-  return saysBuilt(await setMarker(source, index, marker?.version ?? 0, 'built'));
-}
-
 /** Rejects unless the index covers all records. It writes nothing, so a reader needs no right to write. */
 export async function requireBuilt(source: KeySource, index: StoredIndex): Promise<void> {
   if (saysBuilt(await source.get(index.marker)) || (await hasNoRecords(source, index))) return;
@@ -59,7 +51,7 @@ export async function requireBuilt(source: KeySource, index: StoredIndex): Promi
   throw new KvorumError('index-not-built', `${index.title} does not cover the existing records yet; ${remedy}`);
 }
 
-async function hasNoRecords(source: KeySource, { format }: StoredIndex): Promise<boolean> {
+export async function hasNoRecords(source: KeySource, { format }: StoredIndex): Promise<boolean> {
   const first = await source.records(format, 'keys', 1).next();
   return first.done === true;
 }
