@@ -108,13 +108,21 @@ export type { RecordBackupCommand } from './key-value/record-backup.ts';
 export { BACKUP_RECORD_GROUP } from './key-value/record-backup.ts';
 export type { BackupStatus, RevertReach } from './status/status.ts';
 export { definitionOfAnswer, isAnswer } from './key-value/queries.ts';
+export { pageOf } from './key-value/scan.ts';
 export { keyAfter } from './keys/records.ts';
 export { isSlackCheck, SLACK_ID_START } from './key-value/slack-check.ts';
 export type { Steps } from './key-value/transactions.ts';
 export { extendedOverheadOf, groupsOfSteps, stepBytes } from './key-value/transactions.ts';
 export { bucketPrefixOf, isEntryOf, isMaintainedEntry, isRecordOf } from './keys/index-keys.ts';
 export type { Coverage, IndexCheck, IndexOperation } from './key-value/index-steps.ts';
-export { isIndexStep } from './key-value/index-steps.ts';
+export {
+  coverageBytes,
+  isIndexStep,
+  readCoverage,
+  readIndexOperation,
+  writeCoverage,
+  writeIndexStep,
+} from './key-value/index-steps.ts';
 export type {
   IndexCleanCommand,
   IndexRegisterCommand,
@@ -137,7 +145,7 @@ export type {
   IndexQuery,
   ListedIndex,
 } from './key-value/index-queries.ts';
-export { indexEntryBytes } from './key-value/index-queries.ts';
+export { indexEntryBytes, isIndexQuery } from './key-value/index-queries.ts';
 export type {
   DecideCommand,
   Decision,

@@ -65,7 +65,7 @@ export interface IndexMarksAnswer {
 }
 
 const entryDetails = ['holders', 'records', 'listed'] as const;
-/** What an answer adds to each entry: nothing, `record` or `isListed`. @internal */
+/** What an answer adds to each entry: nothing, `record` or `isListed`. In a range, `records` adds both. @internal */
 export type IndexEntryDetail = (typeof entryDetails)[number];
 
 /** Asks for the entry `key`. The answer is `index-entries`, with one entry at most. @internal */
@@ -74,6 +74,8 @@ export interface IndexEntryQuery {
   readonly key: Uint8Array;
   readonly marker: Uint8Array;
   readonly detail: IndexEntryDetail;
+  /** Also asks for the group's marks above this sequence number. */
+  readonly marksAfter?: number | undefined;
 }
 
 /** Asks a group for a page of its entries in [key, end), as a scan does. Other keys are left out. @internal */
@@ -85,6 +87,8 @@ export interface IndexEntriesQuery {
   readonly detail: IndexEntryDetail;
   readonly reverse: boolean;
   readonly keysMax: number;
+  /** Also asks for the group's marks above this sequence number. */
+  readonly marksAfter?: number | undefined;
 }
 
 /** An entry whose TTL has run out is returned until its expiry has marked the record. @internal */
@@ -106,6 +110,8 @@ export interface IndexEntriesAnswer {
   readonly entries: readonly IndexEntry[];
   /** As in the page of a scan. */
   readonly next: Uint8Array | undefined;
+  /** All marks above `marksAfter`. Undefined if they exceed a page, if none were asked for, or without a `state`. */
+  readonly marks: readonly IndexMark[] | undefined;
 }
 
 /** Asks a group for a page of its registrations whose markers are at least `key`, which may be empty. @internal */
@@ -150,15 +156,18 @@ export const indexQueries: { readonly [Each in IndexQuery as Each['type']]: Defi
     tag: 11,
     metricLabel: 'get',
     scope: ({ marker }) => scopeOfIndex(marker),
-    write: (writer, { marker, detail }) => void writer.bytes(marker).u8(entryDetails.indexOf(detail)),
+    write: (writer, { marker, detail, marksAfter }) =>
+      writeOptionalUint(writer.bytes(marker).u8(entryDetails.indexOf(detail)), marksAfter),
     read: (reader, key) => ({
       type: 'index-entry',
       key,
       marker: reader.bytes(anyBytes),
       detail: readKind(reader, entryDetails),
+      marksAfter: readOptionalUint(reader),
     }),
-    problem: ({ key, marker }, limits) =>
+    problem: ({ key, marker, marksAfter = 0 }, limits) =>
       markerProblem(marker, limits) ??
+      numberProblem('the number of a mark', marksAfter) ??
       (isEntryOf(marker, key) ? keyValueProblem(key, 0, limits) : badRequest('the key is not an entry of the index')),
   },
   'index-entries': {
@@ -167,8 +176,10 @@ export const indexQueries: { readonly [Each in IndexQuery as Each['type']]: Defi
     metricLabel: 'scan',
     scope: ({ marker }) => scopeOfIndex(marker),
     isGroupAddressed: true,
-    write: (writer, { end, marker, detail, reverse, keysMax }) =>
-      void writer.bytes(end).bytes(marker).u8(entryDetails.indexOf(detail)).bool(reverse).uint(keysMax),
+    write: (writer, { end, marker, detail, reverse, keysMax, marksAfter }) => {
+      writer.bytes(end).bytes(marker).u8(entryDetails.indexOf(detail)).bool(reverse).uint(keysMax);
+      writeOptionalUint(writer, marksAfter);
+    },
     read: (reader, key) => ({
       type: 'index-entries',
       key,
@@ -177,10 +188,12 @@ export const indexQueries: { readonly [Each in IndexQuery as Each['type']]: Defi
       detail: readKind(reader, entryDetails),
       reverse: reader.bool(),
       keysMax: reader.uint(),
+      marksAfter: readOptionalUint(reader),
     }),
     problem: (query, limits) =>
       markerProblem(query.marker, limits) ??
       rangeProblem(query, limits) ??
+      numberProblem('the number of a mark', query.marksAfter ?? 0) ??
       integerProblem('the size of a page', query.keysMax, 1, Number.MAX_SAFE_INTEGER) ??
       ([query.key, query.end].every((bound) => query.marker.every((byte, at) => bound[at] === byte))
         ? undefined
@@ -198,37 +211,41 @@ export const indexQueries: { readonly [Each in IndexQuery as Each['type']]: Defi
   },
 };
 
+/** @internal */
+export function isIndexQuery(query: { readonly type: string }): query is IndexQuery {
+  return query.type in indexQueries;
+}
+
 export const indexAnswers: { readonly [Each in IndexAnswer as Each['type']]: AnswerDefinition<Each> } = {
   'index-marks': {
     write: (writer, { state, marks, next }) => {
       writeIndexState(writer, state);
-      writer.list(marks, (w, { sequence, record, changedKey }) => w.uint(sequence).bytes(record).bytes(changedKey));
-      writeOptionalUint(writer, next);
+      writeOptionalUint(writer.list(marks, writeMark), next);
     },
     read: (reader) => ({
       type: 'index-marks',
       state: readIndexState(reader),
-      marks: reader.list(PAGE_KEYS_MAX, (r) => ({
-        sequence: r.uint(),
-        record: r.bytes(anyBytes),
-        changedKey: r.bytes(anyBytes),
-      })),
+      marks: reader.list(PAGE_KEYS_MAX, readMark),
       next: readOptionalUint(reader),
     }),
-    payloadBytes: ({ marks }) => marks.reduce((sum, mark) => sum + mark.record.length + mark.changedKey.length, 0),
+    payloadBytes: ({ marks }) => bytesOfMarks(marks),
   },
   'index-entries': {
-    write: (writer, { state, entries, next }) => {
+    write: (writer, { state, entries, next, marks }) => {
       writeIndexState(writer, state);
       writeOptionalBytes(writer.list(entries, writeEntry), next);
+      writer.bool(marks !== undefined);
+      if (marks !== undefined) writer.list(marks, writeMark);
     },
     read: (reader) => ({
       type: 'index-entries',
       state: readIndexState(reader),
       entries: reader.list(PAGE_KEYS_MAX, readEntry),
       next: readOptionalBytes(reader),
+      marks: reader.bool() ? reader.list(PAGE_KEYS_MAX, readMark) : undefined,
     }),
-    payloadBytes: ({ entries }) => entries.reduce((sum, entry) => sum + indexEntryBytes(entry), 0),
+    payloadBytes: ({ entries, marks = [] }) =>
+      entries.reduce((sum, entry) => sum + indexEntryBytes(entry), bytesOfMarks(marks)),
   },
   'index-list': {
     write: (writer, { indexes, next }) => {
@@ -247,6 +264,18 @@ export const indexAnswers: { readonly [Each in IndexAnswer as Each['type']]: Ans
 /** @internal */
 export function indexEntryBytes({ key, holder, record }: IndexEntry): number {
   return key.length + holder.length + (record?.value.length ?? 0);
+}
+
+function bytesOfMarks(marks: readonly IndexMark[]): number {
+  return marks.reduce((sum, { record, changedKey }) => sum + record.length + changedKey.length, 0);
+}
+
+function writeMark(writer: Writer, { sequence, record, changedKey }: IndexMark): void {
+  writer.uint(sequence).bytes(record).bytes(changedKey);
+}
+
+function readMark(reader: Reader): IndexMark {
+  return { sequence: reader.uint(), record: reader.bytes(anyBytes), changedKey: reader.bytes(anyBytes) };
 }
 
 function writeEntry(writer: Writer, { key, version, holder, record, isListed }: IndexEntry): void {

@@ -37,6 +37,8 @@ export interface IndexRegisterCommand {
 export interface IndexUnregisterCommand {
   readonly type: 'index-unregister';
   readonly key: Uint8Array;
+  /** With this field, the command does nothing if the index was last registered after this revision. */
+  readonly upTo?: Version | undefined;
 }
 
 /** Removes a batch of what ended registrations have left behind. Its result is `written`. @internal */
@@ -75,9 +77,9 @@ export const indexCommands: CommandDefinitions<IndexCommand> = {
     ...registration,
     tag: 31,
     scope: ({ key }) => scopeOfIndex(key),
-    write: () => undefined,
-    read: (_, key) => ({ type: 'index-unregister', key }),
-    problem: ({ key }, limits) => markerProblem(key, limits),
+    write: (writer, { upTo }) => writeOptionalUint(writer, upTo),
+    read: (reader, key) => ({ type: 'index-unregister', key, upTo: readOptionalUint(reader) }),
+    problem: ({ key, upTo = 0 }, limits) => markerProblem(key, limits) ?? numberProblem('a revision', upTo),
     grows: () => false,
   },
   'index-clean': {

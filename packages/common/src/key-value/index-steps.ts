@@ -3,7 +3,8 @@
  * docs/internals/indexes.md has the rules. All keys are whole stored keys, and only `key` routes a step.
  *
  * Where the index is not registered, the checks `index` and `orphan` fail, and the operations with a marker do nothing.
- * The result of every operation here is `touched`, which says whether its `key` existed.
+ * Those operations take effect after all writes of their transaction. Every result is `touched`. Only `cover` and
+ * `delete-entry` read their `key`, and report whether it existed.
  */
 import type { Reader, Writer } from '../encoding/codec.ts';
 import { anyBytes, readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
@@ -18,6 +19,8 @@ import { markerProblem, numberProblem } from './index-registration.ts';
 export interface Coverage {
   readonly marker: Uint8Array;
   readonly entries: readonly Uint8Array[];
+  /** The record lacks some entries, because others hold them. It stays marked. */
+  readonly isPartial?: true | undefined;
 }
 
 /** An entry that the record `key` has released, and that awaits its deletion. */
@@ -30,7 +33,7 @@ interface OrphanStep {
 /** @internal */
 export type IndexCheck =
   /**
-   * In the group of the record `key`, the index is verified and has this `since`. Unless `settled` is undefined, its
+   * In the group of `key`, the index is verified and has this `since`. Unless `settled` is undefined, its
    * `newestMark` is at most `settled`. A failure reports the version 0 and no value.
    */
   | {
@@ -51,7 +54,7 @@ export type IndexOperation =
    * record's version.
    */
   | ({ readonly type: 'cover'; readonly key: Uint8Array } & Coverage)
-  /** Marks the record `key`, as an uncovered put would. */
+  /** Marks the record `key`, unless it has a mark of its own. */
   | { readonly type: 'mark'; readonly key: Uint8Array; readonly marker: Uint8Array }
   /** Removes the mark of `record` whose changed key is `key`, if it still has this sequence number. */
   | {
@@ -83,7 +86,7 @@ export function isIndexStep<Step extends { readonly type: string }>(step: Step):
   return indexStepTypes.has(step.type);
 }
 
-/** Writes the fields that follow the tag and the key. */
+/** Writes the fields that follow the tag and the key. @internal */
 export function writeIndexStep(writer: Writer, step: IndexStep): void {
   switch (step.type) {
     case 'index':
@@ -126,12 +129,18 @@ export function readIndexOperation(reader: Reader, type: IndexOperation['type'],
   }
 }
 
-export function writeCoverage(writer: Writer, { marker, entries }: Coverage): void {
-  writer.bytes(marker).list(entries, (w, entry) => w.bytes(entry));
+/** @internal */
+export function writeCoverage(writer: Writer, { marker, entries, isPartial }: Coverage): void {
+  writer
+    .bytes(marker)
+    .list(entries, (w, entry) => w.bytes(entry))
+    .bool(isPartial === true);
 }
 
+/** @internal */
 export function readCoverage(reader: Reader): Coverage {
-  return { marker: readKey(reader), entries: reader.list(EXTENDED_TRANSACTION_STEPS_MAX, readKey) };
+  const coverage = { marker: readKey(reader), entries: reader.list(EXTENDED_TRANSACTION_STEPS_MAX, readKey) };
+  return reader.bool() ? { ...coverage, isPartial: true } : coverage;
 }
 
 function readKey(reader: Reader): Uint8Array {
@@ -145,6 +154,7 @@ export function indexStepBytes(step: IndexStep): number {
   return step.marker.length + ('entry' in step ? step.entry.length : 0) + ('record' in step ? step.record.length : 0);
 }
 
+/** @internal */
 export function coverageBytes({ marker, entries }: Coverage): number {
   return entries.reduce((sum, { length }) => sum + LENGTH_BYTES + length, 2 * LENGTH_BYTES + marker.length);
 }
@@ -159,7 +169,7 @@ export function indexStepProblem(step: IndexStep, limits: KeyLimits): Problem | 
       return coverageProblem(key, { marker, entries: [] }, limits);
     case 'index':
       return (
-        coverageProblem(key, { marker, entries: [] }, limits) ??
+        markerProblem(marker, limits) ??
         numberProblem('a revision', step.since) ??
         numberProblem('the number of a mark', step.settled ?? 0)
       );

@@ -5,6 +5,7 @@ import type { HistoryPolicy } from '@kvorum/common/internal';
 import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import { allKeys } from '../../adapters/storage/lsm-tree/sorted-table.ts';
 import { storedApplied } from '../../core/state/group-state.ts';
+import { IndexTable } from '../../core/state/indexes/index-table.ts';
 import { DecisionTable } from '../../core/state/intents/decision-table.ts';
 import { IntentTable } from '../../core/state/intents/intent-table.ts';
 import type { KeyRecord } from '../../core/state/key-value/key-record.ts';
@@ -117,5 +118,7 @@ function storedTables(place: GroupStorage): PinnedTables {
     intents: [...new IntentTable(place).all],
     commits: [...new DecisionTable(place).commits].map((commit) => ({ ...commit, home: group })),
     overdue: undefined,
+    indexes: new IndexTable(place, new RecordCache(0)),
+    isRestoring: false,
   };
 }

@@ -5,9 +5,11 @@ import type { Answer, Command, FenceCommand, Query, Version } from '@kvorum/comm
 import { answerQuery, FENCE_REVISION_JUMP } from '@kvorum/common';
 import { hasRule } from '@kvorum/common/internal';
 import { resultName } from '../idempotency/result-records.ts';
+import { answerIndexQuery } from '../indexes/index-answers.ts';
 import type { Footprint } from './footprints.ts';
 import { onGroup, onIntents, onKey, onLease, onLock, onRange, onSteps } from './footprints.ts';
 import { historyPage } from './history-page.ts';
+import { clean, register, unregister } from './index-commands.ts';
 import { executeOnce } from './execute-once.ts';
 import { CONFLICT, conflictOfCommand } from './conflicts.ts';
 import { decide, decideParts, ENDED, finish, forget, prepareShare, resolve } from './two-phase-commands.ts';
@@ -92,9 +94,15 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
       message: 'reserve needs a request of its own, which names the reservation',
     }),
   },
-  'index-register': { run: () => ({ type: 'index-registered', state: undefined }) },
-  'index-unregister': { run: () => ({ type: 'index-registered', state: undefined }) },
-  'index-clean': { run: (_tables, _command, version) => ({ type: 'written', version }) },
+  'index-register': {
+    probe: ({ keys }, { key }, probe) => probe.read(() => keys.get(key)),
+    run: ({ keys }, command, revision) => register(keys, command, revision),
+  },
+  'index-unregister': { run: ({ keys }, command) => unregister(keys, command) },
+  'index-clean': {
+    probe: ({ indexes }, _, probe) => probe.read(() => indexes.nextToClean()),
+    run: ({ keys }, _, revision, context) => clean(keys, revision, context),
+  },
   'record-backup': {
     run: ({ backups, keys }, command, version, { header }) => {
       if (header === undefined)
@@ -182,12 +190,13 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
     case 'usage':
       return usagePage(keys.table.without(overdue), query);
     case 'index-marks':
-      return { type: 'index-marks', state: undefined, marks: [], next: undefined };
     case 'index-entry':
     case 'index-entries':
-      return { type: 'index-entries', state: undefined, entries: [], next: undefined };
     case 'index-list':
-      return { type: 'index-list', indexes: [], next: undefined };
+      return answerIndexQuery(
+        { indexes: tables.indexes, keys: keys.table, overdue, isRestoring: keys.restore.isUnfinished },
+        query,
+      );
     case 'quota-use':
       if (query.intent !== undefined) return { type: 'quota-use', uses: tables.usage.reportIntent(query.intent) };
       return { type: 'quota-use', uses: tables.usage.report(query.isExact) };
@@ -207,6 +216,7 @@ function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyCon
   if (isEmpty) tables.backups.forgetLastBackup();
   if (discardsPages) tables.discards.discardBefore(version, context);
   tables.leases.endAll(version);
+  tables.indexes.distrustAll(version);
   tables.keys.changes.reset(version, 'fenced');
   tables.history.trimmer.reset(version, 'fenced');
   return { type: 'fenced', version };
