@@ -18,10 +18,10 @@ import { readStored } from './commit-plans.ts';
 import { EntryDifferences } from './entry-differences.ts';
 import { holderIn } from './index-keys.ts';
 import type { KeySource, ScannedKey } from './key-source.ts';
-import { markedRecords, markRecords } from './marked-records.ts';
+import { markedRecords } from './marked-records.ts';
 import { droppedMeanwhile, saysBuilt, setMarker } from './markers.ts';
 import type { Registration } from './registration.ts';
-import { isRestoring, isVerified, register, verify } from './registration.ts';
+import { isRestoring, isVerified, readRegistration, register, verify } from './registration.ts';
 import type { Repair, RepairResult } from './repair.ts';
 import { repair } from './repair.ts';
 import { deleteStaleEntries, scanEntries } from './stale-entries.ts';
@@ -52,7 +52,9 @@ export class IndexBuild {
 
   /** Begins with a marker that the caller has read. */
   static async resume(source: KeySource, index: StoredIndex, marker: Versioned | undefined): Promise<IndexBuild> {
-    const registration = supports(source.layout, 'indexes') ? await register(source, index) : undefined;
+    if (!supports(source.layout, 'indexes')) return new IndexBuild(source, index, marker, undefined);
+    const found = saysBuilt(marker) ? await readRegistration(source, index) : undefined;
+    const registration = found !== undefined && isVerified(found) ? found : await register(source, index);
     return new IndexBuild(source, index, marker, registration);
   }
 
@@ -112,10 +114,8 @@ export class IndexBuild {
     const { index } = this;
     const repairs = records.map((stored) => ({ index, key: index.format.shortKey(stored.key), stored }));
     const hints = { hasTtls: this.#hasTtls, areListsComplete: !this.#needsLists, seemsAbsent: this.#isSuspect };
-    const { changed, duplicates, invalid } = this.#count(await repair(this.#source, repairs, hints));
-    if (this.registration === undefined) return this.#repairAgain(changed);
-    // In a verified index, an invalid record that has no mark was covered by a writer whose schema accepts it.
-    await markRecords(this.#source, [...duplicates, ...(this.#needsLists ? invalid : [])]);
+    const { changed } = this.#count(await repair(this.#source, repairs, hints));
+    if (this.registration === undefined) await this.#repairAgain(changed);
   }
 
   /** An index with duplicates does not become built, but stays so. */

@@ -1,8 +1,7 @@
-/** Reads the marked records of an index, and marks others. Stateless. */
+/** Reads the marked records of an index. Stateless. */
 import type { GroupId } from '@kvorum/common';
 import { textDecoder } from '../../calls/boundary/results.ts';
-import { keyBytes } from '../../calls/options/arguments.ts';
-import { commitPlans, readStored } from './commit-plans.ts';
+import { readStored } from './commit-plans.ts';
 import type { KeySource } from './key-source.ts';
 import { readMarks } from './registration.ts';
 import type { Repair } from './repair.ts';
@@ -33,12 +32,4 @@ export async function* markedRecords(
       }
     }
   }
-}
-
-/** Marks records that cannot have their entries, so that look-ups find them all the same. */
-export async function markRecords(source: KeySource, records: readonly Repair[]): Promise<void> {
-  await commitPlans(source, records, ({ index, key }) => {
-    const mark = { type: 'mark', key: keyBytes(index.format.prefix + key), marker: keyBytes(index.marker) } as const;
-    return Promise.resolve({ checks: [], operations: [mark], outcome: undefined });
-  });
 }

@@ -23,22 +23,21 @@ export function isRestoring(registration: Registration): boolean {
   return [...registration.values()].some((state) => state.isRestoring);
 }
 
+/** Returns undefined unless the index is registered in every partition. */
+export function readRegistration(source: KeySource, index: StoredIndex): Promise<Registration | undefined> {
+  return collect(source, (group) => readState(source, index, group));
+}
+
 /**
- * Registers the index where it is not registered. Its marker must exist, or the sweep ends the registration. Returns
- * undefined, with a warning, if a partition has no room.
+ * Registers the index, whose marker must exist. Where it is registered already, that keeps the sweep from ending the
+ * registration because of an earlier marker. Returns undefined, with a warning, if a partition has no room.
  */
 export async function register(source: KeySource, index: StoredIndex): Promise<Registration | undefined> {
   const command = { type: 'index-register', key: keyBytes(index.marker) } as const;
-  const registration = new Map<GroupId, IndexState>();
-  const groups = dataGroups(source.layout);
-  const registerIn = async (group: GroupId): Promise<void> => {
-    const state = (await readState(source, index, group)) ?? (await send(source, command, group));
-    if (state !== undefined) registration.set(group, state);
-  };
-  await Promise.all(groups.map(registerIn));
-  if (registration.size === groups.length) return registration;
+  const registration = await collect(source, (group) => send(source, command, group));
+  if (registration !== undefined) return registration;
   // The other partitions would collect marks that nobody needs.
-  if (registration.size > 0) await unregister(source, index.marker);
+  await unregister(source, index.marker);
   warnOfNoRoom(source.context, index);
   return undefined;
 }
@@ -70,8 +69,20 @@ export async function readMarks(
   return reply;
 }
 
-async function readState(source: KeySource, index: StoredIndex, group: GroupId): Promise<IndexState | undefined> {
+export async function readState(
+  source: KeySource,
+  index: StoredIndex,
+  group: GroupId,
+): Promise<IndexState | undefined> {
   return (await readMarks(source, index, group, Number.MAX_SAFE_INTEGER)).state;
+}
+
+async function collect(
+  { layout }: KeySource,
+  stateIn: (group: GroupId) => Promise<IndexState | undefined>,
+): Promise<Registration | undefined> {
+  const states = await Promise.all(dataGroups(layout).map(async (group) => [group, await stateIn(group)] as const));
+  return states.every((each): each is [GroupId, IndexState] => each[1] !== undefined) ? new Map(states) : undefined;
 }
 
 async function send(

@@ -34,16 +34,16 @@ export interface Repair {
 export interface RepairHints {
   /** Whether a record or an entry may have a TTL. */
   readonly hasTtls: boolean;
-  /** Whether a record whose entries are right needs no `cover`. */
+  /** Whether every record has been covered or marked, so that only a wrong entry needs a repair. */
   readonly areListsComplete: boolean;
   /** Guesses whether the entry is absent. It otherwise is taken to name the record. A wrong guess costs an attempt. */
   readonly seemsAbsent?: ((entryKey: string, key: string) => boolean) | undefined;
 }
 
 export type RepairOutcome =
-  | { readonly type: 'repaired'; readonly written: number }
+  /** With a `rival`, the record is a duplicate. It has got its other entries, and is marked. */
+  | { readonly type: 'repaired'; readonly written: number; readonly rival: string | undefined }
   | { readonly type: 'changed' }
-  | { readonly type: 'duplicate'; readonly holder: string }
   | { readonly type: 'invalid'; readonly error: InvalidValueError };
 
 export class RepairPlanner {
@@ -68,42 +68,62 @@ export class RepairPlanner {
     if (!isFirstAttempt && (await readStored(this.#source, this.#fullKey))?.version !== stored?.version)
       return withoutSteps({ type: 'changed' });
     const located = await index.locate(key, stored);
-    if (located instanceof InvalidValueError) return withoutSteps({ type: 'invalid', error: located });
-    const isUnchanged = unchanged(this.#fullKey, stored);
-    this.#checks.push(isUnchanged);
+    if (located instanceof InvalidValueError) return this.#planOfInvalid(located);
+    this.#checks.push(unchanged(this.#fullKey, stored));
 
     const entryKeys = [...(located?.positions.keys() ?? [])];
     const recordTtlMs = this.#hints.hasTtls && entryKeys.length > 0 ? await this.#readRecordTtlMs() : undefined;
+    const held: string[] = [];
     const missing: string[] = [];
+    let rival: string | undefined;
     for (const entryKey of entryKeys) {
       const state = await this.#stateOf(entryKey, isFirstAttempt);
-      // The holder had the value when it was read, so it does not matter whether it has changed since.
-      if (typeof state === 'object') return { checks: [isUnchanged], operations: [], outcome: state };
+      if (typeof state === 'object') {
+        rival ??= state.rival;
+        continue;
+      }
+      held.push(entryKey);
       const isRight = state === 'own' && (!this.#hints.hasTtls || (await this.#hasSuitableTtl(entryKey, recordTtlMs)));
       if (!isRight) missing.push(entryKey);
     }
 
-    const outcome = { type: 'repaired', written: missing.length } as const;
-    if (missing.length === 0 && this.#hints.areListsComplete) return withoutSteps(outcome);
-    const operations = [...(await this.#puts(missing, recordTtlMs)), ...this.#coverSteps(entryKeys)];
+    const outcome = { type: 'repaired', written: missing.length, rival } as const;
+    if (missing.length === 0 && rival === undefined && this.#hints.areListsComplete) return withoutSteps(outcome);
+    const operations = [...(await this.#puts(missing, recordTtlMs)), ...this.#coverSteps(held, rival !== undefined)];
     return { checks: this.#checks, operations, outcome };
   }
 
-  /** An entry is `free` if it is absent or stale. */
-  async #stateOf(entryKey: string, mayGuess: boolean): Promise<'own' | 'free' | (RepairOutcome & { holder: string })> {
+  /** Another schema may accept the record, so its entries stay. A mark leaves it to a client with that schema. */
+  #planOfInvalid(error: InvalidValueError): Plan<RepairOutcome> {
+    const { index, marks } = this.#repair;
+    const outcome = { type: 'invalid', error } as const;
+    if (marks !== undefined || this.#hints.areListsComplete) return withoutSteps(outcome);
+    const mark = { type: 'mark', key: keyBytes(this.#fullKey), marker: keyBytes(index.marker) } as const;
+    return { checks: [], operations: [mark], outcome };
+  }
+
+  /** An entry is `free` if it is absent or stale. A `rival` is another record that holds it rightly. */
+  async #stateOf(entryKey: string, mayGuess: boolean): Promise<'own' | 'free' | { rival: string }> {
     const { index, key } = this.#repair;
-    const { seemsAbsent } = this.#hints;
-    const guess = mayGuess ? seemsAbsent?.(entryKey, key) : undefined;
-    const holder = guess === undefined ? await this.#readValue(entryKey) : guess ? undefined : this.#holder;
+    const seemsAbsent = mayGuess ? this.#hints.seemsAbsent?.(entryKey, key) : undefined;
+    const guessed = seemsAbsent === true ? undefined : this.#holder;
+    const holder = seemsAbsent === undefined ? (await readStored(this.#source, entryKey))?.value : guessed;
     if (holder === undefined) {
       this.#checks.push(unchanged(entryKey, undefined));
       return 'free';
     }
-    this.#checks.push({ type: 'value', key: keyBytes(entryKey), value: holder });
-    if (equalBytes(holder, this.#holder)) return 'own';
+    const hasHolder = { type: 'value', key: keyBytes(entryKey), value: holder } as const;
+    if (equalBytes(holder, this.#holder)) {
+      this.#checks.push(hasHolder);
+      return 'own';
+    }
     const other = textDecoder.decode(holder);
-    const record = await this.#readChecked(index.format.prefix + other);
-    return (await index.belongsTo(entryKey, other, record)) ? { type: 'duplicate', holder: other } : 'free';
+    const otherKey = index.format.prefix + other;
+    const record = await readStored(this.#source, otherKey);
+    // Both records had the value at this read, so a rival needs no check.
+    if (await index.belongsTo(entryKey, other, record)) return { rival: other };
+    this.#checks.push(hasHolder, unchanged(otherKey, record));
+    return 'free';
   }
 
   async #puts(entryKeys: readonly string[], recordTtlMs: number | undefined): Promise<TransactionOperation[]> {
@@ -122,12 +142,13 @@ export class RepairPlanner {
   }
 
   /** Sets the entry list, and removes the marks. An entry that has left a mark, and is not listed, is stale. */
-  #coverSteps(entryKeys: readonly string[]): TransactionOperation[] {
+  #coverSteps(entryKeys: readonly string[], isDuplicate: boolean): TransactionOperation[] {
     if (!supports(this.#source.layout, 'indexes')) return [];
     const { index, marks = [] } = this.#repair;
     const marker = keyBytes(index.marker);
     const entries = entryKeys.map((entryKey) => keyBytes(entryKey));
-    const steps: TransactionOperation[] = [{ type: 'cover', key: keyBytes(this.#fullKey), marker, entries }];
+    const isPartial = isDuplicate || undefined;
+    const steps: TransactionOperation[] = [{ type: 'cover', key: keyBytes(this.#fullKey), marker, entries, isPartial }];
     for (const { changedKey, record, sequence } of marks) {
       if (equalBytes(changedKey, record)) continue;
       if (!entries.some((entry) => equalBytes(entry, changedKey)))
@@ -144,7 +165,8 @@ export class RepairPlanner {
 
   /** Reads the stamp first, so that the commit fails if `touch` or `persist` changes the TTL. */
   async #readCheckedTtlMs(): Promise<number | undefined> {
-    await this.#readChecked(new IndexKeys(this.#repair.index.format.prefix).stamp(this.#source.layout, this.#fullKey));
+    const stamp = new IndexKeys(this.#repair.index.format.prefix).stamp(this.#source.layout, this.#fullKey);
+    this.#checks.push(unchanged(stamp, await readStored(this.#source, stamp)));
     return this.#readRecordTtlMs();
   }
 
@@ -155,16 +177,6 @@ export class RepairPlanner {
 
   #readLifetime(key: string): Promise<KeyLifetime | undefined> {
     return readLifetime(this.#source.context, key, this.#source.options);
-  }
-
-  async #readValue(key: string): Promise<Uint8Array | undefined> {
-    return (await readStored(this.#source, key))?.value;
-  }
-
-  async #readChecked(key: string): Promise<Versioned | undefined> {
-    const stored = await readStored(this.#source, key);
-    this.#checks.push(unchanged(key, stored));
-    return stored;
   }
 }
 

@@ -11,7 +11,7 @@ import { RepairPlanner } from './repair-plan.ts';
 
 export type { Repair } from './repair-plan.ts';
 
-/** Nothing was written for the records in the lists, so they keep their marks. All others are repaired. */
+/** Duplicates and invalid records are marked afterwards. The records that are in no list are repaired. */
 export interface RepairResult {
   /** The number of entries that were written. */
   readonly written: number;
@@ -36,10 +36,11 @@ export async function repair(source: KeySource, repairs: readonly Repair[], hint
   const invalid: RepairResult['invalid'][number][] = [];
   for (const [at, outcome] of outcomes.entries()) {
     const each = repairs[at] as Repair;
-    if (outcome.type === 'repaired') written += outcome.written;
-    else if (outcome.type === 'changed') changed.push(each);
-    else if (outcome.type === 'duplicate') duplicates.push({ ...each, holder: outcome.holder });
-    else invalid.push({ ...each, error: outcome.error });
+    if (outcome.type === 'changed') changed.push(each);
+    if (outcome.type === 'invalid') invalid.push({ ...each, error: outcome.error });
+    if (outcome.type !== 'repaired') continue;
+    written += outcome.written;
+    if (outcome.rival !== undefined) duplicates.push({ ...each, holder: outcome.rival });
   }
   return { written, changed, duplicates, invalid };
 }
