@@ -9,7 +9,7 @@ import { NO_EXPIRY } from '@kvorum/common';
 import { badArgument, checkOptions, keyBytes, valueBytes } from '../../calls/options/arguments.ts';
 import { checkExpiry } from '../../keys/writes/write-options.ts';
 import type { Addition, Validating, ValueForms } from './additions.ts';
-import { runValidating } from './additions.ts';
+import { outputOf, runValidating } from './additions.ts';
 import type { Bucket, BucketEntry, BucketOptions } from './buckets.ts';
 import type { Codec } from './codecs.ts';
 import { json } from './codecs.ts';
@@ -43,6 +43,8 @@ export class BucketFormat<Output> {
   readonly onInvalid: NonNullable<BucketOptions['onInvalid']>;
   readonly #codec: Codec<unknown>;
   readonly #schema: StandardSchema<unknown, Output> | undefined;
+  /** The fields with a default that the schema is known to read from its input. */
+  readonly #inputFields = new Set<string>();
 
   constructor(name: string, options: FormatOptions<Output>, scope: KeyScope) {
     const {
@@ -184,11 +186,15 @@ export class BucketFormat<Output> {
     missing: readonly Addition[],
   ): Validating<Uint8Array> {
     const forms = this.formsOf(key);
-    const output = yield checked;
-    // The caller may have changed its value during an asynchronous validation.
-    const input = checked instanceof Promise ? forms.decode(given) : value;
-    const filled = filledIn(input, output.value).length === 0 ? given : yield* withDefaults(forms, given);
-    return yield* withStripped(forms, filled, missing);
+    let output: unknown = (yield checked).value;
+    let filled = filledIn(checked instanceof Promise ? forms.decode(given) : value, output);
+    // The output may share objects with the caller's value, which may have changed during an asynchronous validation.
+    if (checked instanceof Promise && filled.length > 0) {
+      output = yield* outputOf(forms, given);
+      filled = filledIn(forms.decode(given), output);
+    }
+    const bytes = yield* withDefaults(forms, { bytes: given, output, filled }, this.#inputFields);
+    return yield* withStripped(forms, bytes, missing);
   }
 
   #validate(key: string, value: unknown, stored?: Versioned): { value: Output } | Promise<{ value: Output }> {

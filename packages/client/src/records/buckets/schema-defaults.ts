@@ -4,12 +4,13 @@
 import { types } from 'node:util';
 import { delay } from '../../adapters/system-clock.ts';
 import type { Addition, Validating, ValueForms } from './additions.ts';
-import { byField, decodeWith, outputOf, runValidating, withHarmless } from './additions.ts';
+import { byField, decodeWith, fieldOf, outputOf, runValidating, withHarmless } from './additions.ts';
 import { pairWithOutput } from './element-pairs.ts';
 import { differences, memberOf, pathText, walkTogether } from './value-walk.ts';
 
 /** A timer of this length ends in a later millisecond of the wall clock. */
 const CLOCK_TICK_MS = 2;
+const REMEMBERED_INPUTS_MAX = 256;
 
 /** Lists the properties that a schema's output has and its input lacks: defaults, and what a transform computes. */
 export function filledIn(input: unknown, output: unknown): Required<Addition>[] {
@@ -26,12 +27,29 @@ export function filledIn(input: unknown, output: unknown): Required<Addition>[] 
   return found;
 }
 
-/** Returns an encoded input with its defaults. It omits a default whose stored form would change the output. */
-export function* withDefaults(forms: ValueForms, bytes: Uint8Array): Validating<Uint8Array> {
-  const output = yield* outputOf(forms, bytes);
+/** An encoded input, the schema's output for it, and what the schema has filled in. */
+export interface Validated {
+  readonly bytes: Uint8Array;
+  readonly output: unknown;
+  readonly filled: readonly Addition[];
+}
+
+/**
+ * Returns the input with its defaults. It omits a default whose stored form would change the output. `inputs` remembers
+ * the fields that the schema is known to read.
+ */
+export function* withDefaults(
+  forms: ValueForms,
+  { bytes, output, filled }: Validated,
+  inputs: Set<string>,
+): Validating<Uint8Array> {
   const defaults: Addition[][] = [];
-  for (const field of byField(filledIn(forms.decode(bytes), output)))
-    if (yield* isInput(forms, bytes, output, field[0] as Required<Addition>)) defaults.push(field);
+  for (const field of byField(filled)) {
+    const sample = field[0] as Required<Addition>;
+    if (!inputs.has(fieldOf(sample)) && !(yield* isInput(forms, bytes, output, sample))) continue;
+    if (inputs.size < REMEMBERED_INPUTS_MAX) inputs.add(fieldOf(sample));
+    defaults.push(field);
+  }
   return yield* withHarmless(forms, bytes, output, defaults, withDatesAsText);
 }
 
