@@ -61,6 +61,8 @@ export type {
   BucketScanOptions,
   BucketWatchOptions,
   SchemaBucketOptions,
+  PageOptions,
+  RecordPage,
   UpdateOptions,
 } from './records/buckets/buckets.ts';
 export type { Buckets } from './records/open-bucket.ts';
@@ -71,6 +73,7 @@ export type {
   IndexDefinitions,
   IndexedBucket,
   IndexPageOptions,
+  IndexRangeOptions,
   IndexResult,
   IndexScalar,
   IndexScanOptions,

@@ -44,6 +44,8 @@ import type {
   BucketResult,
   BucketScanOptions,
   BucketWatchOptions,
+  PageOptions,
+  RecordPage,
   UpdateOptions,
 } from '../records/buckets/buckets.ts';
 import type { Condition } from '../records/buckets/conditions.ts';
@@ -51,6 +53,7 @@ import { matchOf, readRecord, timeLeftOf } from '../records/buckets/conditions.t
 import type { Deletion } from '../records/buckets/deletion.ts';
 import { DELETE } from '../records/buckets/deletion.ts';
 import { InvalidValueError } from '../records/buckets/invalid-value-error.ts';
+import { PAGE_OPTIONS, readPage } from '../records/buckets/read-page.ts';
 import { afterWrite } from '../calls/boundary/after-write.ts';
 import { BucketIndexes, indexNamed, registerIndexes } from '../records/indexes/bucket-indexes.ts';
 import { isNestedIndexKey } from '../records/indexes/index-keys.ts';
@@ -232,6 +235,20 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
         }
       }
     }
+  }
+
+  async page(options: BucketRangeOptions & PageOptions = {}): Promise<RecordPage<Output>> {
+    refuseUnknownOptions("a bucket's page", options, { ...known.range, ...PAGE_OPTIONS });
+    const { prefix, from, to } = this.#rangeOf({ ...options, cursor: undefined });
+    const scan = (cursor: string | undefined, limit: number) => this.scan({ ...options, cursor, limit });
+    const title = `the bucket ${JSON.stringify(this.name)}`;
+    const paged = {
+      title,
+      query: [this.#format.prefix, prefix, from, to],
+      scan,
+      positionOf: ({ key }: BucketResult<Output>) => key,
+    };
+    return readPage(this.#scope.context, paged, options);
   }
 
   async *keys(options: BucketScanOptions = {}): AsyncGenerator<Omit<BucketResult<Output>, 'value'>, void, undefined> {

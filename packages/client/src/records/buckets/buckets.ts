@@ -92,6 +92,30 @@ export interface BucketScanOptions extends ScanOptions {
   readonly cursor?: string | undefined;
 }
 
+/** Options of `page`, besides those that select the records. */
+export interface PageOptions {
+  /** Returns the records in descending order. Default: false. */
+  readonly reverse?: boolean | undefined;
+  /** The maximum number of records on the page, at least 1. Default: 100. */
+  readonly limit?: number | undefined;
+  /**
+   * The `cursor` of the previous page. The options that select and order the records must be the same as for that page.
+   * Default, also for `null`: the first page.
+   */
+  readonly cursor?: string | null | undefined;
+}
+
+/** The result of `page`. */
+export interface RecordPage<Value> {
+  /** The records of this page, in order. */
+  readonly records: BucketResult<Value>[];
+  /**
+   * The cursor of the next page, or `undefined` on the last page. It is safe to give to a browser: it is URL-safe, shows
+   * no key or value, and works only for the same query on the same cluster.
+   */
+  readonly cursor: string | undefined;
+}
+
 /**
  * The condition of a bucket's `cas`. With a schema, `expected` is compared by the schema's output. Without one, it is
  * encoded and compared byte by byte, so the order of JSON properties matters. `undefined` and version 0 require an absent key.
@@ -303,6 +327,12 @@ export interface Bucket<Output = unknown, Input = Output> {
    *   is `skip` or a function.
    */
   scan(options?: BucketScanOptions): AsyncIterableIterator<BucketResult<Output>>;
+  /**
+   * Reads one page of what `scan` returns, and a cursor for the next page.
+   *
+   * @throws `bad-request` for a cursor that this query has not returned.
+   */
+  page(options?: BucketRangeOptions & PageOptions): Promise<RecordPage<Output>>;
   /** Iterates over the bucket's keys. It reads no values, so it includes the keys whose values are invalid. */
   keys(options?: BucketScanOptions): AsyncIterableIterator<Omit<BucketResult<Output>, 'value'>>;
   /** Counts the bucket's keys. It reads no values, so it includes the keys whose values are invalid. */

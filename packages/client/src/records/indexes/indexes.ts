@@ -1,7 +1,7 @@
 /**
  * The public interface of a bucket's indexes.
  */
-import type { Bucket, BucketEntry, BucketResult } from '../buckets/buckets.ts';
+import type { Bucket, BucketEntry, BucketResult, PageOptions, RecordPage } from '../buckets/buckets.ts';
 import type { CallOptions, GetManyOptions } from '../../calls/key-value.ts';
 
 /** A value that is not a tuple. Values of different types are never equal, not even `1` and `1n`. */
@@ -84,8 +84,13 @@ export interface IndexPageOptions extends GetManyOptions {
   readonly cursor?: string | undefined;
 }
 
-/** Options of an index's `scan`. The conditions combine; without any, the scan covers the whole index. */
-export interface IndexScanOptions<Key = IndexValue> extends IndexPageOptions {
+/**
+ * Selects the records of an index. The conditions combine; without any, they select the whole index. A prefix or bound
+ * is refused with `bad-request` if the index holds values, but none of its type.
+ */
+export interface IndexRangeOptions<Key = IndexValue> extends GetManyOptions {
+  /** Selects the records that have this value. `undefined` is refused, so that a missing value does not select all. */
+  readonly value?: Key;
   /** Selects the strings that start with this text, or the tuples that start with these parts. */
   readonly prefix?: (Key extends string ? string : Key extends readonly unknown[] ? Partial<Key> : never) | undefined;
   /** The lower bound, inclusive. */
@@ -94,14 +99,17 @@ export interface IndexScanOptions<Key = IndexValue> extends IndexPageOptions {
   readonly to?: IndexBound<Key> | undefined;
 }
 
+/** Options of an index's `scan`. */
+export interface IndexScanOptions<Key = IndexValue> extends IndexRangeOptions<Key>, IndexPageOptions {}
+
 /** A record that an index has returned. */
 export interface IndexResult<Value> extends BucketResult<Value> {
-  /** The record's position in the index, for the option `cursor`. */
+  /** The record's position in the index, for the option `cursor`. It contains the value; see `page` for an opaque one. */
   readonly cursor: string;
 }
 
 /**
- * Finds the records of a bucket by an indexed value. Each method rejects with `index-not-built` if the bucket had
+ * Finds the records of a bucket by an indexed value, whoever has written them. Each method rejects with `index-not-built` if the bucket had
  * records before the index, until {@link IndexedBucket.reindex} has finished.
  */
 export interface BucketIndex<Output, Key = IndexValue> {
@@ -115,12 +123,25 @@ export interface BucketIndex<Output, Key = IndexValue> {
    *   is `skip` or a function.
    */
   scan(options?: IndexScanOptions<Key>): AsyncIterableIterator<IndexResult<Output>>;
+  /**
+   * Reads one page of what `scan` returns, and a cursor for the next page. A record with several values in the range is
+   * on one page only.
+   *
+   * @throws `bad-request` for a cursor that this query has not returned, or that is no longer valid.
+   */
+  page(options?: IndexRangeOptions<Key> & PageOptions): Promise<RecordPage<Output>>;
+  /**
+   * Counts the records that `scan` would return. Where it can, it trusts the writer of a record and reads no value, so
+   * it may include records that this bucket's schema rejects.
+   */
+  count(options?: IndexRangeOptions<Key>): Promise<number>;
 }
 
 /** An index in which at most one record has each value. */
 export interface UniqueBucketIndex<Output, Key = IndexValue> extends BucketIndex<Output, Key> {
   /**
-   * Reads the record that has a value. The read is linearizable, unless `level` is weaker.
+   * Reads the record that has a value. The read is linearizable, unless `level` is weaker. If a writer without the
+   * index has stored a duplicate, it returns the first holder.
    *
    * @returns The record, or `undefined` if no record has the value.
    * @throws An {@link InvalidValueError} if the record fails the codec, the schema or the index's function.

@@ -20,16 +20,16 @@ import { RoundedReads } from '../buckets/rounded-numbers.ts';
 import { StrippedProperties } from '../buckets/stripped-properties.ts';
 import { indexesOf, indexNamed } from '../indexes/bucket-indexes.ts';
 import type { EntryTransaction } from '../indexes/entry-writes.ts';
-import { holderIn, writeEntries } from '../indexes/entry-writes.ts';
-import { recordAt, uniqueEntryKey } from '../indexes/index-reads.ts';
+import { writeEntries } from '../indexes/entry-writes.ts';
 import type { IndexDefinitions } from '../indexes/indexes.ts';
 import type { KeySource } from '../indexes/key-source.ts';
-import { requireBuilt } from '../indexes/markers.ts';
 import type { StoredIndex } from '../indexes/stored-index.ts';
 import type { Bytes, ExpiryOptions } from '../../calls/key-value.ts';
 import { withText } from '../../calls/boundary/results.ts';
 import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { effectOf, IndexedRecords } from './indexed-records.ts';
+import type { IndexReader } from './read-by-index.ts';
+import { readByIndex } from './read-by-index.ts';
 import { addStep, preparedPutStep, putStep, valueAfter } from './steps.ts';
 import type { CounterOptions, IndexedBucketTransaction, Transaction, TransactionRead } from './transactions.ts';
 import type { KeyScope } from '../../calls/options/key-scope.ts';
@@ -235,7 +235,6 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     return value && withText({ value: new Uint8Array(value), version: writes.length > 0 ? 0 : (found?.version ?? 0) });
   }
 
-  /** The entries are written at the end, so the records that the body has written are candidates too. */
   async #lookUp<Output>(
     index: StoredIndex<Output>,
     value: unknown,
@@ -243,17 +242,18 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   ): Promise<BucketEntry<Output> | undefined> {
     refuseUnknownOptions("a transaction's get", options, {});
     const { format } = index;
-    const entryKey = uniqueEntryKey(index, value, 'a transaction cannot read the range of a value');
     const written = [...(this.#indexed ?? [])].filter(({ indexes }) => indexes.format.prefix === format.prefix);
-    const built = this.#scope.source().then((source) => requireBuilt(source, index));
-    const [entry] = await Promise.all([this.#read(entryKey, undefined), built]);
-    const keys = [...written.map(({ key }) => key), ...(entry === undefined ? [] : [holderIn(entry)])];
-    const records = keys.map(async (key) => {
-      const found = await this.#read(format.fullKey(key), {});
-      if (found !== undefined) this.#rounded.note(format, key, found);
-      return recordAt(index, entryKey, key, found);
-    });
-    return (await Promise.all(records)).find((record) => record !== undefined);
+    const reader: IndexReader = {
+      written: written.map(({ key }) => key),
+      entry: (entryKey) => this.#read(entryKey, undefined),
+      record: async (key) => {
+        const found = await this.#read(format.fullKey(key), undefined);
+        if (found !== undefined) this.#rounded.note(format, key, found);
+        return found;
+      },
+      source: this.#scope.source,
+    };
+    return readByIndex(reader, index, value);
   }
 
   /** Records what the schema has stripped from an entry that the body is about to receive, and returns the entry. */

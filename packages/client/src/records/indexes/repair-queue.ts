@@ -1,0 +1,77 @@
+/**
+ * Repairs the marked records of one index in the background, one batch at a time.
+ *
+ * State: the records that wait, and whether a repair has failed. Invariants: no failure reaches a caller; after one,
+ * nothing is repaired until `resume`, because a reader's token or a full quota would refuse every batch.
+ */
+import type { IndexMark } from '@kvorum/common/internal';
+import type { ClientContext } from '../../calls/context.ts';
+import { warnOfDuplicate, warnOfInvalidRecord } from './index-warnings.ts';
+import { KeySource } from './key-source.ts';
+import type { MarkedRecord } from './unsettled-records.ts';
+import type { Repair } from './repair.ts';
+import { repair } from './repair.ts';
+import type { StoredIndex } from './stored-index.ts';
+
+const BATCH_RECORDS_MAX = 1000;
+
+interface Waiting extends Repair {
+  readonly record: MarkedRecord;
+}
+
+export class RepairQueue {
+  readonly #context: ClientContext;
+  readonly #onRepaired: (records: readonly MarkedRecord[]) => void;
+  readonly #waiting = new Map<string, Waiting>();
+  #draining: Promise<void> | undefined;
+  #hasFailed = false;
+
+  constructor(context: ClientContext, onRepaired: (records: readonly MarkedRecord[]) => void) {
+    this.#context = context;
+    this.#onRepaired = onRepaired;
+  }
+
+  add(index: StoredIndex, records: readonly MarkedRecord[]): void {
+    if (this.#hasFailed) return;
+    for (const record of records) {
+      const { key, stored } = record;
+      const earlier = this.#waiting.get(key)?.marks ?? [];
+      const isRenewed = ({ changedKey }: IndexMark) =>
+        record.marks.some((mark) => Buffer.compare(mark.changedKey, changedKey) === 0);
+      const marks = [...earlier.filter((mark) => !isRenewed(mark)), ...record.marks];
+      this.#waiting.set(key, { index, key, stored, marks, record });
+    }
+    if (this.#waiting.size > 0) this.#draining ??= this.#drain();
+  }
+
+  /** Resolves once no record waits. */
+  async drained(): Promise<void> {
+    await this.#draining;
+  }
+
+  resume(): void {
+    this.#hasFailed = false;
+  }
+
+  async #drain(): Promise<void> {
+    try {
+      while (this.#waiting.size > 0) await this.#repairWaiting();
+    } catch {
+      this.#hasFailed = true;
+      this.#waiting.clear();
+    }
+    this.#draining = undefined;
+  }
+
+  async #repairWaiting(): Promise<void> {
+    // Of two records that want one unique value, the older one gets it.
+    const oldestFirst = [...this.#waiting.values()].sort((a, b) => a.record.stored.version - b.record.stored.version);
+    const batch = oldestFirst.slice(0, BATCH_RECORDS_MAX);
+    for (const { key } of batch) this.#waiting.delete(key);
+    const { duplicates, invalid } = await repair(await KeySource.open(this.#context, {}), batch);
+    for (const { index, key, holder } of duplicates) warnOfDuplicate(this.#context, index, key, holder);
+    for (const { index, error } of invalid) warnOfInvalidRecord(this.#context, index, error);
+    const stillMarked = new Set([...duplicates, ...invalid].map(({ key }) => key));
+    this.#onRepaired(batch.filter(({ key }) => !stillMarked.has(key)).map(({ record }) => record));
+  }
+}
