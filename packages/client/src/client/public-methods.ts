@@ -70,7 +70,17 @@ export function publicBucket<Target extends { readonly name: string; index(name:
   for (const name of ['scan', 'page', 'keys', 'count', 'history', 'clear', 'mirror', 'reindex'])
     wrap(boundary, 'bucket', bucket, name, () => prefix);
   const index = bucket.index.bind(bucket);
-  bucket.index = (name) => publicMethods(boundary, 'index', index(name), () => prefix);
+  let wrapped: Map<string, object> | undefined;
+  // Applications call `index` for each look-up.
+  bucket.index = (name) => {
+    wrapped ??= new Map();
+    if (!wrapped.has(name))
+      wrapped.set(
+        name,
+        publicMethods(boundary, 'index', index(name), () => prefix),
+      );
+    return wrapped.get(name) as object;
+  };
   return bucket;
 }
 

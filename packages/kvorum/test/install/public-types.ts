@@ -47,6 +47,11 @@ export async function indexesInferTheirTypes(client: Client): Promise<void> {
   await users.index('born').getAll([new Date(), 'a']);
   users.index('born').scan({ prefix: [new Date()], to: [new Date(), 'b'] });
   await client.transaction((tx) => tx.in(users).index('email').get('a'));
+  const page = await users.index('email').page({ value: 'a', cursor: null });
+  typeOf(page.records[0]?.value).is<z.output<typeof schema> | undefined>(true);
+  await users.page({ prefix: 'a', cursor: page.cursor });
+  // @ts-expect-error The index holds strings.
+  await users.index('email').count({ value: 1 });
   client.atomic().in(users).delete('ada');
   // @ts-expect-error There is no such index.
   users.index('name');
