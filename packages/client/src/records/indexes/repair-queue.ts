@@ -13,7 +13,8 @@ import type { Repair } from './repair.ts';
 import { repair } from './repair.ts';
 import type { StoredIndex } from './stored-index.ts';
 
-const BATCH_RECORDS_MAX = 1000;
+/** A repair reads for all of its records at once, and must leave the client's queue to the application. */
+const BATCH_RECORDS_MAX = 250;
 
 interface Waiting extends Repair {
   readonly record: MarkedRecord;
