@@ -33,14 +33,14 @@ interface OrphanStep {
 /** @internal */
 export type IndexCheck =
   /**
-   * In the group of `key`, the index is verified and has this `since`. Unless `settled` is undefined, its
-   * `newestMark` is at most `settled`. A failure reports the version 0 and no value.
+   * In the group of `key`, the index is verified, has this `since`, and its `newestMark` is at most `settled`. An
+   * undefined field sets no condition. A failure reports the version 0 and no value.
    */
   | {
       readonly type: 'index';
       readonly key: Uint8Array;
       readonly marker: Uint8Array;
-      readonly since: Version;
+      readonly since: Version | undefined;
       readonly settled: number | undefined;
     }
   /** The orphan exists, its record has no mark of its own, and the group has no unfinished restore. */
@@ -90,7 +90,8 @@ export function isIndexStep<Step extends { readonly type: string }>(step: Step):
 export function writeIndexStep(writer: Writer, step: IndexStep): void {
   switch (step.type) {
     case 'index':
-      return writeOptionalUint(writer.bytes(step.marker).uint(step.since), step.settled);
+      writeOptionalUint(writer.bytes(step.marker), step.since);
+      return writeOptionalUint(writer, step.settled);
     case 'cover':
       return writeCoverage(writer, step);
     case 'mark':
@@ -109,7 +110,7 @@ export function writeIndexStep(writer: Writer, step: IndexStep): void {
 export function readIndexCheck(reader: Reader, type: IndexCheck['type'], key: Uint8Array): IndexCheck {
   const marker = readKey(reader);
   if (type === 'orphan') return { type, key, marker, entry: readKey(reader) };
-  return { type, key, marker, since: reader.uint(), settled: readOptionalUint(reader) };
+  return { type, key, marker, since: readOptionalUint(reader), settled: readOptionalUint(reader) };
 }
 
 /** @internal */
@@ -170,7 +171,7 @@ export function indexStepProblem(step: IndexStep, limits: KeyLimits): Problem | 
     case 'index':
       return (
         markerProblem(marker, limits) ??
-        numberProblem('a revision', step.since) ??
+        numberProblem('a revision', step.since ?? 0) ??
         numberProblem('the number of a mark', step.settled ?? 0)
       );
     case 'unmark':

@@ -34,8 +34,10 @@ export function clean({ indexes }: Keyspace, version: Version, context: ApplyCon
 export function passesIndexCheck({ indexes, restore }: Keyspace, check: IndexCheck): boolean {
   const index = indexes.registrationOf(check.marker);
   if (index === undefined) return false;
-  if (check.type === 'index')
-    return index.isVerified && index.since === check.since && index.newestMark <= (check.settled ?? Infinity);
+  if (check.type === 'index') {
+    const isSame = check.since === undefined || check.since === index.since;
+    return index.isVerified && isSame && index.newestMark <= (check.settled ?? Infinity);
+  }
   return (
     !restore.isUnfinished && indexes.hasOrphan(index, check.key, check.entry) && !indexes.isMarked(index, check.key)
   );

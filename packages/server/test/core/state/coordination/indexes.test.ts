@@ -313,6 +313,7 @@ describe('a registration', () => {
     expect([stateOf(rig).isVerified, check()]).toEqual([false, false]);
     rig.run(register(MAIL, stateOf(rig).since));
     expect([stateOf(rig).isVerified, check()]).toEqual([true, false]);
+    expect(passes(rig, { type: 'index', key: ann, marker, since: undefined, settled: undefined })).toBe(true);
   });
 
   it('is no longer verified after a recovery, or without its marker', () => {
