@@ -75,6 +75,26 @@ export async function indexesInferTheirTypes(client: Client): Promise<void> {
   typeOf((await explicit.index('n').get(1))?.value).is<{ n: number } | undefined>(true);
   const indexes = { n: { unique: true, key: (value: { n: number }) => value.n } };
   await client.namespace('shop/').bucket('b', { indexes }).index('n').get(1);
+
+  const posts = client.bucket('posts', {
+    codec: json<{ tags?: string[]; slugs: Set<string>; day: Date }>(),
+    indexes: {
+      tag: { keys: (post) => post.tags },
+      slug: { unique: true, keys: (post) => post.slugs },
+      dated: { keys: (post) => post.tags?.map((tag) => [tag, post.day]) },
+    },
+  });
+  await posts.index('tag').getAll('a');
+  await posts.index('slug').get('a');
+  posts.index('dated').scan({ prefix: ['a'], from: ['a', new Date()] });
+  // @ts-expect-error A look-up takes one of the values.
+  await posts.index('tag').getAll(['a']);
+  // @ts-expect-error The first part is a string.
+  await posts.index('dated').getAll([new Date(), 'a']);
+  // @ts-expect-error One value is no list of values.
+  client.bucket('users', { schema, indexes: { email: { keys: (user) => user.email } } });
+  // @ts-expect-error An index has one function.
+  client.bucket('users', { schema, indexes: { email: { key: () => 1, keys: () => [1] } } });
 }
 
 export async function ownKeysTakeOneString(client: Client, header: string | string[] | undefined): Promise<void> {

@@ -7,6 +7,7 @@
  */
 import { types } from 'node:util';
 import type { Versioned } from '@kvorum/common';
+import { INDEX_ENTRIES_PER_RECORD_MAX } from '@kvorum/common/internal';
 import type { BucketFormat } from '../buckets/bucket-format.ts';
 import type { BucketEntry } from '../buckets/buckets.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
@@ -15,10 +16,8 @@ import { encodeText, encodeValue, shortened } from './index-encoding.ts';
 import type { IndexKeys } from './index-keys.ts';
 import type { IndexDefinitions } from './indexes.ts';
 
-/** The most values that one record has in one index. */
-export const VALUES_MAX = 1000;
 /** The size of one record's entry keys in one index. A write that replaces them all must fit into one command. */
-export const ENTRY_KEYS_BYTES_MAX = 128 * 1024;
+const ENTRY_KEYS_BYTES_MAX = 128 * 1024;
 
 /** An element of the option `indexes`, in either form. */
 export type Definition = IndexDefinitions<never>[string];
@@ -124,8 +123,8 @@ function elementsOf(computed: unknown): unknown[] {
 
 /** Returns the cause and the remedy if one record has too many or too long values. */
 function excessOf(positions: Positions): string | undefined {
-  if (positions.size > VALUES_MAX)
-    return `${positions.size} values, and the limit is ${VALUES_MAX}; return fewer values, or split the record`;
+  if (positions.size > INDEX_ENTRIES_PER_RECORD_MAX)
+    return `${positions.size} values, and the limit is ${INDEX_ENTRIES_PER_RECORD_MAX}; return fewer values, or split the record`;
   let bytes = 0;
   for (const entryKey of positions.keys()) bytes += Buffer.byteLength(entryKey);
   if (bytes <= ENTRY_KEYS_BYTES_MAX) return undefined;
