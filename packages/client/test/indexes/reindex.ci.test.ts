@@ -62,7 +62,9 @@ describe('reindex', () => {
     await existing('bypassed', { changed: { email: 'deleted' }, added: { email: 'added' } });
     await client.delete('bypassed/deleted');
     await client.persist('bypassed/persisted');
-    expect(await users.reindex()).toEqual({ records: 3, written: 3, deleted: 2, dropped: [] });
+    // The servers delete the entry of the deleted record.
+    await expect.poll(() => entriesOf(client, 'bypassed')).toHaveLength(2);
+    expect(await users.reindex()).toEqual({ records: 3, written: 3, deleted: 1, dropped: [] });
     expect(await keysOf(users.index('email').scan())).toEqual(['added', 'changed', 'persisted']);
     for (const key of await entriesOf(client, 'bypassed')) expect((await client.ttl(key))?.expiresInMs).toBeUndefined();
   });
@@ -155,7 +157,7 @@ describe('clear', () => {
     const onProgress = (deleted: number) => void (deleted === 3 && (written = users.put('a', { email: 'b' })));
     expect(await users.clear({ onProgress })).toEqual({ deleted: 3 });
     await written;
-    expect(await entriesOf(client, 'cleared')).toEqual(['cleared#index#uemail,sb,']);
+    await expect.poll(() => entriesOf(client, 'cleared')).toEqual(['cleared#index#uemail,sb,']);
     expect((await users.index('email').get('b'))?.key).toBe('a');
   });
 });

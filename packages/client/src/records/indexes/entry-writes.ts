@@ -1,194 +1,118 @@
 /**
- * Adds to a transaction the writes that keep indexes in step with its records, by the invariants of bucket-indexes.ts.
- * Only the final state of each record counts, so two records can swap their unique values.
+ * Adds to a transaction the operations that keep indexes in step with its records, by the invariants of
+ * bucket-indexes.ts. Stateless.
  *
- * State: the entries that the transaction's records have claimed so far.
+ * Invariant: from cluster version 8, each write covers the indexes that its bucket declares, so only a duplicate is
+ * marked. The transaction deletes the old entries itself, because those of an unverified index may be in no list.
  */
-import type { Expiry, Versioned } from '@kvorum/common';
-import { InvalidValueError } from '../buckets/invalid-value-error.ts';
-import type { ExpiryOptions } from '../../calls/key-value.ts';
-import type { BucketIndexes } from './bucket-indexes.ts';
-import { entryTtlMs, STAMP_TTL_MS } from './entry-lifetime.ts';
-import { holderIn } from './index-keys.ts';
+import type { Expiry, TransactionOperation } from '@kvorum/common';
+import { KEEP_EXPIRY } from '@kvorum/common';
+import type { Coverage } from '@kvorum/common/internal';
+import { keyBytes } from '../../calls/options/arguments.ts';
+import { putStep } from '../transactions/steps.ts';
+import type { Assignment, RecordMove } from './entry-claims.ts';
+import { EntryClaims } from './entry-claims.ts';
+import { STAMP_TTL_MS } from './entry-lifetime.ts';
+import type { CheckedRead, RecordChange, WrittenRecord } from './entry-moves.ts';
+import { readChange } from './entry-moves.ts';
+import { canCover, coverageOf, entryDelete, entryExpiry, entryPut, ttlMsOf } from './entry-steps.ts';
 import type { KeySource } from './key-source.ts';
 import { readLifetime } from './key-source.ts';
-import { saysBuilt } from './markers.ts';
-import type { StoredIndex } from './stored-index.ts';
-import { UniqueViolationError } from './unique-violation-error.ts';
 
-/** A transaction on stored keys. Its commit checks what `get` has read. */
-export interface EntryTransaction {
-  get(key: string): Promise<Versioned | undefined>;
-  put(key: string, value: string, options: ExpiryOptions): void;
-  delete(key: string): void;
-}
-
-/** What all operations of a transaction together do to a record. */
-export interface RecordChange {
-  readonly indexes: BucketIndexes;
-  /** The key within the bucket. */
-  readonly key: string;
-  readonly before: Versioned | undefined;
-  readonly after: Uint8Array | undefined;
-  /** `keep` only if the record keeps the expiry of `before`. */
-  readonly expiry: Expiry;
-  /** Whether only the expiry changes. */
-  readonly isTouch: boolean;
-}
-
-/** The keys of a record's entries in one index, before and after a change. */
-interface Move {
-  readonly change: RecordChange;
-  readonly index: StoredIndex;
-  readonly from: ReadonlySet<string>;
-  readonly to: ReadonlySet<string>;
-}
-
-/** `tx.get` must return the state before the transaction's own writes. `source` serves the reads that need no check. */
-export async function writeEntries(
-  tx: EntryTransaction,
+/**
+ * Returns all operations of the transaction, with the given ones at their positions. `source` serves the reads that
+ * need no check.
+ */
+export async function withEntries(
+  read: CheckedRead,
   source: KeySource,
-  changes: readonly RecordChange[],
-): Promise<void> {
-  const moves = (await Promise.all(changes.map(movesOf))).flat();
-  // The first put decides a transaction's home. The stamp comes first, so that the home is the record's group.
-  for (const { indexes, key, before, after, isTouch } of changes) {
-    if (before === undefined || (after !== undefined && !isTouch)) continue;
-    const stamp = indexes.keys.stamp(source.layout, indexes.format.fullKey(key));
-    if (after === undefined) tx.delete(stamp);
-    else tx.put(stamp, '', { ttlMs: STAMP_TTL_MS });
-  }
-  await new EntryWrites(tx, source, moves).run();
+  records: readonly WrittenRecord[],
+  operations: readonly TransactionOperation[],
+): Promise<TransactionOperation[]> {
+  const changes = await Promise.all(records.map((record) => readChange(read, record)));
+  const claims = movesByIndex(changes).map((moves) => new EntryClaims(read, source, moves).assign());
+  const assignments = (await Promise.all(claims)).flat();
+  const entryWrites = await Promise.all(assignments.map((assignment) => entryWritesOf(read, source, assignment)));
+  const covering = assignments.filter(({ change }) => canCover(source.layout, change.key));
+  return [
+    ...withCovers(operations, covering),
+    // The first put decides a transaction's home. The stamp comes first, so that the home is the record's group.
+    ...changes.flatMap((change) => stampWritesOf(source, change)),
+    ...entryWrites.flat(),
+    ...covering.flatMap(coverOfTouch),
+  ];
 }
 
-export { holderIn };
+/** Several bucket objects may declare one index. */
+function movesByIndex(changes: readonly RecordChange[]): RecordMove[][] {
+  const byMarker = new Map<string, RecordMove[]>();
+  for (const change of changes)
+    for (const move of change.moves) {
+      const moves = byMarker.get(move.index.marker) ?? [];
+      moves.push({ ...move, change });
+      byMarker.set(move.index.marker, moves);
+    }
+  return [...byMarker.values()];
+}
+
+/** Each put of a record carries the record's final entries. */
+function withCovers(
+  operations: readonly TransactionOperation[],
+  assignments: readonly Assignment[],
+): TransactionOperation[] {
+  const covers = new Map<TransactionOperation, Coverage[]>();
+  for (const assignment of assignments)
+    for (const write of assignment.change.writes) covers.set(write, [...(covers.get(write) ?? []), listOf(assignment)]);
+  return operations.map((each) =>
+    each.type === 'put' && covers.has(each) ? { ...each, covers: covers.get(each) } : each,
+  );
+}
+
+/** A touch has no put that could list the record's entries. */
+function coverOfTouch(assignment: Assignment): TransactionOperation[] {
+  const { indexes, key, isTouch, exists } = assignment.change;
+  return isTouch && exists
+    ? [{ type: 'cover', key: keyBytes(indexes.format.fullKey(key)), ...listOf(assignment) }]
+    : [];
+}
+
+/** A duplicate lacks an entry, so it stays marked. */
+function listOf({ index, held, to }: Assignment): Coverage {
+  const entryKeys = held.map(({ entryKey }) => entryKey);
+  return { ...coverageOf(index, entryKeys), isPartial: held.length < to.size || undefined };
+}
+
+function stampWritesOf({ layout }: KeySource, change: RecordChange): TransactionOperation[] {
+  const { indexes, key, existed, exists, isTouch } = change;
+  if (!existed || (exists && !isTouch)) return [];
+  const stamp = indexes.keys.stamp(layout, indexes.format.fullKey(key));
+  return [exists ? putStep(stamp, '', { ttlMs: STAMP_TTL_MS }) : { type: 'delete', key: keyBytes(stamp) }];
+}
+
+async function entryWritesOf(
+  read: CheckedRead,
+  source: KeySource,
+  { change, held, left }: Assignment,
+): Promise<TransactionOperation[]> {
+  const isCovered = canCover(source.layout, change.key);
+  const keeps = change.expiry.type === 'keep';
+  const needsTtl = keeps && held.some(({ isOwn }) => !isOwn);
+  const expiry = entryExpiry(needsTtl ? await readRecordTtlMs(read, source, change) : ttlMsOf(change.expiry));
+  const expiryOf = (isOwn: boolean): Expiry => (keeps && isOwn ? KEEP_EXPIRY : expiry);
+  return [
+    ...left.map((entryKey) => entryDelete(keyBytes(entryKey), isCovered)),
+    ...held.map(({ entryKey, isOwn }) => entryPut(keyBytes(entryKey), change.key, expiryOf(isOwn), isCovered)),
+  ];
+}
 
 /** Reads the TTL that a record has left, so that the commit fails if `touch` or `persist` changes it. */
-export async function readRecordTtlMs(
-  tx: EntryTransaction,
+async function readRecordTtlMs(
+  read: CheckedRead,
   { context, options, layout }: KeySource,
-  { keys, format }: BucketIndexes,
-  key: string,
+  { indexes, key }: RecordChange,
 ): Promise<number | undefined> {
-  await tx.get(keys.stamp(layout, format.fullKey(key)));
-  const lifetime = await readLifetime(context, format.fullKey(key), options);
+  const fullKey = indexes.format.fullKey(key);
+  await read(indexes.keys.stamp(layout, fullKey));
+  const lifetime = await readLifetime(context, fullKey, options);
   return lifetime?.lease === undefined ? lifetime?.expiresInMs : undefined;
-}
-
-async function movesOf(change: RecordChange): Promise<Move[]> {
-  const { indexes, key, before, after, isTouch } = change;
-  const stored = isTouch ? before : undefined;
-  const next = after && (await indexes.format.decode(key, after, stored));
-  const moves = indexes.all.map(async (index) => {
-    const positions = next && index.positionsOf(key, next.value, stored);
-    const previous = await index.locate(key, before);
-    // The entries of an invalid record are unknown. They stay behind, and are stale.
-    const from = previous instanceof InvalidValueError ? undefined : previous?.positions;
-    return { change, index, from: new Set(from?.keys()), to: new Set(positions?.keys()) };
-  });
-  return Promise.all(moves);
-}
-
-class EntryWrites {
-  readonly #tx: EntryTransaction;
-  readonly #source: KeySource;
-  /** The moves of each index, by its marker and the record's key. */
-  readonly #byRecord: ReadonlyMap<string, Move>;
-  /** The record that will hold each entry. */
-  readonly #claims = new Map<string, string>();
-  readonly #isBuilt = new Map<StoredIndex, Promise<boolean>>();
-
-  constructor(tx: EntryTransaction, source: KeySource, moves: readonly Move[]) {
-    this.#tx = tx;
-    this.#source = source;
-    this.#byRecord = new Map(moves.map((move) => [move.index.marker + move.change.key, move]));
-  }
-
-  async run(): Promise<void> {
-    const moves = [...this.#byRecord.values()];
-    // A record that keeps its value comes before one that wants it.
-    for (const { change, from, to } of moves)
-      for (const entryKey of to) if (from.has(entryKey)) this.#claims.set(entryKey, change.key);
-    for (const move of moves) this.#claim(move);
-    await Promise.all(moves.flatMap((move) => this.#apply(move)));
-  }
-
-  #claim(move: Move): void {
-    const { change, from, to } = move;
-    for (const entryKey of to) {
-      if (from.has(entryKey)) continue;
-      const holder = this.#claims.get(entryKey);
-      if (holder !== undefined) throw violation(move, holder);
-      this.#claims.set(entryKey, change.key);
-    }
-  }
-
-  #apply(move: Move): Promise<unknown>[] {
-    const { change, from, to } = move;
-    // The first record marks the index as built, even if the index leaves it out.
-    if (change.before === undefined && change.after !== undefined && to.size === 0) return [this.#checkBuilt(move)];
-    return [
-      ...Array.from(from, (entryKey) => this.#leave(move, entryKey)),
-      ...Array.from(to, (entryKey) => this.#enter(move, entryKey)),
-    ];
-  }
-
-  async #leave({ change, index }: Move, from: string): Promise<void> {
-    if (this.#claims.has(from)) return;
-    const entry = index.isUnique ? await this.#tx.get(from) : undefined;
-    if (entry === undefined || holderIn(entry) === change.key) this.#tx.delete(from);
-  }
-
-  async #enter(move: Move, to: string): Promise<void> {
-    const { change, index, from } = move;
-    const isNew = !from.has(to);
-    const [isBuilt, entry] = await Promise.all([
-      !isNew || this.#checkBuilt(move),
-      index.isUnique ? this.#tx.get(to) : undefined,
-    ]);
-    const named = entry === undefined ? [] : [holderIn(entry)];
-    const unindexed =
-      isBuilt || !index.isUnique ? [] : await change.indexes.unbuilt(index).findHolders(to, this.#source.options);
-    const rival = await this.#rivalAmong([...named, ...unindexed], move, to);
-    if (rival !== undefined && isNew) throw violation(move, rival);
-    // A duplicate that was written past the index can still be updated, and leaves the entry to its holder.
-    if (rival !== undefined) return;
-    const isOwn = !isNew && (!index.isUnique || named[0] === change.key);
-    this.#tx.put(to, change.key, await this.#expiryOf(change, isOwn));
-  }
-
-  #checkBuilt({ change, index }: Move): Promise<boolean> {
-    const check = async (): Promise<boolean> =>
-      saysBuilt(await this.#source.get(index.marker)) ||
-      change.indexes.unbuilt(index).buildIfEmpty(this.#source.options);
-    const isBuilt = this.#isBuilt.get(index) ?? check();
-    this.#isBuilt.set(index, isBuilt);
-    return isBuilt;
-  }
-
-  /** Returns another record that has the entry's value after this transaction. */
-  async #rivalAmong(keys: readonly string[], { change, index }: Move, entryKey: string): Promise<string | undefined> {
-    for (const key of keys) {
-      if (key === change.key) continue;
-      const move = this.#byRecord.get(index.marker + key);
-      const holds =
-        move === undefined
-          ? await index.belongsTo(entryKey, key, await this.#tx.get(index.format.fullKey(key)))
-          : move.to.has(entryKey);
-      if (holds) return key;
-    }
-    return undefined;
-  }
-
-  /** `isOwn` says that the entry was the record's before, and so has an expiry that suits it. */
-  async #expiryOf({ indexes, key, expiry }: RecordChange, isOwn: boolean): Promise<ExpiryOptions> {
-    if (expiry.type !== 'keep') return { ttlMs: entryTtlMs('ttlMs' in expiry ? expiry.ttlMs : undefined) };
-    if (isOwn) return { keepTtl: true };
-    return { ttlMs: entryTtlMs(await readRecordTtlMs(this.#tx, this.#source, indexes, key)) };
-  }
-}
-
-function violation({ change, index }: Move, holder: string): UniqueViolationError {
-  const remedy = 'nothing was written; use another value, or change or delete the other record';
-  return new UniqueViolationError(index.format.name, [{ index: index.name, key: change.key, holder }], remedy);
 }

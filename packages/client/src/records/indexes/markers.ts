@@ -2,7 +2,7 @@
  * The markers that say which indexes are built. An index is built once every record that lacked its entry has got one:
  * because the bucket was empty, or because `reindex` has finished. Stateless.
  */
-import type { Version, Versioned } from '@kvorum/common';
+import type { TransactionCheck, Version, Versioned } from '@kvorum/common';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import { casResult, textDecoder } from '../../calls/boundary/results.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
@@ -12,8 +12,14 @@ import type { StoredIndex } from './stored-index.ts';
 
 type State = 'building' | 'built';
 
+const BUILT = encodeUtf8('built' satisfies State);
+
 export function saysBuilt(marker: { readonly value: Uint8Array | undefined } | undefined): boolean {
   return marker?.value !== undefined && textDecoder.decode(marker.value) === 'built';
+}
+
+export function isBuiltCheck(marker: Uint8Array): TransactionCheck {
+  return { type: 'value', key: marker, value: BUILT };
 }
 
 /** Writes the marker if it still has this version. Returns the marker as it is afterwards. */

@@ -19,15 +19,15 @@ import type { Bucket, BucketEntry } from '../buckets/buckets.ts';
 import { RoundedReads } from '../buckets/rounded-numbers.ts';
 import { StrippedProperties } from '../buckets/stripped-properties.ts';
 import { indexesOf, indexNamed } from '../indexes/bucket-indexes.ts';
-import type { EntryTransaction } from '../indexes/entry-writes.ts';
-import { writeEntries } from '../indexes/entry-writes.ts';
+import type { CheckedRead } from '../indexes/entry-moves.ts';
+import { withEntries } from '../indexes/entry-writes.ts';
 import type { IndexDefinitions } from '../indexes/indexes.ts';
 import type { KeySource } from '../indexes/key-source.ts';
 import type { StoredIndex } from '../indexes/stored-index.ts';
 import type { Bytes, ExpiryOptions } from '../../calls/key-value.ts';
 import { withText } from '../../calls/boundary/results.ts';
 import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
-import { effectOf, IndexedRecords } from './indexed-records.ts';
+import { IndexedRecords } from './indexed-records.ts';
 import type { IndexReader } from './read-by-index.ts';
 import { readByIndex } from './read-by-index.ts';
 import { addStep, preparedPutStep, putStep, valueAfter } from './steps.ts';
@@ -62,7 +62,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   readonly attempt: number;
   /** The fetches that completed before the run ended, and those for index entries. */
   readonly reads: KeyRead[] = [];
-  readonly writes: TransactionOperation[] = [];
+  writes: TransactionOperation[] = [];
   firstKey: Uint8Array | undefined;
   readonly #scope: TransactionScope<Result>;
   readonly #fetches = new Map<string, Promise<KeyRead>>();
@@ -271,18 +271,12 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   }
 
   async #writeEntries(indexed: IndexedRecords): Promise<void> {
-    const tx: EntryTransaction = {
-      get: async (key) => (await this.#fetchOnce(keyBytes(key))).found,
-      put: (key, value, options) => this.#buffer(putStep(key, value, options)),
-      delete: (key) => this.#buffer({ type: 'delete', key: keyBytes(key) }),
-    };
-    const changes = Array.from(indexed, async ({ indexes, key }) => {
-      const fullKey = indexes.format.fullKey(key);
-      const before = await tx.get(fullKey);
-      const writes = this.#writesByKey.get(bytesToMapKey(keyBytes(fullKey))) ?? [];
-      return { indexes, key, before, ...effectOf(before, writes) };
+    const read: CheckedRead = async (key) => (await this.#fetchOnce(keyBytes(key))).found;
+    const records = Array.from(indexed, ({ indexes, key }) => {
+      const name = bytesToMapKey(keyBytes(indexes.format.fullKey(key)));
+      return { indexes, key, writes: this.#writesByKey.get(name) ?? [] };
     });
-    await writeEntries(tx, ...(await Promise.all([this.#scope.source(), Promise.all(changes)])));
+    this.writes = await withEntries(read, await this.#scope.source(), records, this.writes);
   }
 
   /**
