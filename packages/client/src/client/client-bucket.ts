@@ -61,6 +61,7 @@ import { indexReads } from '../records/indexes/index-reads.ts';
 import type { IndexedBucket, ReindexOptions, ReindexResult, UniqueBucketIndex } from '../records/indexes/indexes.ts';
 import { KeySource } from '../records/indexes/key-source.ts';
 import { Reindex } from '../records/indexes/reindex.ts';
+import { deleteUnlistedEntries } from '../records/indexes/stale-entries.ts';
 import { refuseInAttempt, runAsAttempt } from '../calls/boundary/enclosing-attempts.ts';
 import { IndexedWrites } from '../records/transactions/indexed-writes.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
@@ -284,7 +285,11 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     const indexes = this.#indexes;
     if (indexes === undefined) return result;
     const progress = 'the records were deleted, and a repeat or reindex() deletes their index entries';
-    await afterWrite(progress, async () => (await this.#repairOf(indexes, options)).sweep());
+    const { signal, timeoutMs, onServed } = options;
+    await afterWrite(progress, async () => {
+      const source = await KeySource.open(this.#scope.context, { signal, timeoutMs, onServed });
+      await Promise.all(indexes.all.map((index) => deleteUnlistedEntries(source, index)));
+    });
     return result;
   }
 

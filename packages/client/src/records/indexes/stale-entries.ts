@@ -7,6 +7,7 @@ import { commitPlans, readStored, unchanged } from './commit-plans.ts';
 import { holderIn } from './index-keys.ts';
 import { LOWEST } from './index-encoding.ts';
 import type { KeySource, ScannedKey } from './key-source.ts';
+import { isVerified, readRegistration } from './registration.ts';
 import type { StoredIndex } from './stored-index.ts';
 
 /** Whether the entry with this key, for this record, may be missing or stale. */
@@ -38,6 +39,12 @@ export async function deleteStaleEntries(
     deleted += (await commitPlans(source, suspects, planOf)).filter(Boolean).length;
   }
   return deleted;
+}
+
+/** Follows a range delete of records. The servers delete the entries of a verified index, which are all listed. */
+export async function deleteUnlistedEntries(source: KeySource, index: StoredIndex): Promise<void> {
+  const registration = supports(source.layout, 'indexes') ? await readRegistration(source, index) : undefined;
+  if (registration === undefined || !isVerified(registration)) await deleteStaleEntries(source, index);
 }
 
 export function scanEntries(source: KeySource, marker: string): AsyncIterable<ScannedKey> {
