@@ -110,15 +110,16 @@ export interface RecordPage<Value> {
   /** The records of this page, in order. */
   readonly records: BucketResult<Value>[];
   /**
-   * The cursor of the next page, or `undefined` on the last page. It is safe to give to a browser: it is URL-safe, shows
-   * no key or value, and works only for the same query on the same cluster.
+   * The cursor of the next page, or `undefined` on the last page. It is safe to give to a browser: it is URL-safe,
+   * shows no key or value, and works only for the same query on the same cluster.
    */
   readonly cursor: string | undefined;
 }
 
 /**
  * The condition of a bucket's `cas`. With a schema, `expected` is compared by the schema's output. Without one, it is
- * encoded and compared byte by byte, so the order of JSON properties matters. `undefined` and version 0 require an absent key.
+ * encoded and compared byte by byte, so the order of JSON properties matters. `undefined` and version 0 require an
+ * absent key.
  */
 export type BucketExpectation<Value> = { readonly expectedVersion: Version } | { readonly expected: Value | undefined };
 

@@ -2,8 +2,8 @@
  * Refuses a prefix or bound whose type differs from that of an index's values, such as text for dates. Types sort
  * apart, so such a bound would select nothing or everything.
  *
- * An index declares no type, and may mix several. So a bound is refused if the index holds values, but none of its type.
- * A part of a tuple is compared with the values that have the same earlier parts.
+ * An index declares no type, and may mix several. So a bound is refused if the index holds values, but none of its
+ * type. A part of a tuple is compared with the values that have the same earlier parts.
  *
  * State: the types of one value of each index. A bound that has the types of this sample needs no request.
  */

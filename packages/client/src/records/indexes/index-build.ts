@@ -124,7 +124,9 @@ export class IndexBuild {
     if (registration !== undefined && !this.#isRestoring) {
       const marked = markedRecords(this.#source, index, registration.keys());
       for await (const result of mapBatches(marked, (batch) => repair(this.#source, batch))) this.#count(result);
-      this.#isVerified = await verify(this.#source, index, registration);
+      // Look-ups take a verified index for built, and duplicates keep a new index unbuilt.
+      if (saysBuilt(this.#marker) || this.#duplicates.size === 0)
+        this.#isVerified = await verify(this.#source, index, registration);
     }
     if (this.#duplicates.size === 0) await this.#markAsBuilt();
   }

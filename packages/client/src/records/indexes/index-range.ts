@@ -1,8 +1,8 @@
 /**
  * Translates the conditions of a look-up into a span of ranks. Stateless.
  *
- * A record's *rank* is its encoded value, followed by its encoded key. It equals the position, except in a unique index,
- * where it also orders the duplicates that unaware writers have stored.
+ * A record's *rank* is its encoded value, followed by its encoded key. It equals the position, except in a unique
+ * index, where it also orders the duplicates that unaware writers have stored.
  */
 import { badArgument, swappedBounds } from '../../calls/options/arguments.ts';
 import { encodePrefix, encodeText, HIGHEST, LOWEST } from './index-encoding.ts';

@@ -104,13 +104,13 @@ export interface IndexScanOptions<Key = IndexValue> extends IndexRangeOptions<Ke
 
 /** A record that an index has returned. */
 export interface IndexResult<Value> extends BucketResult<Value> {
-  /** The record's position in the index, for the option `cursor`. It contains the value; see `page` for an opaque one. */
+  /** The record's position in the index, for the option `cursor`. Unlike a page's, it shows the value. */
   readonly cursor: string;
 }
 
 /**
- * Finds the records of a bucket by an indexed value, whoever has written them. Each method rejects with `index-not-built` if the bucket had
- * records before the index, until {@link IndexedBucket.reindex} has finished.
+ * Finds the records of a bucket by an indexed value, whoever has written them. Each method rejects with
+ * `index-not-built` if the bucket had records before the index, until {@link IndexedBucket.reindex} has finished.
  */
 export interface BucketIndex<Output, Key = IndexValue> {
   /** Reads the records that have a value, in the order of their keys. It has the guarantees of `scan`. */

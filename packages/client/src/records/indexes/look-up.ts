@@ -139,11 +139,11 @@ export class LookUp<Output> {
   /** Rejects unless the index covers all records. Returns whether the groups' reports prove it. */
   async checkBuilt(): Promise<boolean> {
     const reports = [...this.#reports.values()];
-    const isVerified = reports.length > 0 && reports.every(({ state }) => state?.isVerified);
+    if (reports.length > 0 && reports.every(({ state }) => state?.isVerified)) return true;
     const { source, index } = this;
-    if (!saysBuilt(await source.get(index.marker))) await requireBuilt(source, index);
-    else if (!isVerified) migrate(source.context, index);
-    return isVerified;
+    if (saysBuilt(await source.get(index.marker))) migrate(source.context, index);
+    else await requireBuilt(source, index);
+    return false;
   }
 
   /**
