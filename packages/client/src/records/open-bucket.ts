@@ -7,8 +7,8 @@ import type { IndexDefinitions, IndexedBucket } from './indexes/indexes.ts';
 /** The part of {@link Client} that opens buckets. */
 export interface Buckets {
   /**
-   * Returns a typed view of the keys under `name/` that maintains indexes. It sends nothing. Every program that writes
-   * the bucket must declare the same indexes.
+   * Returns a typed view of the keys under `name/` that maintains indexes. It sends nothing. Look-ups also find the
+   * records of writers that do not declare an index, but only a writer that declares it is refused a duplicate.
    *
    * @throws `bad-request` for an invalid name or option.
    * @example

@@ -181,8 +181,7 @@ export interface ReindexResult {
  * {@link UniqueViolationError} if another record has its value in a unique index, and with an {@link InvalidValueError}
  * if the function of an index throws. Nothing is written in these cases.
  *
- * When a record expires or its lease ends, its unique values are free at once. The entries of a record with a TTL
- * expire a minute and a tenth of the TTL later; those of a leased record take space until `reindex` or `clear`. A
+ * When a record expires or its lease ends, its unique values are free at once, and the servers delete its entries. A
  * stored record that is invalid keeps its unique values, and refuses `touch` and `persist`.
  */
 export interface IndexedBucket<Output = unknown, Input = Output, Indexes = IndexDefinitions<Output>> extends Bucket<
