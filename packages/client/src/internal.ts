@@ -31,6 +31,7 @@ export {
   clientsOf,
   createRootClient,
   recordBackup,
+  restoreMarksOf,
   scanWholeOf,
   scrubNodesOf,
 } from './client/connect.ts';
@@ -46,7 +47,8 @@ export { type ConnectionUrl, formatConnectionUrl, isConnectionUrl } from './call
 export { resolveTarget, type Target, URL_VARIABLE } from './calls/options/target.ts';
 export { type Risk, riskOf } from './calls/options/risky-options.ts';
 export { missingPagesText } from './backup/missing-pages.ts';
-export { openBackup, savedEntriesOf } from './backup/open-backup.ts';
+export { openBackup, savedBlocksOf } from './backup/open-backup.ts';
+export type { SavedMarks } from './core/backup-blocks.ts';
 export type { BackupFacts } from './backup/check-backup.ts';
 export type { BackupEntry } from './backup/backup-file.ts';
 export { asStored, storedValueOf } from './calls/boundary/large-redis-values.ts';

@@ -1,5 +1,6 @@
 /** A replica after its accepted log. State: a view of its stored state, under the replayed changes in memory. */
 import type { BackupEntry } from '@kvorum/client/core';
+import type { SavedMarks } from '@kvorum/client/internal';
 import type { GroupId, KeyRange, Version } from '@kvorum/common';
 import type { HistoryPolicy } from '@kvorum/common/internal';
 import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
@@ -89,6 +90,18 @@ export class ReplayedGroup {
         const { key, version, value } = record;
         const expiresInMs = this.remainingMs(record);
         yield expiresInMs === undefined ? { key, version, value } : { key, version, value, expiresInMs };
+      }
+    }
+  }
+
+  /** The marks of the indexes, in pages that each fit a block of a backup. Throws CorruptRecord. */
+  *marks(): Iterable<SavedMarks> {
+    const { indexes } = this.tables;
+    for (const index of indexes.registrations) {
+      for (let after: number | undefined = 0; after !== undefined;) {
+        const { marks, next } = indexes.marksAfter(index, after);
+        if (marks.length > 0) yield { marker: index.marker, records: marks.map(({ record }) => record) };
+        after = next;
       }
     }
   }
