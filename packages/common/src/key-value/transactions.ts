@@ -388,7 +388,7 @@ function dataBytes({ checks, operations }: Steps): number {
   return bytes;
 }
 
-/** What a step counts against the limit of a transaction: the size of the keys and the value that it names. @internal */
+/** What a step counts against the limit of a transaction: the size of its keys and its value. @internal */
 export function stepBytes(step: TransactionCheck | TransactionOperation): number {
   if (!('value' in step)) return step.key.length + (isIndexStep(step) ? indexStepBytes(step) : 0);
   let bytes = step.key.length + step.value.length;

@@ -6,7 +6,6 @@
  * under that prefix, unless it belongs to the indexes of a nested bucket.
  */
 import { bytesToMapKey, mapKeyToBytes } from '../encoding/codec.ts';
-import type { Layout } from '../layout/layout.ts';
 import { supports } from '../settings/features.ts';
 import { isHidden } from './hidden-keys.ts';
 
@@ -39,7 +38,7 @@ export function isRecordOf(prefix: Uint8Array, key: Uint8Array): boolean {
  *
  * @internal
  */
-export function isMaintainedEntry(layout: Layout | undefined, key: Uint8Array): boolean {
+export function isMaintainedEntry(layout: Parameters<typeof supports>[0], key: Uint8Array): boolean {
   return supports(layout, 'indexes') && ENTRY.test(bytesToMapKey(key));
 }
 

@@ -45,8 +45,6 @@ export const EXTENDED_TRANSACTION_BYTES_MAX = 2944 * 1024;
 export const TRANSACTION_READ_BYTES_MAX = 32 * 1024 * 1024;
 /** Entries of one record in one index. @internal */
 export const INDEX_ENTRIES_PER_RECORD_MAX = 1000;
-/** Registered indexes in one partition, each counted as twice its marker plus 512 bytes. @internal */
-export const INDEX_REGISTRATION_BYTES_MAX = 8 * 1024 * 1024;
 /** Partitions in one transaction, which is as many as a cluster can have. @internal */
 export const TRANSACTION_PARTITIONS_MAX = 1024;
 /** Parts of a large transaction, with room for a partly filled one in each partition. @internal */

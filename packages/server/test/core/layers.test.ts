@@ -27,6 +27,7 @@ const LAYERS = {
     'expiry',
     'history',
     'idempotency',
+    'indexes',
     'intents',
     'usage',
     'keyspace.ts',

@@ -1,7 +1,7 @@
 /**
  * The state machine of a group with a log: a list of tables for keys with TTLs, restores, leases, locks, idempotency
- * keys, transactions across groups, history and indexes. executors.ts says what commands and queries do with them. The list is
- * in the order of the storage keys, which a flush needs.
+ * keys, transactions across groups, history and indexes. executors.ts says what commands and queries do with them.
+ * The list is in the order of the storage keys, which a flush needs.
  *
  * To add a table, give its records a kind in side-records.ts, store them with `SideRecords` or `SingleRecord`, and list
  * the table in `loadTables`. A kind that is not read when the table loads also belongs in `readOnDemand`, and needs

@@ -29,7 +29,7 @@ import { LeasedKeys } from './key-value/leased-keys.ts';
 import type { ReadProbe } from './read-probe.ts';
 import type { GroupStorage } from './side-records.ts';
 import type { ApplyContext } from './state-machine.ts';
-import { KEY_WORK_BYTES } from './state-machine.ts';
+import { ENTRY_WORK_BYTES_MAX, KEY_WORK_BYTES } from './state-machine.ts';
 import type { KeyRecord, Lifetime } from './key-value/key-record.ts';
 import type { KeyAndRecord, KeyTable } from './key-value/key-table.ts';
 import { RestoreTable } from './key-value/restore-table.ts';
@@ -41,6 +41,8 @@ const NO_LIFETIME: Lifetime = {};
 const NONE: readonly never[] = [];
 /** The work of updating one entry list or mark, or of releasing one entry. */
 const INDEX_WORK_BYTES = KEY_WORK_BYTES / 2;
+/** Indexes raise an entry's work no further, so that the expiry of records cannot crowd out the renewals of leases. */
+const INDEX_WORK_BYTES_MAX = 2 * ENTRY_WORK_BYTES_MAX;
 
 interface Neighbours {
   readonly intents: IntentTable;
@@ -80,7 +82,7 @@ export class Keyspace {
     this.timers = new TimerIndex(place, (timer, context) => this.#onTimer(timer, context));
     this.changes = changes;
     this.indexes = indexes;
-    this.released = new ReleasedEntries(indexes, table, intents);
+    this.released = new ReleasedEntries(indexes, table, (key) => this.#isLocked(key));
     this.#indexRules = new IndexRules(indexes, table);
     this.#intents = intents;
     this.#history = history;
@@ -145,6 +147,11 @@ export class Keyspace {
   /** Reads what the rules of indexes read for a change of the key. */
   probeIndexes(key: Uint8Array, probe: ReadProbe): void {
     if (this.indexes.mayConcern(key)) this.#indexRules.probe(key, probe, (entry) => this.probe(entry, true, probe));
+  }
+
+  /** Reads what those rules read for the value or the covers of a put, or for an operation on an index. */
+  probeNamed(step: KeyChange | ListOperation, probe: ReadProbe): void {
+    if (this.indexes.mayConcern(step.key)) this.#indexRules.probeNamed(step, probe);
   }
 
   /** Reads what the expiry of an entry reads. */
@@ -329,7 +336,8 @@ export class Keyspace {
   ): readonly Released[] {
     if (changes.length + operations.length === 0) return NONE;
     const { released, roles } = this.#indexRules.apply(changes, operations);
-    context.workBytes += INDEX_WORK_BYTES * (roles + operations.length + released.length);
+    const workBytes = INDEX_WORK_BYTES * (roles + operations.length + released.length);
+    context.workBytes += Math.max(0, Math.min(workBytes, INDEX_WORK_BYTES_MAX - context.workBytes));
     return released;
   }
 
@@ -393,8 +401,14 @@ export class Keyspace {
   }
 
   #checkUnlocked(key: Uint8Array, start: number, end: number): void {
-    const isLocked = this.#intents.size > 0 && this.#intents.isLocked(keyLock(key.subarray(start, end)));
-    this.#invariants.check(!isLocked, 'nothing changes a key that an intent has locked');
+    this.#invariants.check(
+      !this.#isLocked(key.subarray(start, end)),
+      'nothing changes a key that an intent has locked',
+    );
+  }
+
+  #isLocked(key: Uint8Array): boolean {
+    return this.#intents.size > 0 && this.#intents.isLocked(keyLock(key));
   }
 
   /**
@@ -433,14 +447,17 @@ export class Keyspace {
     if (this.leased.leaseOf(name) === undefined) this.timers.cancel(name);
   }
 
-  /** Each key that expires takes a revision of its own. */
+  /** Each key that expires takes a revision of its own. Returns the size of its value and its index entries. */
   #onTimer(timer: Timer, context: ApplyContext): number {
     const key = mapKeyToBytes(timer.id);
     const found = this.get(key);
-    if (found?.deadlineMs !== timer.atMs || this.#intents.deferExpiry(keyLock(key))) return found?.value.length ?? 0;
-    const revision = context.nextRevision();
-    this.remove(key, 'expired', revision, context, found.version, found);
-    this.#expirations.add(1);
-    return found.value.length + this.released.bytesAt(revision);
+    let releasedBytes = 0;
+    if (found?.deadlineMs === timer.atMs && !this.#intents.deferExpiry(keyLock(key))) {
+      const revision = context.nextRevision();
+      this.remove(key, 'expired', revision, context, found.version, found);
+      this.#expirations.add(1);
+      releasedBytes = this.released.bytesAt(revision);
+    }
+    return (found?.value.length ?? 0) + releasedBytes;
   }
 }

@@ -96,7 +96,7 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
   },
   'index-register': {
     probe: ({ keys }, { key }, probe) => probe.read(() => keys.get(key)),
-    run: ({ keys }, command, revision) => register(keys, command, revision),
+    run: ({ keys }, ...rest) => register(keys, ...rest),
   },
   'index-unregister': { run: ({ keys }, command) => unregister(keys, command) },
   'index-clean': {

@@ -13,7 +13,7 @@ import type { ApplyContext } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
 import type { Tables } from '../tables.ts';
 import { locksOfSteps } from './conflicts.ts';
-import { passesIndexCheck, probeOperation } from './index-commands.ts';
+import { passesIndexCheck } from './index-commands.ts';
 import { firstKeysOf, hasKeys } from './key-commands.ts';
 import { hasLostPart } from './lease-commands.ts';
 import type { Work } from './transaction.ts';
@@ -40,10 +40,15 @@ const exclusive = (name: string): Locks => ({ shared: NONE, exclusive: [name] })
 
 export const onKey: Footprint<BasicCommand> = {
   locks: (_, { key }) => exclusive(keyLock(key)),
-  probe: ({ keys, overdue, history }, { type, key }, probe) => {
-    if (type === 'delete' || type === 'add' || overdue.mayExist) return keys.probe(key, true, probe);
-    if (type !== 'put' || history.recorder.willKeepPrevious(key, true)) probe.read(() => keys.get(key));
-    keys.probeIndexes(key, probe);
+  probe: ({ keys, overdue, history }, command, probe) => {
+    const { type, key } = command;
+    if (type !== 'delete' && type !== 'add')
+      keys.probeNamed({ key, value: type === 'put' ? command.value : command.next }, probe);
+    if (type === 'delete' || type === 'add' || overdue.mayExist) keys.probe(key, true, probe);
+    else {
+      if (type !== 'put' || history.recorder.willKeepPrevious(key, true)) probe.read(() => keys.get(key));
+      keys.probeIndexes(key, probe);
+    }
   },
   expire: (tables, { key }, context) => expireKey(tables, key, context),
 };
@@ -65,7 +70,7 @@ export const onSteps: Footprint<Steps> = {
     }
     for (const operation of operations) {
       keys.probe(operation.key, mayExist || !isBlind(operation), probe);
-      if (keys.indexes.size > 0) probeOperation(keys, operation, probe);
+      if (operation.type === 'put' || 'marker' in operation) keys.probeNamed(operation, probe);
     }
   },
   expire: (tables, { checks, operations }, context) => {
@@ -113,12 +118,14 @@ export const onIntents: Footprint<FinishCommand> = {
     const [{ commit, abort }] = intents.divide(fates);
     for (const revision of [...commit, ...abort]) probe.read(() => history.recorder.probeFinish(revision));
     for (const revision of commit)
-      for (const { key, record } of intents.get(revision)?.writes ?? NONE)
+      for (const { key, record, covers } of intents.get(revision)?.writes ?? NONE) {
         keys.probe(key, record?.version !== revision, probe);
+        keys.probeNamed({ key, value: record?.value, covers }, probe);
+      }
     for (const revision of commit)
       for (const operation of intents.get(revision)?.listOperations ?? NONE) {
         keys.probeIndexes(operation.key, probe);
-        probeOperation(keys, operation, probe);
+        keys.probeNamed(operation, probe);
       }
     for (const revision of [...commit, ...abort])
       for (const locked of intents.get(revision)?.overdue.map(lockedBy) ?? NONE)

@@ -15,8 +15,7 @@ import type {
 import { bucketPrefixOf, indexEntryBytes, isEntryOf, pageOf } from '@kvorum/common/internal';
 import { overlap } from '../../storage/cold-read.ts';
 import { compareKey } from '../../storage/key-order.ts';
-import type { KeyTable } from '../key-value/key-table.ts';
-import type { Overdue } from '../overdue.ts';
+import type { KeyTable, OverdueKeys } from '../key-value/key-table.ts';
 import { recordNamedBy } from './index-records.ts';
 import type { IndexReader } from './index-table.ts';
 import type { Registration } from './registration-table.ts';
@@ -24,7 +23,7 @@ import type { Registration } from './registration-table.ts';
 export interface IndexSource {
   readonly indexes: IndexReader;
   readonly keys: KeyTable;
-  readonly overdue: Overdue | undefined;
+  readonly overdue: OverdueKeys | undefined;
   readonly isRestoring: boolean;
   /** Set for a pin with intents, which change its keys but not its entry lists. */
   readonly hasStaleLists?: boolean;
@@ -67,7 +66,7 @@ function entriesAnswer(
 ): IndexEntriesAnswer {
   const { type, marker, detail, marksAfter } = query;
   const index = indexes.registrationOf(marker);
-  const prefix = index?.prefix ?? (bucketPrefixOf(marker) as Uint8Array);
+  const prefix = (index?.prefix ?? bucketPrefixOf(marker)) as Uint8Array;
   const records = overdue === undefined ? keys.forQueries : keys.without(overdue);
   const readsLists = (detail === 'listed' || (detail === 'records' && type === 'index-entries')) && !hasStaleLists;
   const entries: IndexEntry[] = [];

@@ -97,6 +97,28 @@ export class IndexRules {
     }
   }
 
+  /** Reads the marks and orphans that a put or an operation names besides its key. */
+  probeNamed(step: KeyChange | ListOperation, probe: ReadProbe): void {
+    const indexes = this.#indexes;
+    const { key } = step;
+    if ('marker' in step) {
+      const index = indexes.registrationOf(step.marker);
+      if (index === undefined || step.type === 'mark') return;
+      if (step.type === 'unmark') return probe.read(() => indexes.sequenceOf(index, key, step.record));
+      for (const entry of step.type === 'cover' ? step.entries : [step.entry])
+        probe.read(() => indexes.hasOrphan(index, key, entry));
+      return;
+    }
+    for (const change of this.#inIndexes([step])) {
+      const { index, type, value } = change;
+      for (const entry of coverageOf(change)?.entries ?? []) probe.read(() => indexes.hasOrphan(index, key, entry));
+      const record = type === 'entry' ? recordIn(index, value) : undefined;
+      if (record === undefined) continue;
+      probe.read(() => indexes.sequenceOf(index, key, record));
+      probe.read(() => indexes.hasOrphan(index, record, key));
+    }
+  }
+
   #inIndexes(changes: readonly KeyChange[]): ChangeInIndex[] {
     return changes.flatMap(({ key, value, covers, covered }) =>
       this.#indexes.rolesOf(key).map(({ type, index }) => ({ key, value, covers, covered, type, index })),

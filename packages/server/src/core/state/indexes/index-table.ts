@@ -46,7 +46,7 @@ export class IndexTable implements Table, IndexReader {
     return this.#registrations.size;
   }
 
-  /** The approximate memory of the registrations. */
+  /** The approximate memory of the registrations, with the ended ones. */
   get bytes(): number {
     return this.#registrations.bytes;
   }
@@ -63,7 +63,7 @@ export class IndexTable implements Table, IndexReader {
 
   /** Whether an ended registration awaits `index-clean`. */
   get hasEnded(): boolean {
-    return this.#registrations.firstEnded !== undefined;
+    return this.#registrations.hasEnded;
   }
 
   /** Counts the changes since the table was loaded that may give the sweep work. */
@@ -89,10 +89,10 @@ export class IndexTable implements Table, IndexReader {
   }
 
   /** Returns undefined if there is no room for a new registration. */
-  register(marker: Uint8Array, revision: Version, hasMarker: boolean): Registration | undefined {
+  register(marker: Uint8Array, revision: Version, hasMarker: boolean, partitions: number): Registration | undefined {
     this.#changes += 1;
     const known = this.registrationOf(marker);
-    if (known === undefined) return this.#registrations.add(marker, revision, hasMarker);
+    if (known === undefined) return this.#registrations.add(marker, revision, hasMarker, partitions);
     return this.#registrations.update(known, { registeredAt: revision });
   }
 
@@ -142,8 +142,11 @@ export class IndexTable implements Table, IndexReader {
       return [];
     const listed = new Map(entries.map((entry) => [bytesToMapKey(entry), entry]));
     this.#records.setList(index, record, [...listed.values()]);
+    const released: Uint8Array[] = [];
+    for (const entry of before) if (!listed.delete(bytesToMapKey(entry))) released.push(entry);
+    // The entries that are left in the map are new to the list.
     for (const entry of listed.values()) this.removeOrphan(index, record, entry);
-    return before.filter((entry) => !listed.has(bytesToMapKey(entry)));
+    return released;
   }
 
   sequenceOf(index: RegisteredIndex, changedKey: Uint8Array, record: Uint8Array): number | undefined {

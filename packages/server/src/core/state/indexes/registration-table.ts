@@ -10,7 +10,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, DecodeError, equalBytes, FRAME_BYTES_MAX } from '@kvorum/common';
-import { bucketPrefixOf, INDEX_REGISTRATION_BYTES_MAX, isEntryOf, isRecordOf } from '@kvorum/common/internal';
+import { bucketPrefixOf, isEntryOf, isRecordOf } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import type { GroupStorage, RecordKind } from '../side-records.ts';
 import { numberToName, SIDE_RECORD, sideKinds, SideRecords, storedRecords } from '../side-records.ts';
@@ -47,7 +47,14 @@ export interface Role {
 /** Bounds the marks that one put leaves in a bucket. */
 const INDEXES_PER_BUCKET_MAX = 128;
 /** The approximate memory of a registration, besides the copies of its marker. */
-const REGISTRATION_BYTES = 512;
+const REGISTRATION_BYTES = 1024;
+/**
+ * The memory for the registrations of all partitions, which one node may host together, and the bounds on the share of
+ * each. They are not settings, because replicas must agree on them.
+ */
+const BUDGET_BYTES = 64 * 1024 * 1024;
+const SHARE_BYTES_MIN = 512 * 1024;
+const SHARE_BYTES_MAX = 16 * 1024 * 1024;
 
 /** A bucket's name ends before a slash in its records' keys, and before a number sign in its indexes' keys. */
 const SLASH = 0x2f;
@@ -107,6 +114,10 @@ export class RegistrationTable implements Table {
     return this.#bytes;
   }
 
+  get hasEnded(): boolean {
+    return this.#ended.size > 0;
+  }
+
   get unflushedBytes(): number {
     return this.#records.unflushedBytes;
   }
@@ -149,11 +160,11 @@ export class RegistrationTable implements Table {
   }
 
   /** Returns undefined if the group or the bucket has no room for the registration. */
-  add(marker: Uint8Array, revision: Version, hasMarker: boolean): Registration | undefined {
+  add(marker: Uint8Array, revision: Version, hasMarker: boolean, partitions: number): Registration | undefined {
     const index = indexOf(revision, marker);
     const siblings = this.#byBucketHash.get(bucketHashOf(index))?.length ?? 0;
-    if (siblings >= INDEXES_PER_BUCKET_MAX || this.#bytes + bytesOf(index) > INDEX_REGISTRATION_BYTES_MAX)
-      return undefined;
+    const shareBytes = Math.min(Math.max(BUDGET_BYTES / partitions, SHARE_BYTES_MIN), SHARE_BYTES_MAX);
+    if (siblings >= INDEXES_PER_BUCKET_MAX || this.#bytes + bytesOf(index) > shareBytes) return undefined;
     const registration = {
       ...index,
       since: revision,

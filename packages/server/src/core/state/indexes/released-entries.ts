@@ -6,8 +6,6 @@
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, equalBytes } from '@kvorum/common';
-import type { IntentTable } from '../intents/intent-table.ts';
-import { keyLock } from '../intents/lock-set.ts';
 import type { KeyRecord } from '../key-value/key-record.ts';
 import type { KeyTable } from '../key-value/key-table.ts';
 import { holderOf } from './index-records.ts';
@@ -31,14 +29,15 @@ const ENTRY_BYTES = 32;
 export class ReleasedEntries {
   readonly #indexes: IndexTable;
   readonly #keys: Pick<KeyTable, 'get'>;
-  readonly #intents: Pick<IntentTable, 'size' | 'isLocked'>;
+  /** Whether an intent has locked the key. */
+  readonly #isLocked: (key: Uint8Array) => boolean;
   #revision: Version = 0;
   #bytes = 0;
 
-  constructor(indexes: IndexTable, keys: Pick<KeyTable, 'get'>, intents: Pick<IntentTable, 'size' | 'isLocked'>) {
+  constructor(indexes: IndexTable, keys: Pick<KeyTable, 'get'>, isLocked: (key: Uint8Array) => boolean) {
     this.#indexes = indexes;
     this.#keys = keys;
-    this.#intents = intents;
+    this.#isLocked = isLocked;
   }
 
   /** The size of the entries that this revision has released so far. */
@@ -59,8 +58,7 @@ export class ReleasedEntries {
       const hasRoom = deleter !== undefined && this.#count(deleter.revision, entry.length + holder.length);
       const found = this.#keys.get(entry);
       const isLocal = found !== undefined || changed.has(bytesToMapKey(entry));
-      const isLocked = this.#intents.size > 0 && this.#intents.isLocked(keyLock(entry));
-      if (!isLocal || isLocked) this.#indexes.addOrphan(index, record, entry);
+      if (!isLocal || this.#isLocked(entry)) this.#indexes.addOrphan(index, record, entry);
       else if (found === undefined || !equalBytes(found.value, holder)) continue;
       else if (hasRoom) deleter.delete(entry, found);
       else this.#indexes.addOrphan(index, record, entry);

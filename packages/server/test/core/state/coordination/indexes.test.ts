@@ -338,14 +338,13 @@ describe('a registration', () => {
     expect(rig.storage.dump(GROUP).filter(({ key }) => key[0] === 0x6c && key[1] >= 21)).toHaveLength(1);
   });
 
-  it('is refused beyond the limits of a bucket and of the group', () => {
-    const countOf = (markers: string[]): number =>
-      runMany(
-        new Rig(),
-        markers.map((each) => register(each)),
-      ).filter(({ state }) => state).length;
-    expect(countOf(names(200, 'users#index#u').map((name) => `${name},`))).toBe(128);
-    expect(countOf(names(4000, 'x'.repeat(900)).map((name) => `${name}#index#ua,`))).toBe(3578);
+  it.each([
+    ['a bucket', 1, names(200, 'users#index#u').map((name) => `${name},`), 128],
+    ["the group's share of memory", 128, names(600).map((name) => `${name}#index#ua,`), 495],
+  ])('is refused beyond the limit of %s', (_, shares, markers, count) => {
+    const rig = new Rig();
+    rig.header = { ...VERSION_3, shares, clusterVersion: 8 };
+    expect(rig.runAll(markers.map((each) => register(each))).filter(({ state }) => state)).toHaveLength(count);
   });
 });
 
