@@ -6,7 +6,7 @@
  * repeatable; every value that the body has received is in `reads`; a run succeeds only with no read pending, and no
  * write since the body returned.
  */
-import type { KvorumError, TransactionCheck, TransactionOperation } from '@kvorum/common';
+import type { AtomicCommand, KvorumError, TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
 import type { KeyRead } from '../../core/procedures/snapshot-read.ts';
 import type { Steps } from '../../core/steps/steps.ts';
@@ -74,6 +74,8 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   readonly #pendingReads = new Set<Promise<unknown>>();
   readonly #rounded = new RoundedReads();
   #indexed: IndexedRecords | undefined;
+  /** The keys whose absence an adopted command checks. They need no read. */
+  #requiredAbsent: ReadonlySet<string> | undefined;
   #phase: Phase = 'running';
   #lateReadCount = 0;
   #lateFailure: { readonly error: unknown } | undefined;
@@ -168,7 +170,9 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   }
 
   /** Takes over the operations of a command, in place of a body's writes. */
-  adopt(operations: readonly TransactionOperation[], indexed: IndexedRecords): void {
+  adopt({ checks, operations }: AtomicCommand, indexed: IndexedRecords): void {
+    const absences = checks.filter((check) => check.type === 'version' && check.version === 0);
+    this.#requiredAbsent = new Set(absences.map(({ key }) => bytesToMapKey(key)));
     for (const operation of operations) this.#buffer(operation);
     this.#indexed = indexed;
   }
@@ -271,7 +275,10 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   }
 
   async #writeEntries(indexed: IndexedRecords): Promise<void> {
-    const read: CheckedRead = async (key) => (await this.#fetchOnce(keyBytes(key))).found;
+    const read: CheckedRead = async (key) => {
+      const bytes = keyBytes(key);
+      return this.#requiredAbsent?.has(bytesToMapKey(bytes)) ? undefined : (await this.#fetchOnce(bytes)).found;
+    };
     const records = Array.from(indexed, ({ indexes, key }) => {
       const name = bytesToMapKey(keyBytes(indexes.format.fullKey(key)));
       return { indexes, key, writes: this.#writesByKey.get(name) ?? [] };

@@ -90,11 +90,7 @@ class IndexedCommit {
     };
     const options = { ...this.#callOptions(), [ON_PROGRESS]: this.#options[ON_PROGRESS], [SEND]: send };
     try {
-      await runTransaction(
-        this.#scope,
-        (tx) => (tx as Attempt<void>).adopt(this.#command.operations, this.#records),
-        options,
-      );
+      await runTransaction(this.#scope, (tx) => (tx as Attempt<void>).adopt(this.#command, this.#records), options);
       return undefined;
     } catch (error) {
       if (error instanceof UniqueViolationError) return error;
