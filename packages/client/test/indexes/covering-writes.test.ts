@@ -151,6 +151,29 @@ describe.each([
   });
 });
 
+describe('a bucket in several partitions', () => {
+  it('creates a record after one round of reads', async () => {
+    const users = client.bucket('created', { indexes });
+    await users.put('first', {});
+    const requests = await requestsOf(client, () => users.create('ada', user('a')));
+    // The gets read the two markers and the unique entry, and not the record.
+    expect(requests.sort()).toEqual(['atomic', 'get', 'get', 'get', 'index-entry', ...Array(4).fill('index-marks')]);
+    await expect(users.create('first', user('a'))).rejects.toMatchObject(refusal('already-exists'));
+  });
+
+  it('is cleared of the entries that an unaware writer has put', async () => {
+    const users = client.bucket('imported', { indexes });
+    await users.put('first', {});
+    for (const key of ['a', 'b', 'c', 'd']) {
+      await client.put(`imported/${key}`, JSON.stringify({ email: key }));
+      await client.put(`imported#index#uemail,s${key},`, key);
+    }
+    await users.clear();
+    await expect.poll(() => entriesOf(client, 'imported')).toEqual([]);
+    await expect.poll(() => marksOf('imported')).toMatchObject({ records: [] });
+  });
+});
+
 describe('a put in a bucket within one partition', () => {
   const newBucket = () => client.bucket(`{b${(count += 1)}}`, { indexes });
 

@@ -7,7 +7,9 @@ import { commitPlans, readStored, unchanged } from './commit-plans.ts';
 import { holderIn } from './index-keys.ts';
 import { LOWEST } from './index-encoding.ts';
 import type { KeySource, ScannedKey } from './key-source.ts';
+import { markedRecords } from './marked-records.ts';
 import { isVerified, readRegistration } from './registration.ts';
+import { repair } from './repair.ts';
 import type { StoredIndex } from './stored-index.ts';
 
 /** Whether the entry with this key, for this record, may be missing or stale. */
@@ -41,10 +43,18 @@ export async function deleteStaleEntries(
   return deleted;
 }
 
-/** Follows a range delete of records. The servers delete the entries of a verified index, which are all listed. */
+/**
+ * Follows a range delete of records. In a verified index, the servers delete the listed entries. Any other entry has a
+ * mark, and the repair of its absent record deletes it.
+ */
 export async function deleteUnlistedEntries(source: KeySource, index: StoredIndex): Promise<void> {
   const registration = supports(source.layout, 'indexes') ? await readRegistration(source, index) : undefined;
-  if (registration === undefined || !isVerified(registration)) await deleteStaleEntries(source, index);
+  if (registration === undefined || !isVerified(registration)) {
+    await deleteStaleEntries(source, index);
+    return;
+  }
+  const marked = markedRecords(source, index, registration.keys());
+  for await (const batch of batchesOf(marked)) await repair(source, batch);
 }
 
 export function scanEntries(source: KeySource, marker: string): AsyncIterable<ScannedKey> {
