@@ -87,6 +87,7 @@ export type {
   UniqueIndexName,
 } from './records/indexes/indexes.ts';
 export type { IndexDuplicate } from './records/indexes/unique-violation-error.ts';
+export type { ReindexProgress } from './records/indexes/reindex-progress.ts';
 export { UniqueViolationError } from './records/indexes/unique-violation-error.ts';
 export type { Codec } from './records/buckets/codecs.ts';
 export { bytes, json, richJson, text } from './records/buckets/codecs.ts';

@@ -60,7 +60,7 @@ import { isNestedIndexKey } from '../records/indexes/index-keys.ts';
 import { indexReads } from '../records/indexes/index-reads.ts';
 import type { IndexedBucket, ReindexOptions, ReindexResult, UniqueBucketIndex } from '../records/indexes/indexes.ts';
 import { KeySource } from '../records/indexes/key-source.ts';
-import { Reindex } from '../records/indexes/reindex.ts';
+import { reindex } from '../records/indexes/reindex.ts';
 import { deleteUnlistedEntries } from '../records/indexes/stale-entries.ts';
 import { refuseInAttempt, runAsAttempt } from '../calls/boundary/enclosing-attempts.ts';
 import { IndexedWrites } from '../records/transactions/indexed-writes.ts';
@@ -299,13 +299,10 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
 
   async reindex(options: ReindexOptions = {}): Promise<ReindexResult> {
     refuseInAttempt(this.#scope.context);
-    refuseUnknownOptions('reindex', options, { drop: true, ...known.call });
-    const { drop = [] } = checkOptions(options);
-    if (!Array.isArray(drop) || !Array.from(drop).every((name) => typeof name === 'string'))
-      throw badArgument('drop must be an array of the names of indexes', drop);
+    refuseUnknownOptions('reindex', options, { drop: true, onProgress: true, ...known.call });
     if (this.#indexes === undefined)
       throw badRequest('the bucket has no option indexes; declare them, or give indexes: {} if none remains');
-    return (await this.#repairOf(this.#indexes, options)).run(drop);
+    return reindex(this.#scope.context, this.#indexes, options);
   }
 
   watch(options: BucketWatchOptions = {}): Watch<BucketEvent<Output>> {
@@ -318,12 +315,6 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
 
   get #writes(): Pick<IndexedWrites, 'put' | 'cas' | 'delete' | 'touch' | 'persist'> {
     return this.#indexed ?? this.#client;
-  }
-
-  async #repairOf(indexes: BucketIndexes, { signal, timeoutMs, onServed }: CallOptions): Promise<Reindex> {
-    const options = { signal, timeoutMs, onServed };
-    const source = await KeySource.open(this.#scope.context, options);
-    return new Reindex(source, indexes, (body) => this.#client.transaction(body, options));
   }
 
   async #resultOf(key: string, found: GetResult | undefined): Promise<BucketResult<Output> | undefined> {

@@ -10,8 +10,8 @@ import { isSpaceRefusal } from '@kvorum/common/internal';
 import { resultIn, storedResult, unexpected } from '../../calls/boundary/results.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import { atomicCommand } from '../../keys/writes/commit.ts';
-import { withRoomForEntries } from '../transactions/indexed-records.ts';
 import type { KeySource } from './key-source.ts';
+import { withRoomForEntries } from './room-for-entries.ts';
 
 const ATTEMPTS_MAX = 100;
 

@@ -3,6 +3,7 @@
  */
 import type { Bucket, BucketEntry, BucketResult, PageOptions, RecordPage } from '../buckets/buckets.ts';
 import type { CallOptions, GetManyOptions } from '../../calls/key-value.ts';
+import type { ReindexProgress } from './reindex-progress.ts';
 
 /** A value that is not a tuple. Values of different types are never equal, not even `1` and `1n`. */
 export type IndexScalar = string | number | bigint | boolean | Date;
@@ -162,6 +163,8 @@ export interface TransactionIndex<Output, Key = IndexValue> {
 export interface ReindexOptions extends CallOptions {
   /** The names of stored indexes to delete. An index stays if the bucket declares it. Default: none. */
   readonly drop?: readonly string[] | undefined;
+  /** Called after each batch of records. The run waits for a promise that it returns, and ends if it throws. */
+  readonly onProgress?: ((progress: ReindexProgress) => unknown) | undefined;
 }
 
 /** The result of {@link IndexedBucket.reindex}. */

@@ -8,42 +8,25 @@ import { DUPLICATES_MAX, IndexBuild } from './index-build.ts';
 import type { ReindexOptions, ReindexResult } from './indexes.ts';
 import { KeySource } from './key-source.ts';
 import { runBuilds, totalsOf } from './run-builds.ts';
-import { deleteStaleEntries } from './stale-entries.ts';
 import { UniqueViolationError } from './unique-violation-error.ts';
 
-export class Reindex {
-  readonly #source: KeySource;
-  readonly #indexes: BucketIndexes;
-
-  constructor(source: KeySource, indexes: BucketIndexes, _transact: (body: () => Promise<void>) => Promise<void>) {
-    this.#source = source;
-    this.#indexes = indexes;
-  }
-
-  run(drop: readonly string[]): Promise<ReindexResult> {
-    return reindex(this.#source.context, this.#indexes, { ...this.#source.options, drop });
-  }
-
-  async sweep(): Promise<void> {
-    for (const index of this.#indexes.all) await deleteStaleEntries(this.#source, index);
-  }
-}
-
-async function reindex(
+export async function reindex(
   context: ClientContext,
   indexes: BucketIndexes,
   options: ReindexOptions,
 ): Promise<ReindexResult> {
-  const { drop = [], signal, timeoutMs, onServed } = checkOptions(options);
+  const { drop = [], onProgress, signal, timeoutMs, onServed } = checkOptions(options);
   if (!Array.isArray(drop) || !Array.from(drop).every((name) => typeof name === 'string'))
     throw badArgument('drop must be an array of the names of indexes', drop);
+  if (onProgress !== undefined && typeof onProgress !== 'function')
+    throw badArgument('onProgress must be a function', onProgress);
   const call = { signal, timeoutMs, onServed };
   await currentLayout(context, await layoutWithLog(context, 'indexes', call), call, 'indexes');
   const source = await KeySource.open(context, call);
 
   const { all, format } = indexes;
   const builds = await Promise.all(all.map((index) => IndexBuild.begin(source, index)));
-  const records = await runBuilds(source, builds, { onInvalid: (error) => format.skip(error) });
+  const records = await runBuilds(source, builds, { onProgress, onInvalid: (error) => format.skip(error) });
   const [first, ...others] = builds.flatMap(({ duplicates }) => duplicates).slice(0, DUPLICATES_MAX);
   if (first !== undefined) {
     const remedy = "change or delete each record in this error's duplicates, and call reindex() again";

@@ -25,7 +25,7 @@ import { digestOf, idempotencyOf } from '../../keys/writes/idempotency-key.ts';
 import type { Attempt } from './attempt.ts';
 import type { DirectPuts } from './direct-puts.ts';
 import type { IndexedRecord, IndexedRecords } from './indexed-records.ts';
-import { withRoomForEntries } from './indexed-records.ts';
+import { withRoomForEntries } from '../indexes/room-for-entries.ts';
 import type { RunOptions } from './run-transaction.ts';
 import { ON_PROGRESS, runTransaction, SEND } from './run-transaction.ts';
 
