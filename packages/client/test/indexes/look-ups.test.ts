@@ -215,3 +215,38 @@ describe.each([1, 4] as const)('with %i partitions', (partitions) => {
     await eventually(async () => expect((await email.get('a'))?.key).toBe('ada'));
   });
 });
+
+describe('the mark of an entry that the sweep has passed', () => {
+  const { client } = clusters[1];
+
+  /** Leaves a stale entry of a present record. The sweep takes marks in order, and drops that of the absent record. */
+  async function setUp() {
+    count += 1;
+    const name = `passed${count}`;
+    const users = client.bucket(name, { schema, indexes });
+    await users.put('ada', { email: 'a' });
+    await client.put(`${name}#index#uemail,sstale,`, 'ada');
+    await client.put(`${name}#index#uemail,slater,`, 'absent');
+    await eventually(async () => expect(await entriesOf(client, name)).toHaveLength(2));
+    return users;
+  }
+
+  it('is settled after its record was removed', async () => {
+    const users = await setUp();
+    await client.delete(`${users.name}/ada`);
+    expect(await users.index('email').get('stale')).toBeUndefined();
+    await eventually(async () => expect(await entriesOf(client, users.name)).toEqual([]));
+  });
+
+  it('is settled if its record changes during the repair', async () => {
+    const users = await setUp();
+    let removal: Promise<unknown> | undefined;
+    intercept(async (type, send) => {
+      if (type === 'atomic') await (removal ??= client.delete(`${users.name}/ada`));
+      return send();
+    });
+    expect(await users.index('email').get('stale')).toBeUndefined();
+    await eventually(async () => expect(await entriesOf(client, users.name)).toEqual([]));
+    expect(removal).toBeDefined();
+  });
+});

@@ -1,7 +1,7 @@
 /** Reads the records that servers have marked in an index, and finds those at a wanted position. */
 import { isUtf8 } from 'node:buffer';
 import type { GroupId, Versioned } from '@kvorum/common';
-import { groupOfKey, groupsOfPrefix } from '@kvorum/common';
+import { equalBytes, groupOfKey, groupsOfPrefix } from '@kvorum/common';
 import type { IndexMark, IndexState } from '@kvorum/common/internal';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { textDecoder } from '../../calls/boundary/results.ts';
@@ -31,19 +31,19 @@ export interface Candidate {
 export class MarkedRecord {
   /** The key within the bucket. */
   readonly key: string;
-  readonly stored: Versioned;
+  readonly stored: Versioned | undefined;
   readonly marks: readonly IndexMark[];
   /** The positions in the index that asked last. Another bucket object may have another function. */
   #cached: { readonly index: StoredIndex; readonly positions: Positions } | undefined;
 
-  constructor(key: string, stored: Versioned, marks: readonly IndexMark[]) {
+  constructor(key: string, stored: Versioned | undefined, marks: readonly IndexMark[]) {
     this.key = key;
     this.stored = stored;
     this.marks = marks;
   }
 
   get bytes(): number {
-    return this.key.length + this.stored.value.length;
+    return this.key.length + (this.stored?.value.length ?? 0);
   }
 
   cachedPositionsIn(index: StoredIndex): Positions | undefined {
@@ -53,11 +53,20 @@ export class MarkedRecord {
   /** An invalid record has no positions. */
   async positionsIn(index: StoredIndex): Promise<Positions> {
     // The codec may keep or change the bytes that it is given.
-    const located = await index.locate(this.key, { ...this.stored, value: new Uint8Array(this.stored.value) });
+    const located = await index.locate(this.key, copyOf(this.stored));
     const positions = located === undefined || located instanceof InvalidValueError ? NO_POSITIONS : located.positions;
     this.#cached = { index, positions };
     return positions;
   }
+}
+
+/** Whether an entry has caused the mark. Unlike the record's own mark, it outlives a write or removal of the record. */
+export function isEntryMark({ changedKey, record }: IndexMark): boolean {
+  return !equalBytes(changedKey, record);
+}
+
+function copyOf(stored: Versioned | undefined): Versioned | undefined {
+  return stored && { ...stored, value: new Uint8Array(stored.value) };
 }
 
 export async function candidatesAmong(
@@ -117,7 +126,10 @@ export async function readMarkedSince(
   return states;
 }
 
-/** Yields the records of the marks in batches. It omits absent ones, whose marks the servers sweep. */
+/**
+ * Yields the records of the marks in batches. An absent one needs a repair only for the marks of its entries, which the
+ * sweep may have passed while the record existed.
+ */
 export async function* recordsOf(
   source: KeySource,
   { format }: StoredIndex,
@@ -135,7 +147,7 @@ export async function* recordsOf(
   const read = async ([key, itsMarks]: [string, IndexMark[]]): Promise<MarkedRecord[]> => {
     const [{ record }] = itsMarks as [IndexMark];
     const { found } = await source.query(groupOfKey(source.layout, record), { type: 'get', key: record }, 'value');
-    return found ? [new MarkedRecord(key, { ...found, value: new Uint8Array(found.value) }, itsMarks)] : [];
+    return found !== undefined || itsMarks.some(isEntryMark) ? [new MarkedRecord(key, copyOf(found), itsMarks)] : [];
   };
   const all = [...byKey];
   for (let start = 0; start < all.length; start += READS_AT_ONCE)
