@@ -1,6 +1,6 @@
 /**
- * Streams all keys of a new cluster snapshot and then its marks, at the pace of the consumer. Large groups are read side
- * by side, one page of each at a time, so that their disks and round trips overlap.
+ * Streams all keys of a new cluster snapshot and then its marks, at the pace of the consumer. Large groups are read
+ * side by side, one page of each at a time, so that their disks and round trips overlap.
  *
  * Invariants: a group's pages come in key order, its hidden keys last; no read outlives the export.
  */
