@@ -1,8 +1,9 @@
 /**
  * Plans the *direct put* of a record: one command that writes the record and its entries without a read. It needs a
- * bucket within one partition. Its checks stand in for the reads of a transaction: each index is built and verified, so the
- * servers release the old entries; each unique entry is absent or names the record; and no record has been marked in a
- * unique index since the client settled it.
+ * bucket within one partition. Its checks stand in for the reads of a transaction:
+ * - Each index is built and verified, so the servers release the old entries.
+ * - Each unique entry is absent or names the record.
+ * - No record has been marked in a unique index since the client settled it.
  *
  * State: the number of direct puts in a row that these checks have rejected. One rejection is normal, as for a value
  * that is taken. After two, the client asks for the state of the indexes first, which costs less than a rejection.
