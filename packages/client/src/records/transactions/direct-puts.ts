@@ -15,7 +15,7 @@ import { hasLog } from '../../core/data-path/admission.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions } from '../../calls/key-value.ts';
 import type { BucketIndexes } from '../indexes/bucket-indexes.ts';
-import { entriesOfValue } from '../indexes/entry-moves.ts';
+import { entriesOfValue } from './entry-moves.ts';
 import { canCover, coverageOf, entryExpiry, entryPut, ttlMsOf } from '../indexes/entry-steps.ts';
 import { KeySource } from '../indexes/key-source.ts';
 import { lastMarkRead } from '../indexes/unsettled-records.ts';

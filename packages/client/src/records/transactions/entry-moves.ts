@@ -2,10 +2,10 @@
 import type { Expiry, TransactionOperation, Versioned } from '@kvorum/common';
 import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
-import type { IndexedRecord } from '../transactions/indexed-records.ts';
-import { valueAfter } from '../transactions/steps.ts';
-import type { BucketIndexes } from './bucket-indexes.ts';
-import type { StoredIndex } from './stored-index.ts';
+import type { IndexedRecord } from './indexed-records.ts';
+import { valueAfter } from './steps.ts';
+import type { BucketIndexes } from '../indexes/bucket-indexes.ts';
+import type { StoredIndex } from '../indexes/stored-index.ts';
 
 /** Reads a stored key as it was before the transaction's own writes. The commit checks that it has not changed. */
 export type CheckedRead = (key: string) => Promise<Versioned | undefined>;

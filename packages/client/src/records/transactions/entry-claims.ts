@@ -6,11 +6,11 @@
  * read every other record that may have it.
  */
 import type { CheckedRead, Move, RecordChange } from './entry-moves.ts';
-import { holderIn } from './index-keys.ts';
-import type { PossibleHolders } from './possible-holders.ts';
-import { prepareToAdd } from './possible-holders.ts';
-import type { KeySource } from './key-source.ts';
-import { UniqueViolationError } from './unique-violation-error.ts';
+import { holderIn } from '../indexes/index-keys.ts';
+import type { PossibleHolders } from '../indexes/possible-holders.ts';
+import { prepareToAdd } from '../indexes/possible-holders.ts';
+import type { KeySource } from '../indexes/key-source.ts';
+import { UniqueViolationError } from '../indexes/unique-violation-error.ts';
 
 export interface RecordMove extends Move {
   readonly change: RecordChange;

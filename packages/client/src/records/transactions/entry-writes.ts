@@ -1,6 +1,6 @@
 /**
  * Adds to a transaction the operations that keep indexes in step with its records, by the invariants of
- * bucket-indexes.ts. Stateless.
+ * indexes/bucket-indexes.ts. Stateless.
  *
  * Invariant: from cluster version 8, each write covers the indexes that its bucket declares, so only a duplicate is
  * marked. The transaction deletes the old entries itself, because those of an unverified index may be in no list.
@@ -9,15 +9,15 @@ import type { Expiry, TransactionOperation } from '@kvorum/common';
 import { KEEP_EXPIRY } from '@kvorum/common';
 import type { Coverage } from '@kvorum/common/internal';
 import { keyBytes } from '../../calls/options/arguments.ts';
-import { putStep } from '../transactions/steps.ts';
+import { putStep } from './steps.ts';
 import type { Assignment, RecordMove } from './entry-claims.ts';
 import { EntryClaims } from './entry-claims.ts';
-import { STAMP_TTL_MS } from './entry-lifetime.ts';
+import { STAMP_TTL_MS } from '../indexes/entry-lifetime.ts';
 import type { CheckedRead, RecordChange, WrittenRecord } from './entry-moves.ts';
 import { readChange } from './entry-moves.ts';
-import { canCover, coverageOf, entryDelete, entryExpiry, entryPut, ttlMsOf } from './entry-steps.ts';
-import type { KeySource } from './key-source.ts';
-import { readLifetime } from './key-source.ts';
+import { canCover, coverageOf, entryDelete, entryExpiry, entryPut, ttlMsOf } from '../indexes/entry-steps.ts';
+import type { KeySource } from '../indexes/key-source.ts';
+import { readLifetime } from '../indexes/key-source.ts';
 
 /**
  * Returns all operations of the transaction, with the given ones at their positions. `source` serves the reads that
