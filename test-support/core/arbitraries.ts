@@ -93,7 +93,7 @@ const coverage = { marker: bytes, entries: few(bytes) };
 const orphan = { key: bytes, marker: bytes, entry: bytes };
 const indexCheck = fc.oneof(
   tagged('absent-or-value', { key: bytes, value: bytes }),
-  tagged('index', { key: bytes, marker: bytes, since: uint, settled: optional(uint) }),
+  tagged('index', { key: bytes, marker: bytes, since: optional(uint), settled: optional(uint) }),
   tagged('orphan', orphan),
 );
 const indexStep = fc.oneof(
