@@ -4,6 +4,7 @@
  * State: the records that wait, and whether a repair has failed. Invariants: no failure reaches a caller; after one,
  * nothing is repaired until `resume`, because a reader's token or a full quota would refuse every batch.
  */
+import { KvorumError } from '@kvorum/common';
 import type { IndexMark } from '@kvorum/common/internal';
 import type { ClientContext } from '../../calls/context.ts';
 import { readStored } from './commit-plans.ts';
@@ -57,8 +58,9 @@ export class RepairQueue {
   async #drain(): Promise<void> {
     try {
       while (this.#waiting.size > 0) await this.#repairWaiting();
-    } catch {
-      this.#hasFailed = true;
+    } catch (error) {
+      // A conflict says nothing about later repairs. A deleted index, for example, may be built again at once.
+      this.#hasFailed = !(error instanceof KvorumError && error.code === 'conflict');
       this.#waiting.clear();
     }
     this.#draining = undefined;
