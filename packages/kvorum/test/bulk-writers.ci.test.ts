@@ -1,17 +1,20 @@
 /** Writers of many keys know no index. After each of them, look-ups equal a filtered scan, and no stale entry stays. */
 import { createReadStream } from 'node:fs';
+import { Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { KvorumError } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { start } from '@kvorum/test-support/cli/cluster-session';
-import { eventually, registrationOf, verified } from '../../client/test/indexes/registration.ts';
-import { entriesOf, indexes, keysOf } from '../../client/test/indexes/support.ts';
-import { collect } from '../../client/test/shared-cluster.ts';
+import { entriesOf, eventually, registrationOf, verified } from '@kvorum/test-support/indexes';
 import { fileOf, startRig } from './partial-restore/rig.ts';
 
 const TEAMS = ['red', 'green', 'blue'];
 const HOUR_MS = 3_600_000;
 
+const indexes = { email: { unique: true, key: (user) => user.email }, team: { key: (user) => user.team } };
+
+const collect = async (items) => Readable.from(await items).toArray();
+const keysOf = async (records) => (await collect(records)).map(({ key }) => key);
 const run = (client, ...words) => start(words, { client }).done;
 const usersOf = (client, name = 'users') => client.bucket(name, { indexes });
 

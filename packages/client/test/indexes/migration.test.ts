@@ -4,7 +4,7 @@ import { backgroundClock } from '../../src/adapters/system-clock.ts';
 import { defaultClientTimings } from '../../src/core/index.ts';
 import type { Client } from '../../src/index.ts';
 import { sharedCluster } from '../shared-cluster.ts';
-import { eventually, forgetRegistrations, registrationOf, verified } from './registration.ts';
+import { eventually, forgetRegistrations, registrationOf, verified } from '@kvorum/test-support/indexes';
 import { entriesOf, indexes, keysOf, schema } from './support.ts';
 
 const cluster = await sharedCluster();

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { refusal, sharedCluster } from '../shared-cluster.ts';
-import { forgetRegistrations, registrationOf } from './registration.ts';
+import { forgetRegistrations, registrationOf } from '@kvorum/test-support/indexes';
 import { entriesOf, indexes, keysOf } from './support.ts';
 
 const { client } = await sharedCluster();

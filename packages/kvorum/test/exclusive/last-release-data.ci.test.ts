@@ -12,8 +12,7 @@ import { expect, it } from 'vitest';
 import { extract } from '@kvorum/test-support/fixture';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
-import { eventually, verified } from '../../../client/test/indexes/registration.ts';
-import { entriesOf } from '../../../client/test/indexes/support.ts';
+import { entriesOf, eventually, verified } from '@kvorum/test-support/indexes';
 import { expectSmallKeys, openDirectories, range, restoreBackup } from '../process/support/release-fixtures.ts';
 
 const COMMIT = 'f463d76b';
@@ -65,7 +64,7 @@ async function expectUsers(db: Namespace, prefix: string): Promise<void> {
   expect([await holderOf('new'), await holderOf('user3')]).toEqual([`${prefix}3`, 'heir']);
 }
 
-/** The earlier checks have used the indexes, which starts their migration. They then follow a writer that lacks them. */
+/** The earlier checks have started the migration. After it, the indexes follow a writer that lacks them. */
 async function expectMigration(client: Client): Promise<void> {
   for (const db of [client, client.namespace('shop/')]) {
     const users = usersOf(db);

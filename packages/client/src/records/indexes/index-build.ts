@@ -94,7 +94,7 @@ export class IndexBuild {
     return undefined;
   }
 
-  /** Compares the expected entries with the stored ones, and deletes the stale. Returns whether records need repairs. */
+  /** Deletes the stored entries that were not expected. Returns whether any record may need a repair. */
   async compare(recordsMayExpire: boolean): Promise<boolean> {
     const { marker } = this.index;
     let hasEntries = false;

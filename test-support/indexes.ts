@@ -1,9 +1,9 @@
 /** Looks at what the servers hold for an index. */
 import { expect, vi } from 'vitest';
-import type { Client } from '../../src/index.ts';
-import { indexesOf } from '../../src/records/indexes/bucket-indexes.ts';
-import { KeySource } from '../../src/records/indexes/key-source.ts';
-import { readMarks, unregister } from '../../src/records/indexes/registration.ts';
+import type { Client } from '../packages/client/src/index.ts';
+import { indexesOf } from '../packages/client/src/records/indexes/bucket-indexes.ts';
+import { KeySource } from '../packages/client/src/records/indexes/key-source.ts';
+import { readMarks, unregister } from '../packages/client/src/records/indexes/registration.ts';
 
 const WAIT = { timeout: 20_000, interval: 5 };
 
@@ -32,4 +32,11 @@ export function verified(client: Client, bucket: object): Promise<void> {
 export async function forgetRegistrations(client: Client, bucket: object): Promise<void> {
   const source = await KeySource.open(client.context(), {});
   for (const { marker } of indexesOf(bucket).all) await unregister(source, marker);
+}
+
+/** The stored keys of a bucket's entries, without markers and stamps. */
+export async function entriesOf(client: Pick<Client, 'keys'>, bucket: string): Promise<string[]> {
+  const keys: string[] = [];
+  for await (const { keyText } of client.keys({ prefix: `${bucket}#index#` })) keys.push(keyText);
+  return keys.filter((key) => /#index#[nu][^,]*,./.test(key));
 }
