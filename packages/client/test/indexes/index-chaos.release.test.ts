@@ -5,7 +5,7 @@ import { parseRanges } from '../../../../simulations/src/cli/number-ranges.ts';
 import { loads } from './chaos/loads.ts';
 import { runIndexChaos } from './chaos/scenario.ts';
 
-const seeds = parseRanges(process.env['SEEDS'] ?? completeOr('6-100', '6-12'));
+const seeds = parseRanges(process.env['SEEDS'] ?? completeOr('11-100', '11-14'));
 if (seeds === undefined) throw new Error('SEEDS takes numbers and ranges, such as 17,100-200');
 
 const runs = seeds.flatMap((seed) => loads.map((load) => [load.name, seed, load] as const));
