@@ -1,6 +1,6 @@
 /**
- * Runs asynchronous code, such as a gateway or the library, on the schedule of a simulated world. Until `stop`, it replaces the
- * timers, the clocks and the randomness of this process.
+ * Runs asynchronous code, such as a gateway or the library, on the schedule of a simulated world. Until `stop`, it
+ * replaces the timers, the clocks and the randomness of this process.
  *
  * Invariants: all promises and ticks that an event causes run before the next event, so the seed determines the run.
  * Code that `enter` has started in a simulated process stays in it: its timers wait during a pause, and end with a
