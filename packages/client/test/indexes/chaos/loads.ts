@@ -14,6 +14,7 @@ export interface Load {
 }
 
 const covering = ['covering', bucketWrites] as const;
+/** `reindex` marks a record whose stale entry it deletes, so the covered load has none. */
 const reindexing = ['covering', [...bucketWrites, reindex]] as const;
 const plain = ['plain', [...bucketWrites, ...removals, revertPrefix]] as const;
 const lastRelease = ['release-0.7', [...bucketWrites, reindex]] as const;
@@ -21,7 +22,7 @@ const lastRelease = ['release-0.7', [...bucketWrites, reindex]] as const;
 export const loads: readonly Load[] = [
   {
     name: 'covered',
-    writers: [covering, reindexing, ['covering', [...bucketWrites, ...removals]]],
+    writers: [covering, covering, ['covering', [...bucketWrites, ...removals]]],
     isCovered: true,
   },
   {
