@@ -29,6 +29,7 @@ import type { Flush } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import { decodeKeyRecord } from '../key-value/key-record.ts';
+import type { KeyRecord } from '../key-value/key-record.ts';
 import { KeyTable } from '../key-value/key-table.ts';
 import type { RecordCache } from '../key-value/record-cache.ts';
 import type { GroupStorage } from '../side-records.ts';
@@ -59,6 +60,11 @@ const RECORD_KEY_BYTES_MAX = 1024;
 
 export class IndexRecords implements Table {
   readonly #table: KeyTable;
+  /**
+   * The ids of the registrations that have got all their marks, or all their orphans, since the last flush began. A
+   * probe reads nothing for a registration without any, so the entry that adds the first ones must not read either.
+   */
+  readonly #unflushed = { marks: new Set<number>(), orphans: new Set<number>() };
 
   private constructor(table: KeyTable) {
     this.#table = table;
@@ -93,7 +99,7 @@ export class IndexRecords implements Table {
   /** The sequence number of a mark; undefined if there is no such mark. */
   sequenceOf(index: Registration, changedKey: Uint8Array, record: Uint8Array): number | undefined {
     if (index.marks === 0) return undefined;
-    return this.#table.get(nameOf(index, MARK, changedKey, holderOf(index, record)))?.version;
+    return this.#get(index, 'marks', nameOf(index, MARK, changedKey, holderOf(index, record)))?.version;
   }
 
   /** Whether the record has a mark of its own. */
@@ -102,7 +108,8 @@ export class IndexRecords implements Table {
   }
 
   /** The mark must not exist. */
-  addMark(index: RegisteredIndex, mark: IndexMark): void {
+  addMark(index: Registration, mark: IndexMark): void {
+    if (index.marks === 0) this.#unflushed.marks.add(index.id);
     const name = nameOf(index, MARK, mark.changedKey, holderOf(index, mark.record));
     this.#put(name, mark.sequence, NO_KEY);
     this.#put(joined(sequenceName(index, mark.sequence), name.subarray(HEAD_BYTES)), 1, NO_KEY);
@@ -130,10 +137,12 @@ export class IndexRecords implements Table {
   }
 
   hasOrphan(index: Registration, record: Uint8Array, entry: Uint8Array): boolean {
-    return index.orphans > 0 && this.#table.get(nameOf(index, ORPHAN, record, positionOf(index, entry))) !== undefined;
+    if (index.orphans === 0) return false;
+    return this.#get(index, 'orphans', nameOf(index, ORPHAN, record, positionOf(index, entry))) !== undefined;
   }
 
-  setOrphan(index: RegisteredIndex, record: Uint8Array, entry: Uint8Array, exists: boolean): void {
+  setOrphan(index: Registration, record: Uint8Array, entry: Uint8Array, exists: boolean): void {
+    if (index.orphans === 0) this.#unflushed.orphans.add(index.id);
     const name = nameOf(index, ORPHAN, record, positionOf(index, entry));
     if (exists) this.#put(name, 1, NO_KEY);
     else this.#table.remove(name);
@@ -172,7 +181,13 @@ export class IndexRecords implements Table {
   }
 
   startFlush(): Flush {
+    this.#unflushed.marks.clear();
+    this.#unflushed.orphans.clear();
     return this.#table.startFlush();
+  }
+
+  #get({ id }: RegisteredIndex, kind: 'marks' | 'orphans', name: Uint8Array): KeyRecord | undefined {
+    return this.#unflushed[kind].has(id) ? this.#table.getUnflushed(name) : this.#table.get(name);
   }
 
   #put(name: Uint8Array, version: number, value: Uint8Array): void {

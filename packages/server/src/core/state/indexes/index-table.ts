@@ -161,7 +161,7 @@ export class IndexTable implements Table, IndexReader {
   mark(index: RegisteredIndex, changedKey: Uint8Array, record: Uint8Array): void {
     this.unmark(index, changedKey, record);
     const { newestMark, marks } = this.#registrations.current(index);
-    this.#records.addMark(index, { sequence: newestMark + 1, changedKey, record });
+    this.#records.addMark(this.#registrations.current(index), { sequence: newestMark + 1, changedKey, record });
     this.#registrations.update(index, { newestMark: newestMark + 1, marks: marks + 1 });
     this.#backlog.marks += 1;
     this.#changes += 1;
@@ -185,14 +185,14 @@ export class IndexTable implements Table, IndexReader {
 
   /** The record has just released the entry, so the orphan does not exist. */
   addOrphan(index: RegisteredIndex, record: Uint8Array, entry: Uint8Array): void {
-    this.#records.setOrphan(index, record, entry, true);
+    this.#records.setOrphan(this.#registrations.current(index), record, entry, true);
     this.#countOrphans(index, 1);
     this.#changes += 1;
   }
 
   removeOrphan(index: RegisteredIndex, record: Uint8Array, entry: Uint8Array): void {
     if (!this.hasOrphan(index, record, entry)) return;
-    this.#records.setOrphan(index, record, entry, false);
+    this.#records.setOrphan(this.#registrations.current(index), record, entry, false);
     this.#countOrphans(index, -1);
   }
 

@@ -92,6 +92,11 @@ export class KeyTable implements Table {
     return this.#unlessDiscarded(key, this.#latest(key));
   }
 
+  /** Like `get`, for a key of which the storage holds no current record. It reads nothing. */
+  getUnflushed(key: Uint8Array): KeyRecord | undefined {
+    return this.#changeOf(key)?.found;
+  }
+
   isDiscarded(key: Uint8Array, version: Version): boolean {
     if (version >= this.discardedBefore) return false;
     const retention = retentionVersionOf({ get: this.#latest.bind(this) }, key, version);

@@ -143,6 +143,15 @@ describe('after its probe, an entry never blocks on the disk for the records of 
     expect(indexed().waitsOf([execute([command])])).toEqual([]);
   });
 
+  it('of commands that follow its first mark and its first orphan', () => {
+    const rig = new ColdRig();
+    rig.runAll([register(), putUser('ann', ['a']), putUser('bob', ['b'])]);
+    rig.run(atomic([{ type: 'delete', key: b(`${MAIL}a`), covered: true }]));
+    rig.reopen();
+    const commands = [put('users/x', '1'), put('users/y', '1'), remove('users/ann'), putUser('bob', ['c'])];
+    expect(rig.waitsOf([execute(commands)])).toEqual([]);
+  });
+
   it('of a finish', () => {
     const rig = indexed();
     const intent = intentOf(rig.run(prepare([...userSteps('ann', ['b']), ...userSteps('gone', ['g'])])));
