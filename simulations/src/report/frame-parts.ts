@@ -204,9 +204,6 @@ function replyText(reply: GroupReply): string {
     case 'removals':
     case 'usage':
     case 'quota-use':
-    case 'index-marks':
-    case 'index-entries':
-    case 'index-list':
     case 'history':
     case 'record':
       return reply.type;

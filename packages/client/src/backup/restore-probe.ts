@@ -7,6 +7,7 @@
 import type { NodeStatus } from '../cluster/status/node-status.ts';
 import type { ClusterContext } from '../cluster/status/survey.ts';
 import { statusAt } from '../cluster/status/survey.ts';
+import type { Part } from './export-group.ts';
 import { FIRST_GROUP } from '../cluster/restore-markers.ts';
 
 export class RestoreProbe {
@@ -22,7 +23,7 @@ export class RestoreProbe {
   }
 
   /** Passes an export on. Its instant lies between its start and its first part, so the probe asks at both. */
-  async *around<Part>(parts: AsyncIterable<Part>): AsyncGenerator<Part, void, undefined> {
+  async *around(parts: AsyncIterable<Part>): AsyncGenerator<Part, void, undefined> {
     await this.#probe();
     let second: Promise<void> | undefined;
     for await (const part of parts) {

@@ -1,3 +1,4 @@
+import type { Client } from '../../src/index.ts';
 import { z } from 'zod';
 import { collect } from '../shared-cluster.ts';
 
@@ -12,7 +13,11 @@ export async function keysOf(records: AsyncIterable<{ key: string }> | Promise<{
   return (records instanceof Promise ? await records : await collect(records)).map(({ key }) => key);
 }
 
-export { entriesOf } from '@kvorum/test-support/indexes';
+/** The stored keys of a bucket's entries, without markers and stamps. */
+export async function entriesOf(client: Pick<Client, 'keys'>, bucket: string): Promise<string[]> {
+  const keys = (await collect(client.keys({ prefix: `${bucket}#index#` }))).map(({ keyText }) => keyText);
+  return keys.filter((key) => /#index#[nu][^,]*,./.test(key));
+}
 
 /** The documented order of indexed values. */
 export function compareValues(a: unknown, b: unknown): number {

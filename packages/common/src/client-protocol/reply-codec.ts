@@ -57,9 +57,6 @@ const replyKinds = [
   'usage',
   'quota-use',
   'ttl-count-page',
-  'index-marks',
-  'index-entries',
-  'index-list',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {

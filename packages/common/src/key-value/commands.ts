@@ -27,8 +27,6 @@ import type { HistoryHoldCommand, HistoryPolicyResult, HistorySetCommand } from 
 import { historyHoldCommand, historyPolicyResult, historySetCommand } from './history.ts';
 import type { IdempotentCommand } from './idempotency.ts';
 import { idempotentCommand } from './idempotency.ts';
-import type { IndexCommand, IndexRegistered } from './index-registration.ts';
-import { indexCommands, indexRegisteredResult } from './index-registration.ts';
 import type { LeaseCommand, LeaseResult } from './leases.ts';
 import { leaseCommands, leaseResults } from './leases.ts';
 import type { AcquiredResult, ClaimResult, LockCommand } from './locks.ts';
@@ -61,8 +59,7 @@ export type Command =
   | HistoryHoldCommand
   | PurgeCommand
   | RecordBackupCommand
-  | ReserveCommand
-  | IndexCommand;
+  | ReserveCommand;
 
 export const commands: CommandDefinitions<Command> = {
   ...basicCommands,
@@ -79,7 +76,6 @@ export const commands: CommandDefinitions<Command> = {
   purge: purgeCommand,
   'record-backup': recordBackupCommand,
   reserve: reserveCommand,
-  ...indexCommands,
 };
 
 export type CommandResult =
@@ -95,8 +91,7 @@ export type CommandResult =
   | Verdict
   | Settled
   | HistoryPolicyResult
-  | Reserved
-  | IndexRegistered;
+  | Reserved;
 
 const results: ResultDefinitions<CommandResult> = {
   ...basicResults,
@@ -109,7 +104,6 @@ const results: ResultDefinitions<CommandResult> = {
   ...twoPhaseResults,
   'history-policy': historyPolicyResult,
   reserved: reservedResult,
-  'index-registered': indexRegisteredResult,
 };
 
 const commandsByTag = byTag(commands);

@@ -12,8 +12,6 @@ import type { GetQuery, ValueAnswer } from './get.ts';
 import { getQuery, valueAnswer } from './get.ts';
 import type { HistoryAnswer, HistoryQuery } from './history.ts';
 import { historyAnswer, historyQuery } from './history.ts';
-import type { IndexAnswer, IndexQuery } from './index-queries.ts';
-import { indexAnswers, indexQueries } from './index-queries.ts';
 import type { LockListAnswer, LockListQuery } from './lock-list.ts';
 import { lockListAnswer, lockListQuery } from './lock-list.ts';
 import type { LockStateAnswer, LockStateQuery } from './locks.ts';
@@ -40,8 +38,7 @@ export type Query =
   | HistoryQuery
   | RecordQuery
   | UsageQuery
-  | QuotaUseQuery
-  | IndexQuery;
+  | QuotaUseQuery;
 
 /** The answer to a get or a scan. */
 export type BasicAnswer = ValueAnswer | ({ readonly type: 'page' } & Page);
@@ -55,8 +52,7 @@ export type Answer =
   | HistoryAnswer
   | RecordAnswer
   | UsageAnswer
-  | QuotaUseAnswer
-  | IndexAnswer;
+  | QuotaUseAnswer;
 
 export const queries: { readonly [Each in Query as Each['type']]: Definition<Each> } = {
   get: getQuery,
@@ -69,7 +65,6 @@ export const queries: { readonly [Each in Query as Each['type']]: Definition<Eac
   record: recordQuery,
   usage: usageQuery,
   'quota-use': quotaUseQuery,
-  ...indexQueries,
 };
 
 const answers: { readonly [Each in Answer as Each['type']]: AnswerDefinition<Each> } = {
@@ -83,7 +78,6 @@ const answers: { readonly [Each in Answer as Each['type']]: AnswerDefinition<Eac
   record: recordAnswer,
   usage: usageAnswer,
   'quota-use': quotaUseAnswer,
-  ...indexAnswers,
 };
 
 const queriesByTag = byTag(queries);

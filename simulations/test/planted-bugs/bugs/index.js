@@ -29,7 +29,6 @@ import { deadlineBugs } from './deadlines.js';
 import { electionBugs } from './elections.js';
 import { gatewayBugs } from './gateway.js';
 import { historyBugs } from './history.js';
-import { indexBugs } from './indexes.js';
 import { stoppedByInvariants } from './invariants.js';
 import { labBugs } from './lab.js';
 import { leaderBugs } from './leaders.js';
@@ -69,7 +68,6 @@ const written = [
   ...coordinationBugs,
   ...transactionBugs,
   ...gatewayBugs,
-  ...indexBugs,
   ...historyBugs,
   ...quotaBugs,
   ...boundBugs,

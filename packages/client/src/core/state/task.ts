@@ -43,10 +43,7 @@ export type OperationResult =
           | 'usage'
           | 'quota-use'
           | 'history'
-          | 'record'
-          | 'index-marks'
-          | 'index-entries'
-          | 'index-list';
+          | 'record';
       }
     > & {
       /**

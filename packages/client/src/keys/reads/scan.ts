@@ -16,39 +16,34 @@ export interface PartOfRange {
   readonly likelyKeys?: number | undefined;
 }
 
-/** What the merge needs of a page's entry. */
-type Keyed = Pick<PageEntry, 'key'>;
-
 /** A page of one group, with the node that served it. */
-export interface GroupPage<Entry extends Keyed = PageEntry> extends Omit<Page, 'entries'> {
-  readonly entries: readonly Entry[];
+export interface GroupPage extends Page {
   readonly served: ServedBy;
 }
 
-export type AskForPage<Entry extends Keyed = PageEntry> = (
-  group: GroupId,
-  query: ScanQuery,
-) => Promise<GroupPage<Entry>>;
+export type AskForPage = (group: GroupId, query: ScanQuery) => Promise<GroupPage>;
 
 /** The size of each group's first page. It is small, because most ranges are short and every group is asked. */
 const FIRST_PAGE_KEYS = 100;
 
-export type Scanned<Entry extends Keyed = PageEntry> = Entry & { readonly served: ServedBy };
+export interface Scanned extends PageEntry {
+  readonly served: ServedBy;
+}
 
 /** A cursor over one group's keys in the range, which fetches them page by page. */
-class Part<Entry extends Keyed> {
+class Part {
   readonly #group: GroupId;
-  readonly #ask: AskForPage<Entry>;
+  readonly #ask: AskForPage;
   readonly #wanted: PartOfRange;
   readonly #detail: ScanDetail;
   #left: KeyRange | undefined;
   #keysMax: number;
-  #page: GroupPage<Entry> | undefined;
+  #page: GroupPage | undefined;
   #place = 0;
   /** The page's keys as strings, which compare in byte order. */
   #names: readonly string[] = [];
 
-  constructor(group: GroupId, ask: AskForPage<Entry>, wanted: PartOfRange, detail: ScanDetail) {
+  constructor(group: GroupId, ask: AskForPage, wanted: PartOfRange, detail: ScanDetail) {
     this.#group = group;
     this.#ask = ask;
     this.#wanted = wanted;
@@ -69,7 +64,7 @@ class Part<Entry extends Keyed> {
   }
 
   /** Fetches the next page. Returns undefined after the last one. */
-  async nextPage(): Promise<GroupPage<Entry> | undefined> {
+  async nextPage(): Promise<GroupPage | undefined> {
     if (this.#left === undefined) return undefined;
     const { start, end } = this.#left;
     const { reverse } = this.#wanted;
@@ -90,7 +85,7 @@ class Part<Entry extends Keyed> {
     return page;
   }
 
-  take(): Scanned<Entry> | undefined {
+  take(): Scanned | undefined {
     const entry = this.#page?.entries[this.#place];
     this.#place += 1;
     return entry && this.#page && { served: this.#page.served, ...entry };
@@ -98,12 +93,12 @@ class Part<Entry extends Keyed> {
 }
 
 /** Yields each key of the range once, in order. */
-export async function* scanGroups<Entry extends Keyed>(
+export async function* scanGroups(
   groups: readonly GroupId[],
-  ask: AskForPage<Entry>,
+  ask: AskForPage,
   wanted: PartOfRange,
   detail: ScanDetail,
-): AsyncGenerator<Scanned<Entry>, void, undefined> {
+): AsyncGenerator<Scanned, void, undefined> {
   const parts = groups.map((group) => new Part(group, ask, wanted, detail));
   const isBefore = (a: string, b: string): boolean => a < b !== wanted.reverse;
   for (let left = wanted.limit; left > 0; left -= 1) {
@@ -114,7 +109,7 @@ export async function* scanGroups<Entry extends Keyed>(
       empty = empty.filter((part) => part.isEmpty)
     )
       await Promise.all(empty.map((part) => part.nextPage()));
-    let next: Part<Entry> | undefined;
+    let next: Part | undefined;
     for (const part of parts)
       if (part.first !== undefined && (next?.first === undefined || isBefore(part.first, next.first))) next = part;
     const entry = next?.take();

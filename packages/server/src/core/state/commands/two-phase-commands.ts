@@ -47,7 +47,6 @@ export function prepareShare(
   const isDraft = prepared.type === 'draft';
   const locks = locksOfSteps(tables, command, undefined, !isDraft);
   const writes = isDraft ? prepared.writes.map((write) => withoutTouchedValue(write, revision)) : [];
-  const listOperations = isDraft ? prepared.listOperations : [];
   const shared = isDraft ? locks.shared : [...locks.shared, ...locks.exclusive];
   const exclusive = isDraft ? locks.exclusive : [];
   const { home, base } = command;
@@ -55,18 +54,7 @@ export function prepareShare(
   if (isPart) context.workBytes += KEY_WORK_BYTES * Math.max(shared.length, exclusive.length);
   if (isStrictMode())
     invariants.check(intents.blockerOf({ shared, exclusive }) === Infinity, 'a new intent conflicts with no open one');
-  intents.add({
-    revision,
-    home,
-    base,
-    isPart,
-    logMs: context.logMs,
-    shared,
-    exclusive,
-    writes,
-    listOperations,
-    overdue: [],
-  });
+  intents.add({ revision, home, base, isPart, logMs: context.logMs, shared, exclusive, writes, overdue: [] });
   keys.announce(writes, revision, home, context);
   return {
     type: 'verdict',
@@ -158,15 +146,12 @@ function finishIntent(tables: Tables, revision: Version, isCommitted: boolean, c
 }
 
 /** Only a recovery can have removed a key or ended a lease that the intent had locked. */
-function applyWrites({ keys, leases }: Tables, intent: Intent, context: ApplyContext): void {
-  const { revision, listOperations } = intent;
-  const writes: Write[] = [];
-  for (const { key, record, covers, covered } of intent.writes) {
+function applyWrites({ keys, leases }: Tables, { revision, writes }: Intent, context: ApplyContext): void {
+  for (const { key, record } of writes) {
     const isGone = record === undefined || (record.lease !== undefined && leases.get(record.lease) === undefined);
     const found = isGone || record.version !== revision ? keys.get(key) : record;
     if (found === undefined) continue;
-    writes.push({ key, record: isGone ? undefined : { ...record, value: found.value }, covers, covered });
+    keys.writeAnnounced(key, isGone ? undefined : { ...record, value: found.value });
     context.workBytes += KEY_WORK_BYTES + found.value.length;
   }
-  keys.writeAnnounced(writes, listOperations, revision, context);
 }
