@@ -1,6 +1,6 @@
 /**
  * A setup file: puts the tests, and the Node.js programs that they start, in strict mode. A violated invariant fails
- * the running test, whichever of those processes it occurs in and whoever catches it.
+ * the running test, whichever of those processes it occurs in, even if it is caught.
  */
 import { afterAll, afterEach } from 'vitest';
 import './strict-mode.cjs';

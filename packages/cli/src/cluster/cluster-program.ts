@@ -28,7 +28,7 @@ resumes waiting. --timeout does not limit moves.
 
 To upgrade a cluster, restart one node at a time with the new release, then finalize. Until then, any node can return to the
 previous release. After finalizing, rollback is not possible. A cluster that is older, or was never finalized under the
-previous release, raises its version by itself and for good: stop all nodes and copy their data directories first.
+previous release, raises its version by itself, irreversibly: stop all nodes and copy their data directories first.
 
 Sizes: 16G, 16Gi and 16GiB are the same binary size, and 16GB is decimal; likewise with K, M and T.
 

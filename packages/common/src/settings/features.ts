@@ -1,7 +1,7 @@
 /**
  * What depends on a cluster version. A _feature_ waits for the finalize, because the previous release lacks it. A
  * _rule_ is selected by the version that a log entry or a stored layout names. The next release drops a feature's gate,
- * but a rule stays for good: replicas replay an old log from different positions, and must read it alike. Stateless.
+ * but a rule is permanent: replicas replay an old log from different positions, and must read it alike. Stateless.
  */
 
 /** The cluster version that introduces each feature. @internal */

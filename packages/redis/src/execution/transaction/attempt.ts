@@ -91,7 +91,7 @@ export interface Failed {
 
 export const OVERSIZED: Oversized = { type: 'oversized' };
 
-/** An attempt that is under way. */
+/** An attempt that is in progress. */
 interface Attempt {
   readonly host: TransactionHost;
   readonly claims: Claims;
